@@ -109,70 +109,27 @@ const maxReroutes = 3;
 
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */
 export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
-  async function send<Result>(
-    member: NodeId,
-    options: NodeSendOptions,
-    transfer: (connection: Connection) => Promise<Result>,
-  ): Promise<Result> {
-    let route = await findRoute(member, options);
-    for (let reroutes = 0; ; reroutes += 1) {
-      const { shared, bulk } = route;
-      if (bulk === null) return transfer(shared);
-      try {
-        return await bulk.use(transfer, isRepeatable);
-      } catch (error) {
-        if (!isRepeatable(error) || reroutes === maxReroutes) throw error;
-        // TCP is trusted only as long as the shared connection, which passed the handshake. If UDP
-        // is blocked, both close although TCP works. Resume once the member has reconnected.
-        const next = await findRoute(member, options).catch(() => null);
-        options.signal?.throwIfAborted();
-        if (next === null || next.shared === shared) throw error;
-        route = next;
-      }
-    }
-  }
-
-  function findRoute(
-    member: NodeId,
-    { connectTimeoutMs, signal }: NodeSendOptions,
-  ): Promise<Route> {
-    const options: CallOptions = {
-      ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
-      ...(signal !== undefined && { signal }),
-    };
-    return connect(
-      member,
-      (peers) => {
-        const shared = peers.connectionTo(member);
-        if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
-        const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
-        throw new CoreError("OCTOPII_UNAVAILABLE", message);
-      },
-      options,
-    );
-  }
-
   return {
     async sendFile(member, path, options = {}) {
       checkArgument("sendFile()", "member", member, integer(1));
       checkArgument("sendFile()", "path", path, aPath);
       checkArgument("sendFile()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = options;
-      return send(member, options, (over) => lane.sendFile(over, path, sendOptions));
+      return send(connect, member, options, (over) => lane.sendFile(over, path, sendOptions));
     },
     async sendDirectory(member, path, options = {}) {
       checkArgument("sendDirectory()", "member", member, integer(1));
       checkArgument("sendDirectory()", "path", path, aPath);
       checkArgument("sendDirectory()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = options;
-      return send(member, options, (over) => lane.sendDirectory(over, path, sendOptions));
+      return send(connect, member, options, (over) => lane.sendDirectory(over, path, sendOptions));
     },
     async sendBytes(member, bytes, options) {
       checkArgument("sendBytes()", "member", member, integer(1));
       checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
       checkArgument("sendBytes()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = options;
-      return send(member, options, (over) => lane.sendBytes(over, bytes, sendOptions));
+      return send(connect, member, options, (over) => lane.sendBytes(over, bytes, sendOptions));
     },
     async sendStream(member, source, options) {
       checkArgument("sendStream()", "member", member, integer(1));
@@ -181,7 +138,7 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       const { connectTimeoutMs, ...sendOptions } = options;
       // A stream cannot resume, so it must not depend on a second connection.
       return withStream(source, async () =>
-        lane.sendStream((await findRoute(member, options)).shared, source, sendOptions),
+        lane.sendStream((await findRoute(connect, member, options)).shared, source, sendOptions),
       );
     },
     async fetchFile(member, name, path, options = {}) {
@@ -190,11 +147,59 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       checkArgument("fetchFile()", "path", path, aPath);
       checkArgument("fetchFile()", "options", options, anObject);
       const { connectTimeoutMs, ...fetchOptions } = options;
-      return send(member, options, (over) => lane.fetchFile(over, name, path, fetchOptions));
+      return send(connect, member, options, (over) =>
+        lane.fetchFile(over, name, path, fetchOptions),
+      );
     },
     cleanUp: (directory) => lane.cleanUp(directory),
     stats: () => lane.stats(),
   };
+}
+
+/** Runs a transfer, and repeats it on another connection if its own fails. */
+async function send<Result>(
+  connect: Connect,
+  member: NodeId,
+  options: NodeSendOptions,
+  transfer: (connection: Connection) => Promise<Result>,
+): Promise<Result> {
+  let route = await findRoute(connect, member, options);
+  for (let reroutes = 0; ; reroutes += 1) {
+    const { shared, bulk } = route;
+    if (bulk === null) return transfer(shared);
+    try {
+      return await bulk.use(transfer, isRepeatable);
+    } catch (error) {
+      if (!isRepeatable(error) || reroutes === maxReroutes) throw error;
+      // TCP is trusted only as long as the shared connection, which passed the handshake. If UDP
+      // is blocked, both close although TCP works. Resume once the member has reconnected.
+      const next = await findRoute(connect, member, options).catch(() => null);
+      options.signal?.throwIfAborted();
+      if (next === null || next.shared === shared) throw error;
+      route = next;
+    }
+  }
+}
+
+function findRoute(
+  connect: Connect,
+  member: NodeId,
+  { connectTimeoutMs, signal }: NodeSendOptions,
+): Promise<Route> {
+  const options: CallOptions = {
+    ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
+    ...(signal !== undefined && { signal }),
+  };
+  return connect(
+    member,
+    (peers) => {
+      const shared = peers.connectionTo(member);
+      if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
+      const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
+      throw new CoreError("OCTOPII_UNAVAILABLE", message);
+    },
+    options,
+  );
 }
 
 const isRepeatable = (error: unknown): boolean =>
