@@ -8,10 +8,17 @@ import type { Ping } from "./silence-monitor.js";
  * The protocol name and version of the stream that watches a bulk connection, in length-prefixed
  * frames. The dialer sends padding, and then an empty frame in every interval. The other side
  * acknowledges the padding, and then every interval in which the connection received any bytes. An
- * acknowledgement is its incarnation (u32, little-endian).
+ * acknowledgement is its incarnation (u32, little-endian). The padding starts with the
+ * connection's random ID.
  */
 export const bulkProtocol = "octopii/bulk/1";
+/**
+ * The protocol name and version of a stream on the shared connection. Its only frame is the ID of a
+ * bulk connection that its dialer has abandoned.
+ */
+export const bulkCloseProtocol = "octopii/bulk-close/1";
 
+const idBytes = 16;
 const intervalMs = 200;
 /** Larger than any packet, so that a path that drops large packets is never used. */
 const paddingBytes = 16 * 1024;
@@ -52,6 +59,8 @@ export class BulkConnection {
   readonly #dependencies: LinkDependencies;
   /** Null unless the connection is ready for use. */
   #connection: Connection | null = null;
+  /** The ID of the latest connection. */
+  #id: Uint8Array = new Uint8Array(idBytes);
   /** Ends the current dial or connection. */
   #abort: AbortController | null = null;
   /** Resolves when transfers should stop waiting for the current dial. */
@@ -135,7 +144,8 @@ export class BulkConnection {
     if (nodeId !== shared.peer.nodeId || cluster !== shared.peer.cluster || !admit(connection))
       throw new Error(`The certificate of ${name} at the member's address is not acceptable.`);
     const frames = new FrameStream(connection.openStream(bulkProtocol), paddingBytes);
-    frames.write(new Uint8Array(paddingBytes));
+    this.#id = this.#dependencies.random.bytes(idBytes);
+    frames.write(Buffer.concat([this.#id], paddingBytes));
     let isAcknowledged = false;
     let isPinging = false;
     let pings = 0;
@@ -176,7 +186,24 @@ export class BulkConnection {
     logger.info(fields, "Bulk traffic to a peer cannot use TCP");
     this.#retryAt = clock.now() + this.#retryMs;
     this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
+    if (this.#connection !== null) this.#reportAbandoned();
     this.#end(reason);
+  }
+
+  /**
+   * A path that loses packets also loses the close. The member would keep the connection's
+   * transfers until its idle timeout, and their next attempts would wait for them. It is therefore
+   * told on the shared connection.
+   */
+  #reportAbandoned(): void {
+    try {
+      const stream = this.#member.shared.openStream(bulkCloseProtocol);
+      const frames = new FrameStream(stream, idBytes);
+      frames.write(this.#id);
+      frames.close();
+    } catch (error) {
+      this.#dependencies.logger.debug({ err: error }, "Cannot report a failed bulk connection");
+    }
   }
 
   #end(reason: string): void {
@@ -187,26 +214,50 @@ export class BulkConnection {
   }
 }
 
-/** Serves an incoming {@link bulkProtocol} stream until it ends. */
-export async function acknowledgeBulk(
-  stream: Stream,
-  connection: Connection,
-  incarnation: number,
-  scheduler: Scheduler,
-): Promise<void> {
-  const frames = new FrameStream(stream, paddingBytes);
-  let acknowledgedBytes = 0;
-  const acknowledge = (): void => {
-    const { bytesReceived } = connection.stats();
-    if (bytesReceived !== acknowledgedBytes) frames.write(encodeIncarnation(incarnation));
-    acknowledgedBytes = bytesReceived;
-  };
-  const read = (): Promise<Uint8Array | null> => frames.read().catch(() => null);
-  if ((await read()) !== null) acknowledge();
-  const stop = repeat(scheduler, acknowledge);
-  while ((await read()) !== null);
-  stop();
-  connection.close(0, "the bulk stream has ended");
+/** The bulk connections that other members have dialed. */
+export class BulkAcceptor {
+  readonly #connections = new Map<string, Connection>();
+
+  /** Serves an incoming {@link bulkProtocol} stream until it ends. */
+  async acknowledge(
+    stream: Stream,
+    connection: Connection,
+    incarnation: number,
+    scheduler: Scheduler,
+  ): Promise<void> {
+    const frames = new FrameStream(stream, paddingBytes);
+    let acknowledgedBytes = 0;
+    const acknowledge = (): void => {
+      const { bytesReceived } = connection.stats();
+      if (bytesReceived !== acknowledgedBytes) frames.write(encodeIncarnation(incarnation));
+      acknowledgedBytes = bytesReceived;
+    };
+    const read = (): Promise<Uint8Array | null> => frames.read().catch(() => null);
+    const padding = await read();
+    if (padding !== null) {
+      const key = toKey(connection, padding);
+      this.#connections.set(key, connection);
+      acknowledge();
+      const stop = repeat(scheduler, acknowledge);
+      while ((await read()) !== null);
+      stop();
+      this.#connections.delete(key);
+    }
+    connection.close(0, "the bulk stream has ended");
+  }
+
+  /** Serves an incoming {@link bulkCloseProtocol} stream. */
+  async closeAbandoned(stream: Stream, shared: Connection): Promise<void> {
+    const frames = new FrameStream(stream, idBytes);
+    const id = await frames.read().catch(() => null);
+    frames.close();
+    if (id !== null) this.#connections.get(toKey(shared, id))?.close(0, "abandoned by its dialer");
+  }
+}
+
+/** The key includes the node ID, so that a member can close only its own connections. */
+function toKey({ peer }: Connection, frame: Uint8Array): string {
+  return `${peer.nodeId}:${frame.subarray(0, idBytes).join()}`;
 }
 
 /** Calls `work` in every interval, until the returned function is called. */

@@ -1,11 +1,18 @@
 import type { Connection, NodeId, Stream, Timer } from "@octopii/interfaces";
 import type { TransportPeerNetwork } from "../transport-peer-network.js";
 import type { BackoffOptions } from "./backoff.js";
-import { acknowledgeBulk, type BulkConnection, bulkProtocol } from "./bulk-connection.js";
+import {
+  BulkAcceptor,
+  type BulkConnection,
+  bulkCloseProtocol,
+  bulkProtocol,
+} from "./bulk-connection.js";
 import { acceptHandshake, type Handshake, linkProtocol } from "./handshake.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
 import type { LinkDependencies, LocalNode } from "./link-types.js";
 import { PeerLink } from "./peer-link.js";
+
+const linkProtocols = [linkProtocol, bulkProtocol, bulkCloseProtocol];
 
 /** A member and the address at which the others dial it. */
 export interface MemberAddress {
@@ -36,6 +43,7 @@ export class Peers {
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #id: NodeId;
   readonly #incarnation: number;
+  readonly #bulk = new BulkAcceptor();
   readonly #cluster: string;
   readonly #application: StreamAcceptor;
   readonly #dependencies: LinkDependencies;
@@ -151,8 +159,7 @@ export class Peers {
   /** Routes the streams that the peer opens on a connection. */
   accept(connection: Connection): void {
     connection.onStream = (stream) => {
-      if (stream.protocol === linkProtocol || stream.protocol === bulkProtocol)
-        this.#onLinkStream(stream, connection);
+      if (linkProtocols.includes(stream.protocol)) this.#onLinkStream(stream, connection);
       else this.#routeStream(stream, connection);
     };
   }
@@ -170,7 +177,9 @@ export class Peers {
       return rejectStream(stream, notPermitted);
     const { scheduler } = this.#dependencies;
     if (stream.protocol === bulkProtocol)
-      return void acknowledgeBulk(stream, connection, this.#incarnation, scheduler);
+      return void this.#bulk.acknowledge(stream, connection, this.#incarnation, scheduler);
+    if (stream.protocol === bulkCloseProtocol)
+      return void this.#bulk.closeAbandoned(stream, connection);
     acceptHandshake(stream, (hello) => {
       if (this.#self === null) return createYield(this.#incarnation);
       const response = this.#linkTo(nodeId, this.#self).acceptHello(connection, hello);
