@@ -112,6 +112,15 @@ describe("on simulated disks", () => {
     await expectDurable();
   });
 
+  it.each([0, 1, 2, 3])("is durable if repeated after directory fsync %i failed", async (skip) => {
+    const { harness, send, expectDurable } = await setUp();
+    harness.disk.failNext("syncDirectory", { code: "EIO", path: "/in", skip });
+    await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
+    await harness.world.runFor(1_000);
+    await send();
+    await expectDurable();
+  });
+
   it("skips files that it has no permission to write", async () => {
     const { harness, send } = await setUp();
     await send();

@@ -233,8 +233,7 @@ describe("disk errors on the receiver", () => {
       harness.wait(harness.sender.sendBytes(await harness.connect(), bytes, { name: "x" })),
     );
     expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "unknown" });
-    expect(await harness.names()).toEqual(["x"]);
-    expect(fingerprint(harness.cached("/in/x"))).toBe(fingerprint(bytes));
+    expect(await harness.names()).toEqual([]);
   });
 
   it("never reports success for a rename lost to another transfer's failed fsync", async () => {

@@ -159,7 +159,12 @@ it("makes equal content durable after its directory fsync has failed", async () 
     harness.wait(captureError(harness.sender.sendBytes(connection, bytes, { name: "x" })));
   harness.disk.failNext("syncDirectory", { code: "EIO", path: "/in" });
   expect(await send(blob)).toMatchObject({ outcome: "unknown" });
-  expect(await send(content(8_000, 2))).toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+  expect(await harness.names()).toEqual(["blob"]);
+  harness.disk.failNext("syncDirectory", { code: "EIO", path: "/in" });
+  harness.disk.failNext("remove", { code: "EIO", path: "/in/x" });
+  expect(await send(blob)).toMatchObject({ outcome: "unknown" });
+  expect(await send(blob)).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
+  await harness.wait(harness.b.fileSystem.remove("/in/x"));
   expect(await send(blob)).toBeNull();
   expect(await harness.names()).toEqual(["blob", "x"]);
   await harness.restart({ unsynced: "lose" });

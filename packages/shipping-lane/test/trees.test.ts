@@ -11,6 +11,12 @@ import type { SaveOptions } from "../src/transfer.js";
 import { content, LaneHarness } from "./support/harness.js";
 import { TransportHarness } from "./support/transport-harness.js";
 
+const directories = {
+  async track(_path: string, _creator: unknown, write: () => unknown) {
+    await write();
+  },
+};
+
 /** Returns the type, mode, time and content of every entry. */
 function describeTree(path: string): unknown {
   const stats = fs.lstatSync(path, { bigint: true });
@@ -96,7 +102,12 @@ describe("on a real disk", () => {
     const attributes = { permissions: 0o700, modifiedAtMs: 0 };
     const entries = [false, true].map((isFinal) => ({ path: "", size: null, attributes, isFinal }));
     const { unchanged } = await prepareBatch(
-      { fileSystem: nodeFileSystem, signal: new AbortController().signal, onWork: () => undefined },
+      {
+        fileSystem: nodeFileSystem,
+        signal: new AbortController().signal,
+        directories,
+        onWork: () => undefined,
+      },
       { root: at("d"), entries, replace: false, links: false, maxPermissions: 0o777 },
     );
     expect([unchanged, mode("d")]).toEqual([[at("d")], 0o755]);
@@ -152,7 +163,13 @@ describe("on a real disk", () => {
       const attributes = { permissions: 0o777, modifiedAtMs: 0 };
       const entries = [{ path, target, size: null, attributes }];
       return saveLinks(
-        { fileSystem, linkLock, signal: new AbortController().signal, onWork: () => undefined },
+        {
+          fileSystem,
+          linkLock,
+          signal: new AbortController().signal,
+          directories,
+          onWork: () => undefined,
+        },
         { root: at("d"), entries, replace: true, links: true, maxPermissions: 0o777 },
         "temporary",
       );
@@ -311,7 +328,12 @@ describe("on simulated disks", () => {
     await harness.wait(disk("b").makeSymbolicLink(".", "/in/link"));
     const entries = [{ ...entry, size: null, attributes: { permissions: 0o777, modifiedAtMs: 0 } }];
     const preparing = prepareBatch(
-      { fileSystem: disk("b"), signal: new AbortController().signal, onWork: () => undefined },
+      {
+        fileSystem: disk("b"),
+        signal: new AbortController().signal,
+        directories,
+        onWork: () => undefined,
+      },
       { root: "/in", entries, replace: true, links: true, maxPermissions: 0o777 },
     );
     await expect(harness.wait(preparing)).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });

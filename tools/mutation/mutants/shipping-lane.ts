@@ -18,8 +18,8 @@ export const shippingLaneMutants: readonly Mutant[] = [
     file: "packages/shipping-lane/src/receiver/file-target.ts",
     patches: [
       {
-        find: "await directories.sync(dirName(path));",
-        replace: "dirName(path);",
+        find: "await directories.confirm([path], [dirName(path)], this).finally(unlock);",
+        replace: "unlock();",
       },
     ],
     profile: "swarm",

@@ -12,6 +12,7 @@ import {
 import { baseName, dirName, isSafeLink, runsOnWindows } from "../name.js";
 import { type Entry, isDirectory } from "../protocol/frames.js";
 import type { SkippedEntry } from "../transfer.js";
+import type { DirectorySyncer } from "./directory-syncer.js";
 import { unsupportedCodes } from "./file-target.js";
 
 /** The bytes hashed at a time when an existing file is compared. */
@@ -28,6 +29,7 @@ export interface Batch {
 
 /** The dependencies of a batch's file work. All other inputs and outputs are plain data. */
 interface BatchContext {
+  readonly directories: Pick<DirectorySyncer, "track">;
   readonly fileSystem: FileSystem;
   /** Aborts when the transfer fails. */
   readonly signal: AbortSignal;
@@ -76,7 +78,7 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
     if (!isDirectory(entry)) return;
     const attributes = entry.isFinal
       ? await getFinalAttributes(fileSystem, batch, entry, plan)
-      : await createDirectory(fileSystem, batch, entry);
+      : await createDirectory(context, batch, entry);
     if (attributes === null) return;
     await fileSystem.setAttributes?.(path, attributes).catch((error: unknown) => {
       ignoreUnsupported(error);
@@ -120,7 +122,7 @@ export function saveLinks(
     await linkLock.acquire(signal);
     try {
       await checkParents(fileSystem, batch.root, entry, new Set());
-      await saveLink(fileSystem, batch, entry, temporaryName);
+      await saveLink(context, batch, entry, temporaryName);
     } finally {
       linkLock.release();
     }
@@ -128,22 +130,24 @@ export function saveLinks(
 }
 
 async function saveLink(
-  fileSystem: FileSystem,
+  context: BatchContext,
   batch: Batch,
   entry: Entry,
   temporaryName: string,
 ): Promise<void> {
+  const { fileSystem, directories } = context;
   const { target } = entry;
   if (target === undefined) return;
   const { modifiedAtMs } = entry.attributes;
   const path = resolveEntry(batch.root, entry);
   const stats = await findEntry(fileSystem, path);
-  if (stats === null) await fileSystem.makeSymbolicLink?.(target, path);
+  if (stats === null)
+    await directories.track(path, context, () => fileSystem.makeSymbolicLink?.(target, path));
   else if (!stats.isSymbolicLink || (await fileSystem.readSymbolicLink?.(path)) !== target) {
     assertReplaceable(batch, path, stats);
     const temporary = `${dirName(path)}/${temporaryName}`;
     await fileSystem.makeSymbolicLink?.(target, temporary);
-    await fileSystem.rename(temporary, path);
+    await directories.track(path, null, () => fileSystem.rename(temporary, path));
   } else if (!batch.replace || stats.modifiedAtMs === modifiedAtMs) return;
   await fileSystem.setAttributes?.(path, { modifiedAtMs }).catch(ignoreUnsupported);
 }
@@ -186,10 +190,11 @@ async function checkCollision(
  * @returns the attributes that it needs while its content arrives, or null to keep the current.
  */
 async function createDirectory(
-  fileSystem: FileSystem,
+  context: BatchContext,
   batch: Batch,
   entry: Entry,
 ): Promise<Partial<FileAttributes> | null> {
+  const { fileSystem, directories } = context;
   const path = resolveEntry(batch.root, entry);
   const wanted = getDirectoryPermissions(batch, entry);
   const stats = await findEntry(fileSystem, path);
@@ -211,7 +216,7 @@ async function createDirectory(
     assertReplaceable(batch, path, stats);
     await fileSystem.remove(path);
   }
-  await fileSystem.makeDirectory(path);
+  await directories.track(path, context, () => fileSystem.makeDirectory(path));
   // Without `replace`, the last batches cannot change the access of other users.
   return batch.replace ? null : { permissions: wanted | 0o700 };
 }

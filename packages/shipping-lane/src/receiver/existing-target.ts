@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
-import type { File, FileAttributes, FileStats, FileSystem } from "@octopii/interfaces";
-import { createLocalError, createStorageError, type LaneError } from "../errors.js";
+import type { File, FileStats, FileSystem } from "@octopii/interfaces";
+import { createLocalError, createStorageError, LaneError } from "../errors.js";
 import { runsOnWindows } from "../name.js";
 import type { Target } from "./target.js";
 
@@ -9,12 +9,6 @@ interface ExistingTargetOptions {
   readonly path: string;
   /** Fsyncs the file's directory. */
   readonly syncDirectory: () => Promise<void>;
-  /**
-   * Null unless a directory fsync has failed. That may have discarded the file's entry, and a
-   * second fsync would succeed without it. Equal content is then published again through a copy.
-   * Always doing so would let any sender detach a file from a program that is appending to it.
-   */
-  readonly createCopy: ((attributes: FileAttributes) => Promise<Target>) | null;
   readonly unlock: () => void;
 }
 
@@ -30,7 +24,6 @@ export class ExistingTarget implements Target {
   readonly #options: ExistingTargetOptions;
   readonly #file: File;
   readonly #stats: FileStats;
-  #copy: Target | null = null;
   #position = 0;
   #isEqual = true;
   /** The last read, which must finish before the handle is closed. */
@@ -55,26 +48,17 @@ export class ExistingTarget implements Target {
     if (stats === null || !stats.isFile || (size !== null && size !== stats.size)) return null;
     const mode = runsOnWindows && canSync(stats) ? "readWrite" : "read";
     const file = await fileSystem.open(path, { mode }).catch(() => null);
-    if (file === null) return null;
-    const target = new ExistingTarget(options, file, stats);
-    const { permissions, modifiedAtMs } = stats;
-    try {
-      target.#copy = (await options.createCopy?.({ permissions, modifiedAtMs })) ?? null;
-    } catch (error) {
-      await target.abandon(error);
-      throw error;
-    }
-    return target;
+    return file === null ? null : new ExistingTarget(options, file, stats);
   }
 
   async write(data: Uint8Array): Promise<void> {
     const existing = new Uint8Array(data.length);
-    const reading = this.#file.read(existing, this.#position).catch((cause: unknown) => {
-      throw createStorageError(this.#options.path, "read", cause);
-    });
+    const reading = this.#file.read(existing, this.#position);
     this.#reading = reading.catch(() => undefined);
     this.#position += data.length;
-    const [count] = await Promise.all([reading, this.#copy?.write(data, false)]);
+    const count = await reading.catch((cause: unknown) => {
+      throw createStorageError(this.#options.path, "read", cause);
+    });
     if (count < data.length) throw this.#createConflictError();
     if (!timingSafeEqual(existing, data)) this.#isEqual = false;
   }
@@ -89,27 +73,20 @@ export class ExistingTarget implements Target {
       await syncDirectory();
       stats = await fileSystem.stat(path, { followLinks: false });
     } catch (cause) {
+      if (cause instanceof LaneError) throw cause;
       throw createStorageError(path, "fsync", cause, "unknown");
     }
     // Another program may have changed the file during the comparison.
     if (stats.size !== this.#stats.size || stats.modifiedAtMs !== this.#stats.modifiedAtMs)
       throw this.#createConflictError();
-    // Windows cannot replace an open file.
-    await this.#close();
-    await this.#copy?.publish();
-    this.#options.unlock();
+    await this.abandon();
   }
 
-  async abandon(reason: unknown): Promise<void> {
-    await this.#close();
-    await this.#copy?.abandon(reason, false);
-    this.#options.unlock();
-  }
-
-  async #close(): Promise<void> {
+  async abandon(): Promise<void> {
     await this.#reading;
     // Nothing was written, so a failure to close loses no data.
     await this.#file.close().catch(() => undefined);
+    this.#options.unlock();
   }
 
   #createConflictError(): LaneError {

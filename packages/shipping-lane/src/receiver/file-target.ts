@@ -8,6 +8,7 @@ import {
 } from "../errors.js";
 import { dirName } from "../name.js";
 import type { BasisFile } from "./basis-file.js";
+import type { DirectorySyncer } from "./directory-syncer.js";
 import type { PartialFileStore } from "./partial-file-store.js";
 import type { Target } from "./target.js";
 
@@ -99,23 +100,14 @@ export class FileTarget implements Target {
   }
 
   async publish(): Promise<void> {
-    const { directories, path } = this.#options;
-    const throwIfSyncFailed = await this.commit();
-    try {
-      await directories.sync(dirName(path));
-      throwIfSyncFailed();
-    } catch (error) {
-      // The file is complete and renamed, but the rename may not survive a crash.
-      throw createStorageError(path, "fsync the directory of", error, "unknown");
-    }
+    const { directories, path, unlock } = this.#options;
+    await this.commit(this);
+    await directories.confirm([path], [dirName(path)], this).finally(unlock);
   }
 
-  /**
-   * Fsyncs and renames the file. The caller must then fsync the directory.
-   * @returns a function that throws if a directory fsync has failed since the rename.
-   */
-  async commit(): Promise<() => void> {
-    const { file, fileSystem, directories, temporary, path, basis, partials, replace, unlock } =
+  /** Fsyncs and renames the file. `creator` must then confirm its directory entry. */
+  async commit(creator: object): Promise<void> {
+    const { file, fileSystem, directories, temporary, path, basis, partials, replace } =
       this.#options;
     await this.#run("fsync", () => this.#syncing);
     const { allowed, isEntry } = this.#options;
@@ -131,12 +123,17 @@ export class FileTarget implements Target {
       await this.#run("fsync", () => file.sync());
     }
     await this.#run("close", () => file.close());
-    const throwIfSyncFailed = directories.watch();
-    await this.#run("rename", () => fileSystem.rename(temporary, path));
+    const isNew =
+      !replace ||
+      (await fileSystem.stat(path, { followLinks: false }).then(
+        () => false,
+        (error: unknown) => getSystemCode(error) === "ENOENT",
+      ));
+    await this.#run("rename", () =>
+      directories.track(path, isNew ? creator : null, () => fileSystem.rename(temporary, path)),
+    );
     this.#isFinished = true;
     partials.release(temporary);
-    unlock();
-    return throwIfSyncFailed;
   }
 
   async abandon(reason: unknown, canResume: boolean): Promise<void> {
@@ -226,48 +223,4 @@ export async function checkDestination(
       : `${path} already exists and is not a regular file. Choose another path.`,
     "a file with that name already exists",
   );
-}
-
-/** The errors of opening a directory. Its fsync has not started, so no entry was discarded. */
-const openErrorCodes: readonly string[] = ["ENOENT", "ENOTDIR", "EMFILE", "ENFILE"];
-
-/** Wraps the error so that two failures with the same error can be distinguished. */
-interface Failure {
-  readonly error: unknown;
-}
-
-/**
- * Fsyncs directories for all transfers of a lane, and records failures. A failed fsync may also
- * discard other transfers' new directory entries, and their own fsyncs would then succeed without
- * them. Failures are not tracked per directory, because one directory can have several paths.
- */
-export class DirectorySyncer {
-  readonly #fileSystem: FileSystem;
-  #lastFailure: Failure | null = null;
-
-  constructor(fileSystem: FileSystem) {
-    this.#fileSystem = fileSystem;
-  }
-
-  /** Whether any directory fsync has ever failed. */
-  get hasFailed(): boolean {
-    return this.#lastFailure !== null;
-  }
-
-  /** Returns a function that throws if any directory fsync has failed since this call. */
-  watch(): () => void {
-    const before = this.#lastFailure;
-    return () => {
-      if (this.#lastFailure !== before) throw this.#lastFailure?.error;
-    };
-  }
-
-  async sync(directory: string): Promise<void> {
-    try {
-      await this.#fileSystem.syncDirectory(directory);
-    } catch (error) {
-      if (!openErrorCodes.includes(getSystemCode(error))) this.#lastFailure = { error };
-      throw error;
-    }
-  }
 }

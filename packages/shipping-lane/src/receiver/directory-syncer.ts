@@ -1,0 +1,122 @@
+import type { FileSystem } from "@octopii/interfaces";
+import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
+import { createLocalError, createStorageError, getSystemCode } from "../errors.js";
+import { dirName } from "../name.js";
+import type { PartialFileStore } from "./partial-file-store.js";
+
+/** The errors of opening a directory. Its fsync has not started, so no entry was discarded. */
+const openErrorCodes: readonly string[] = ["ENOENT", "ENOTDIR", "EMFILE", "ENFILE"];
+
+interface UnsyncedEntry {
+  /** The number of fsyncs that had failed before the entry was written. */
+  readonly failures: number;
+  /** Identifies the transfer that may remove the entry. Null if it replaced another entry. */
+  readonly creator: object | null;
+}
+
+/**
+ * Tracks the directory entries that a lane writes until they are durable. A failed fsync may
+ * discard any of them, and later fsyncs would succeed without them. Nothing at or below such an
+ * entry is confirmed until the entry is written again. Failures are not counted per directory,
+ * because one directory can have several paths.
+ */
+export class DirectorySyncer {
+  readonly #fileSystem: FileSystem;
+  readonly #unsynced = new Map<string, UnsyncedEntry>();
+  readonly #partials: PartialFileStore;
+  #failures = 0;
+
+  constructor(fileSystem: FileSystem, partials: PartialFileStore) {
+    this.#partials = partials;
+    this.#fileSystem = fileSystem;
+  }
+
+  /** Runs `write`, which creates or replaces the entry at `path`. */
+  async track(path: string, creator: object | null, write: () => unknown): Promise<void> {
+    const failures = this.#failures;
+    await write();
+    this.#unsynced.set(path, { failures, creator });
+  }
+
+  async sync(directory: string): Promise<void> {
+    const covered = [...this.#unsynced].filter(([path]) => dirName(path) === directory);
+    try {
+      await this.#fileSystem.syncDirectory(directory);
+    } catch (error) {
+      if (!openErrorCodes.includes(getSystemCode(error))) this.#failures++;
+      throw error;
+    }
+    for (const [path, entry] of covered)
+      if (entry.failures === this.#failures && this.#unsynced.get(path) === entry)
+        this.#unsynced.delete(path);
+  }
+
+  /**
+   * Fsyncs `directories`, and ensures that `paths`, which the caller has locked, are durable.
+   * @throws {LaneError} `STORAGE_FAILED`
+   */
+  async confirm(paths: string[], directories: Iterable<string>, creator: object): Promise<void> {
+    const all = new Set([
+      ...directories,
+      ...this.#findUnsynced(paths).map((path) => dirName(path)),
+    ]);
+    try {
+      await forEachConcurrently([...all], fileConcurrency, (directory) =>
+        this.sync(directory).catch((cause: unknown) => {
+          throw createStorageError(directory, "fsync the directory", cause, "unknown");
+        }),
+      );
+      const [lost] = this.#findUnsynced(paths);
+      if (lost === undefined) return;
+      throw createLocalError(
+        "OCTOPII_LANE_STORAGE_FAILED",
+        `${lost} may not survive a power failure, because a directory fsync failed. Check the disk, move the entry away if it still exists, and repeat the transfer.`,
+        "a directory fsync failed; move the target away on the receiver and repeat the transfer",
+        { outcome: "unknown" },
+      );
+    } catch (error) {
+      await this.#undo(creator);
+      throw error;
+    }
+  }
+
+  /** Returns the unsynced entries among `paths` and their ancestors. */
+  #findUnsynced(paths: string[]): string[] {
+    const all = new Set(paths);
+    for (const path of all) all.add(dirName(path));
+    return [...all].filter((path) => this.#unsynced.has(path));
+  }
+
+  /**
+   * Writes a new directory's entry again, because other batches may have put files in it. None of
+   * them was confirmed, so a crash between the renames loses nothing that a sender relies on.
+   */
+  async #rewrite(path: string): Promise<void> {
+    const temporary = this.#partials.reserve(dirName(path), "directory");
+    try {
+      await this.#fileSystem.rename(path, temporary);
+      await this.track(path, null, () => this.#fileSystem.rename(temporary, path));
+    } finally {
+      this.#partials.release(temporary);
+    }
+  }
+
+  /** Removes a transfer's new entries that may be lost, so that a retry creates them again. */
+  async #undo(creator: object): Promise<void> {
+    const own = [...this.#unsynced].filter(([, entry]) => entry.creator === creator);
+    for (const [path, { failures }] of own.reverse()) {
+      if (failures === this.#failures) continue;
+      try {
+        const stats = await this.#fileSystem.stat(path, { followLinks: false });
+        if (stats.isDirectory) {
+          await this.#rewrite(path);
+          continue;
+        }
+        await this.#fileSystem.remove(path);
+        this.#unsynced.delete(path);
+      } catch {
+        // The entry stays tracked, so `confirm()` keeps refusing it.
+      }
+    }
+  }
+}
