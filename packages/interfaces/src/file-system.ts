@@ -138,8 +138,15 @@ export interface FileSystem {
     readonly totalInodes?: number;
     readonly freeInodes?: number;
   }>;
-  /** Lists the names in a directory, sorted by UTF-16 code unit. */
-  readDirectory(path: string): Promise<string[]>;
+  /**
+   * Lists the names in a directory, sorted by UTF-16 code unit.
+   * @param page - Selects the first `limit` names that sort after `after`. The default file system
+   *   then needs bounded memory and event loop time, however large the directory is.
+   */
+  readDirectory(
+    path: string,
+    page?: { readonly after: string; readonly limit: number },
+  ): Promise<string[]>;
   /**
    * Renames a file, atomically replacing `to`, or a directory if `to` does not exist. Durable after
    * `syncDirectory()` on the parents.

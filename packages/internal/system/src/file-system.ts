@@ -3,7 +3,6 @@ import {
   link,
   mkdir,
   open,
-  readdir,
   readlink,
   rename,
   stat,
@@ -19,6 +18,7 @@ import { openBlockingFile } from "./file-system/blocking-file.js";
 import { errnoCode } from "./file-system/callbacks.js";
 import { lockDirectory } from "./file-system/directory-lock.js";
 import { openNodeFile } from "./file-system/node-file.js";
+import { readDirectory } from "./file-system/read-directory.js";
 import { ThreadQuota } from "./file-system/thread-quota.js";
 
 const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
@@ -67,7 +67,7 @@ function createFileSystem(openFile: FileSystem["open"]): FileSystem {
       const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
       return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
     },
-    readDirectory: async (path) => (await readdir(path)).sort(),
+    readDirectory,
     rename: (from, to) => trackFileOperation(() => rename(from, to)),
     link: (from, to) => trackFileOperation(() => link(from, to)),
     makeSymbolicLink: (target, path) => trackFileOperation(() => symlink(target, path)),

@@ -67,10 +67,11 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     });
   }
 
-  readDirectory(path: string): Promise<string[]> {
-    return this.run("readDirectory", path, () =>
-      [...this.disk.namespace.directory(path, "scandir").cached.keys()].sort(),
-    );
+  readDirectory(path: string, page?: { after: string; limit: number }): Promise<string[]> {
+    return this.run("readDirectory", path, () => {
+      const names = [...this.disk.namespace.directory(path, "scandir").cached.keys()].sort();
+      return page ? names.filter((name) => name > page.after).slice(0, page.limit) : names;
+    });
   }
 
   rename(from: string, to: string): Promise<void> {
