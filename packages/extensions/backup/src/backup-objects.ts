@@ -77,6 +77,7 @@ const snapshotFields = [
   "previous",
   "isConfirmed",
 ] as const;
+const partFields = ["index", "id", "number"] as const;
 const logFields = [...momentFields, "firstIndex", "id", "previous"] as const;
 
 /** Returns null for a foreign name, such as that of a temporary file. */
@@ -169,68 +170,50 @@ export class HistoryNames {
   }
 }
 
-type DataObject = SnapshotObject | LogObject;
+export type DataObject = SnapshotObject | LogObject;
 
-/** The objects that a head reaches. They are listed once, at the first call that needs them. */
-export class HistoryObjects extends HistoryNames {
+/** Reads the names of one history's objects, including those that no head has named. */
+export class StoredObjects extends HistoryNames {
   readonly destination: BackupDestination;
-  readonly #last: number | null;
-  #listing: Promise<{ all: DataObject[]; linked: DataObject[] }> | undefined;
 
-  constructor(destination: BackupDestination, end: Pick<HistoryObject, "history" | "last">) {
-    super(end.history);
+  constructor(destination: BackupDestination, history: number) {
+    super(history);
     this.destination = destination;
-    this.#last = end.last;
   }
 
-  #list() {
-    this.#listing ??= this.#listAll();
-    return this.#listing;
+  #listFrom(folder: string, index: number): AsyncIterable<string> {
+    return this.destination.list(`${this.history}/${folder}`, index > 0 ? join(index) : undefined);
   }
 
-  async #listAll() {
-    const objects: DataObject[] = [];
-    for await (const name of this.destination.list(`${this.history}/snapshots`)) {
+  /** Yields the snapshots at or after an index, oldest first. */
+  async *scanSnapshots(fromIndex = 0): AsyncGenerator<SnapshotObject, void, void> {
+    for await (const name of this.#listFrom("snapshots", fromIndex)) {
       const fields = split(name, snapshotFields);
-      if (fields !== null) objects.push({ ...fields, isConfirmed: fields.isConfirmed === 1 });
+      if (fields !== null) yield { ...fields, isConfirmed: fields.isConfirmed === 1 };
     }
-    for await (const name of this.destination.list(`${this.history}/log`)) {
+  }
+
+  /** Yields the log objects that end at or after an index, oldest first. */
+  async *scanLog(fromIndex = 0): AsyncGenerator<LogObject, void, void> {
+    for await (const name of this.#listFrom("log", fromIndex)) {
       const fields = split(name, logFields);
-      if (fields !== null) objects.push(fields);
+      if (fields !== null) yield fields;
     }
-    return { all: objects, linked: selectLinked(objects, this.#last) };
   }
 
-  /** Returns the names of the objects in whose place the head has named another one. */
-  async listOrphans(): Promise<string[]> {
-    const { all, linked } = await this.#list();
-    const successors = new Map(linked.map((one) => [one.previous, one.id]));
-    return all
-      .filter(({ id, previous }) => id !== (successors.get(previous) ?? id))
-      .map((one) => ("bytes" in one ? this.getSnapshotName(one) : this.getLogName(one)));
-  }
-
-  /** Returns the snapshots, oldest first. */
-  async listSnapshots(): Promise<SnapshotObject[]> {
-    return (await this.#list()).linked.filter((one) => "bytes" in one);
-  }
-
-  /** Returns the snapshots that have all of their parts, oldest first. */
-  async listWholeSnapshots(): Promise<SnapshotObject[]> {
-    const snapshots = await this.listSnapshots();
-    const parts = new Set<string>();
-    for await (const name of this.listBefore("parts", Number.MAX_SAFE_INTEGER)) parts.add(name);
-    return snapshots.filter((one) => this.listPartNames(one).every((name) => parts.has(name)));
-  }
-
-  /** Returns the log objects, oldest first. */
-  async listLog(): Promise<LogObject[]> {
-    return (await this.#list()).linked.filter((one) => "firstIndex" in one);
-  }
-
-  /** Returns the last moment that the log reaches from `start` without a gap. */
-  async followLog(start: BackupMoment): Promise<BackupMoment> {
-    return followLog(await this.listLog(), start.index).at(-1) ?? start;
+  /** Returns the snapshots that have all of their parts. Both lists are oldest first. */
+  async selectWhole(snapshots: readonly SnapshotObject[]): Promise<SnapshotObject[]> {
+    // Counts each snapshot's consecutive parts, under the name of its first one.
+    const counts = new Map(snapshots.map((one) => [this.getPartName(one, 0), 0]));
+    for await (const name of this.#listFrom("parts", snapshots[0]?.index ?? 0)) {
+      const part = split(name, partFields);
+      if (part === null) continue;
+      const first = this.getPartName(part, 0);
+      if (counts.get(first) === part.number) counts.set(first, part.number + 1);
+    }
+    return snapshots.filter(
+      (one) => (counts.get(this.getPartName(one, 0)) ?? 0) * partBytes >= one.bytes,
+    );
   }
 
   /** Yields the full names in a folder whose index is below `index`, with temporary files. */
@@ -242,6 +225,52 @@ export class HistoryObjects extends HistoryNames {
       if (name >= join(index)) return;
       if (/^\d{16}\./.test(name)) yield `${this.history}/${folder}/${name}`;
     }
+  }
+}
+
+/**
+ * The objects that a head reaches. They are listed once, at the first call that needs them, and
+ * all stay in memory. A running node uses `readOutline` instead.
+ */
+export class HistoryObjects extends StoredObjects {
+  readonly #last: number | null;
+  #listing: Promise<DataObject[]> | undefined;
+
+  constructor(destination: BackupDestination, end: Pick<HistoryObject, "history" | "last">) {
+    super(destination, end.history);
+    this.#last = end.last;
+  }
+
+  #list(): Promise<DataObject[]> {
+    this.#listing ??= this.#listLinked();
+    return this.#listing;
+  }
+
+  async #listLinked(): Promise<DataObject[]> {
+    const objects: DataObject[] = [];
+    for await (const snapshot of this.scanSnapshots()) objects.push(snapshot);
+    for await (const object of this.scanLog()) objects.push(object);
+    return selectLinked(objects, this.#last);
+  }
+
+  /** Returns the snapshots, oldest first. */
+  async listSnapshots(): Promise<SnapshotObject[]> {
+    return (await this.#list()).filter((one) => "bytes" in one);
+  }
+
+  /** Returns the snapshots that have all of their parts, oldest first. */
+  async listWholeSnapshots(): Promise<SnapshotObject[]> {
+    return this.selectWhole(await this.listSnapshots());
+  }
+
+  /** Returns the log objects, oldest first. */
+  async listLog(): Promise<LogObject[]> {
+    return (await this.#list()).filter((one) => "firstIndex" in one);
+  }
+
+  /** Returns the last moment that the log reaches from `start` without a gap. */
+  async followLog(start: BackupMoment): Promise<BackupMoment> {
+    return followLog(await this.listLog(), start.index).at(-1) ?? start;
   }
 }
 

@@ -13,12 +13,13 @@ import {
 } from "./backup-head.js";
 import {
   encodeLog,
-  HistoryObjects,
   isEmpty,
   listHistories,
   putHistory,
   readHead,
+  StoredObjects,
 } from "./backup-objects.js";
+import { isRestorable } from "./is-restorable.js";
 import { DestinationError } from "./limit-operations.js";
 import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
@@ -352,14 +353,13 @@ export class BackupUploader {
     const time = (this.#node.getClusterTime() ?? 0) - retentionMs;
     if (head.snapshot === null) return;
     const objects = this.#getObjects(head);
-    const newest = (await objects.listWholeSnapshots()).at(-1);
-    if (newest !== undefined && (await objects.followLog(newest)).index >= getEnd(head).index)
-      return prune ? pruneBackup(objects, { time, ageMs }) : undefined;
+    if (await isRestorable(objects, head))
+      return prune ? pruneBackup(objects, head.last, { time, ageMs }) : undefined;
     this.#node.dependencies.logger.warn({}, "The backup has lost objects; writing a new snapshot");
     if (this.#snapshot.name === "none") this.#snapshot = { name: "lost" };
   }
 
-  #getObjects(head: BackupHead): HistoryObjects {
-    return new HistoryObjects(this.#destination, head);
+  #getObjects(head: BackupHead): StoredObjects {
+    return new StoredObjects(this.#destination, head.history);
   }
 }

@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
 import { writeFile } from "@octopii/core/embedding";
 import type { FileStats, FileSystem, Random } from "@octopii/interfaces";
-import { sliceWithProgress } from "./limit-operations.js";
+import { maxBatchNames, sliceWithProgress } from "./limit-operations.js";
 import type { BackupDestination } from "./types.js";
 
 export interface DirectoryDependencies {
@@ -63,9 +63,15 @@ export class DirectoryDestination implements BackupDestination {
   }
 
   async *list(folder: string, after = ""): AsyncGenerator<string, void, void> {
-    for (let name of await this.#readFolder(folder)) {
-      if (folder === "" && (await this.#stat(`${this.#root}/${name}`))?.isDirectory) name += "/";
-      if (name > after) yield name;
+    for (let last = after; ; ) {
+      const names = await this.#readFolder(folder, { after: last, limit: maxBatchNames });
+      for (let name of names) {
+        if (folder === "" && (await this.#stat(`${this.#root}/${name}`))?.isDirectory) name += "/";
+        if (name > last) yield name;
+      }
+      // An injected file system that ignores the page has returned all names.
+      if (names.length !== maxBatchNames || (names[0] as string) <= last) return;
+      last = names.at(-1) as string;
     }
   }
 
@@ -110,9 +116,9 @@ export class DirectoryDestination implements BackupDestination {
     return getVersion(number, bytes);
   }
 
-  async #readFolder(folder: string): Promise<string[]> {
+  async #readFolder(folder: string, page?: { after: string; limit: number }): Promise<string[]> {
     const path = `${this.#root}/${folder}`;
-    return (await this.#stat(path)) ? this.#dependencies.fileSystem.readDirectory(path) : [];
+    return (await this.#stat(path)) ? this.#dependencies.fileSystem.readDirectory(path, page) : [];
   }
 
   /** Comes first, because only `stat` can wait for a hung mount without blocking the node's log. */

@@ -11,7 +11,9 @@ const maxRetries = 7;
 const lastingCode = /^E(ACCES|PERM|ROFS|NOSPC|DQUOT|NOTDIR|ISDIR|NOTSUP)$/;
 /** One page of an S3 listing. Later batches are larger, because each reads a directory in full. */
 const firstBatchNames = 1_000;
-const maxBatchNames = 32_000;
+export const maxBatchNames = 32_000;
+/** A listing lets the event loop run after this many names, which take a few milliseconds. */
+const namesPerTurn = 1_000;
 /** A transfer reports its progress after this much, which takes 2 s at 1 Mbit/s. */
 const progressBytes = 256 * 1024;
 
@@ -54,15 +56,19 @@ export function limitOperations(
     delete: (name) => send((own) => destination.delete(name, own)),
     async *list(folder, after) {
       // Each batch is a new listing, so that a retry continues after the last name.
-      for (let last = after, size = firstBatchNames; ; size = Math.min(2 * size, maxBatchNames)) {
+      for (let last = after, size = firstBatchNames; ; size = maxBatchNames) {
         const names: string[] = [];
         await send(async (own, onProgress) => {
           for await (const name of destination.list(folder, names.at(-1) ?? last, own)) {
             if (own.aborted || names.push(name) === size) break;
             onProgress();
+            if (names.length % namesPerTurn === 0) await sleep(scheduler, 0, own);
           }
         });
-        yield* names;
+        for (const [at, name] of names.entries()) {
+          yield name;
+          if ((at + 1) % namesPerTurn === 0) await sleep(scheduler, 0, signal);
+        }
         if (names.length < size) return;
         last = names.at(-1);
       }

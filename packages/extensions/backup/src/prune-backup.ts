@@ -1,25 +1,46 @@
-import type { HistoryObjects, SnapshotObject } from "./backup-objects.js";
+import type { SnapshotObject, StoredObjects } from "./backup-objects.js";
+import { readOutline } from "./read-outline.js";
 
 /**
  * Deletes the objects of one history that no moment after `cutoff` needs. The newest state always
  * stays. A snapshot must be old by both the wall clock and the monotonic clocks of its owners, so
  * that one wrong clock deletes nothing.
+ * @param last - The head's `last`.
  */
 export async function pruneBackup(
-  objects: HistoryObjects,
+  objects: StoredObjects,
+  last: number,
   cutoff: Pick<SnapshotObject, "time" | "ageMs">,
 ): Promise<void> {
   const { destination } = objects;
-  const base = (await objects.listWholeSnapshots()).findLast(
-    ({ isConfirmed, time, ageMs }) => isConfirmed && time <= cutoff.time && ageMs <= cutoff.ageMs,
-  );
+  const canBeBase = ({ isConfirmed, time, ageMs }: SnapshotObject): boolean =>
+    isConfirmed && time <= cutoff.time && ageMs <= cutoff.ageMs;
+  // Objects expire about once a day, and only then is the whole history listed.
+  let candidate: SnapshotObject | undefined;
+  for await (const one of objects.scanSnapshots()) if (canBeBase(one)) candidate = one;
+  if (candidate === undefined || !(await hasAny(listReplaced(objects, candidate)))) return;
+
+  const { snapshots, orphans } = await readOutline(objects, last);
+  const base = snapshots.findLast(canBeBase);
   if (base === undefined) return;
   // Once its rival is gone, an object that the head never named would look like a linked one.
-  for (const name of await objects.listOrphans()) await destination.delete(name);
+  for (const one of orphans)
+    await destination.delete(
+      "bytes" in one ? objects.getSnapshotName(one) : objects.getLogName(one),
+    );
+  for await (const name of listReplaced(objects, base)) await destination.delete(name);
+}
+
+/** Yields the names of the objects that no moment from `base` on needs. */
+async function* listReplaced(objects: StoredObjects, base: SnapshotObject): AsyncIterable<string> {
   // Snapshots go first, so that an interruption leaves none without its parts or its log.
-  for (const folder of ["snapshots", "parts", "log"] as const) {
-    // The log object that ends at the snapshot is only useful together with an older snapshot.
-    const end = folder === "log" ? base.index + 1 : base.index;
-    for await (const name of objects.listBefore(folder, end)) await destination.delete(name);
-  }
+  yield* objects.listBefore("snapshots", base.index);
+  yield* objects.listBefore("parts", base.index);
+  // The log object that ends at the snapshot is only useful together with an older snapshot.
+  yield* objects.listBefore("log", base.index + 1);
+}
+
+async function hasAny(names: AsyncIterable<string>): Promise<boolean> {
+  for await (const _ of names) return true;
+  return false;
 }

@@ -3,10 +3,10 @@ import { ChunkReader } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
 import type { Entry } from "@octopii/raft";
 import {
-  type HistoryObjects,
   measureEntry,
   partBytes,
   type SnapshotObject,
+  type StoredObjects,
 } from "./backup-objects.js";
 
 /** A snapshot whose parts are stored, but which no history has yet. */
@@ -38,7 +38,7 @@ export async function readObjectEntries(
  */
 export async function uploadParts(
   node: BackedUpNode,
-  objects: HistoryObjects,
+  objects: StoredObjects,
   moment: BackupMoment & { readonly id: number },
   stored: Map<string, number>,
   signal: AbortSignal,
