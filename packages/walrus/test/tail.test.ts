@@ -180,6 +180,21 @@ describe("a tail that waits", () => {
     expect(await other).toEqual({ done: true, value: undefined });
   });
 
+  it("yields no buffered entry after an abort, even to an earlier next()", async () => {
+    const log = await open();
+    await five(log);
+    const controller = new AbortController();
+    const tail = log.tail("a", 1, { signal: controller.signal });
+    await tail.next();
+    const pending = tail.next();
+    controller.abort(new Error("stop"));
+    // An unhandled rejection during this wait would fail the run.
+    await rest();
+    await expect(pending).rejects.toThrow("stop");
+    expect(await tail.next()).toEqual({ done: true, value: undefined });
+    await log.close();
+  });
+
   it("adds one listener to a signal shared by many tails", async () => {
     const log = await open();
     const { signal } = new AbortController();
