@@ -1,6 +1,10 @@
 import { PassThrough } from "node:stream";
 import { run } from "../../src/program.js";
 
+// The help imports every command. A test would otherwise import one within its own time limit, or
+// while it runs as another user.
+await octopii("--help");
+
 /** Returns the text that is buffered in a stream. Since Node.js 26, `read()` returns one chunk. */
 export function readBuffered(stream: PassThrough): string {
   const chunks: Buffer[] = [];

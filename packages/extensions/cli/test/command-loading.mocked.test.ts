@@ -1,0 +1,39 @@
+import { PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
+import { expect, it, vi } from "vitest";
+import type { Io } from "../src/command/command.js";
+import { run } from "../src/program.js";
+
+const { loaded, recordImport } = vi.hoisted(() => {
+  const loaded: string[] = [];
+  const recordImport = (name: string) => (importOriginal: () => Promise<object>) => {
+    loaded.push(name);
+    return importOriginal();
+  };
+  return { loaded, recordImport };
+});
+vi.mock("../src/certs/certs-command.js", recordImport("certs"));
+vi.mock("../src/node/node-command.js", recordImport("node"));
+vi.mock("@octopii/http", recordImport("http"));
+
+async function readHelp(...args: string[]): Promise<string> {
+  const stdout = new PassThrough();
+  const io = { stdout, stderr: new PassThrough(), env: {} } as unknown as Io;
+  expect(await run([...args, "--help"], io)).toBe(0);
+  return text(stdout.end());
+}
+
+it("imports only the named command, and finds each one that the help lists", async () => {
+  expect(loaded).toEqual([]);
+  await readHelp("certs");
+  expect(loaded).toEqual(["certs"]);
+  await readHelp("node");
+  expect(loaded).toEqual(["certs", "node"]);
+
+  const help = await readHelp();
+  expect(loaded).toContain("http");
+  const list = help.slice(help.indexOf("Commands:"), help.indexOf("  help "));
+  const names = list.match(/(?<=^ {2})[a-z-]+/gm) ?? [];
+  expect(names).toEqual(expect.arrayContaining(["dev", "reset-time", "wal"]));
+  for (const name of names) expect(await readHelp(name)).toContain(`Usage: octopii ${name} `);
+}, 120_000);
