@@ -15,7 +15,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async (progress) => (await import("./cluster/speed.js")).benchCluster(progress),
   },
   quiet: {
-    summary: "20 puts a second, and an idle node, against etcd",
+    summary: "20 puts a second, and an idle node, new and settled, against etcd",
     run: async (progress) => (await import("./cluster/quiet.js")).benchQuiet(progress),
   },
   failover: {
@@ -39,7 +39,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async (progress) => (await import("./store/blocking.js")).benchStoreBlocking(progress),
   },
   large: {
-    summary: "a new node's catch-up, against rsync, and the peaks of memory and disk",
+    summary: "a new node's log replay, against rsync, and the peaks of memory and disk",
     run: async (progress) => (await import("./load/large.js")).benchLarge(progress),
   },
   backup: {
@@ -47,7 +47,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async (progress) => (await import("./load/backup.js")).benchBackup(progress),
   },
   busy: {
-    summary: "a busy leader, overload and firewalls",
+    summary: "busy nodes, a failover under a burst, overload and firewalls",
     run: async (progress) => (await import("./load/busy.js")).benchBusy(progress),
   },
   raft: {
@@ -55,7 +55,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async (progress) => (await import("./raft/raft.js")).benchRaft(progress),
   },
   walrus: {
-    summary: "durable appends, against Walrus in Rust",
+    summary: "durable appends and reads, against Walrus in Rust",
     run: async (progress) => (await import("./walrus/walrus.js")).benchWalrus(progress),
   },
   rpc: {

@@ -7,22 +7,39 @@ import { isContending, readSettings } from "./settings.js";
 
 const units = { "20-puts-a-second": "ms", "idle-cpu": "%", "idle-memory": "MiB" };
 type Figures = Record<keyof typeof units, number>;
+type Results = Record<"node" | "etcd", Figures[]>;
 
-/** Measures a new cluster at 20 puts a second, and then each of its nodes when idle. */
+/** How long a cluster gets puts before they are timed, and is idle before its use is measured. */
+interface Settling {
+  readonly putsMs: number;
+  readonly idleMs: number;
+}
+
+/** Measures a new and a settled cluster at 20 puts a second, and then their nodes when idle. */
 export async function benchQuiet(progress: (line: string) => void): Promise<Row[]> {
   const { rounds, roundMs } = readSettings({ roundMs: 3_000 });
-  const results = { node: [] as Figures[], etcd: [] as Figures[] };
+  const settling = { putsMs: 7 * roundMs, idleMs: 5 * roundMs };
+  const young: Results = { node: [], etcd: [] };
+  const settled: Results = { node: [], etcd: [] };
   for (let round = 1; round <= rounds; round++) {
     progress(`quiet: round ${round} of ${rounds}`);
     // One cluster runs at a time, because even an idle one would delay another.
     for (const name of (["node", "etcd"] as const).filter(isContending))
       await withContenders([name], async (contenders) => {
-        for (const one of contenders.values()) results[name].push(await measure(one, roundMs));
+        for (const one of contenders.values()) {
+          // One put opens the client's connection.
+          young[name].push(await measure(one, roundMs, { putsMs: 1, idleMs: 0 }));
+          if (round === rounds) settled[name].push(await measure(one, roundMs, settling));
+        }
       });
   }
+  return [...createRows("quiet", young), ...createRows("quiet/settled", settled)];
+}
+
+function createRows(group: string, results: Results): Row[] {
   return (Object.keys(units) as (keyof Figures)[]).map((key) =>
     createRow({
-      name: `quiet/${key}`,
+      name: `${group}/${key}`,
       unit: units[key],
       better: "less",
       samples: results.node.map((figures) => figures[key]),
@@ -33,11 +50,15 @@ export async function benchQuiet(progress: (line: string) => void): Promise<Row[
   );
 }
 
-async function measure({ run, members }: Contender, durationMs: number): Promise<Figures> {
+async function measure(
+  { run, members }: Contender,
+  durationMs: number,
+  { putsMs, idleMs }: Settling,
+): Promise<Figures> {
   const paced = { ...createSmallPuts(1), ratePerSecond: 20 };
-  // One put opens the client's connection.
-  await run({ ...paced, durationMs: 1 });
+  await run({ ...paced, durationMs: putsMs });
   const { p50Ms } = await run({ ...paced, durationMs });
+  await sleep(idleMs);
   const beforeMs = readCpuMs(members);
   await sleep(durationMs);
   return {

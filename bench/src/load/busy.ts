@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isSelected } from "../cluster/settings.js";
 import { createRow, expectNone, type Row } from "../row.js";
+import { measureBusyFollowers } from "./busy-followers.js";
+import { measureFailoverBurst } from "./failover-burst.js";
 import { runIsolated } from "./isolated.js";
 import {
   callRepeatedly,
@@ -26,10 +28,12 @@ async function busyLeader({ nodes: [leader, other], client }: LoadCluster): Prom
   return [createRow({ name, unit: "ms", better: "less", samples: [ms], goal: 5_000 })];
 }
 
-/** Measures a cluster whose leader is busy or gets too many calls, and one behind firewalls. */
+/** Measures a cluster whose nodes are busy or get too many calls, and one behind firewalls. */
 export async function benchBusy(progress: Progress): Promise<Row[]> {
   const rows: Row[] = [];
   if (isSelected("leader")) rows.push(...(await withLoadCluster({}, busyLeader)));
+  if (isSelected("followers")) rows.push(...(await measureBusyFollowers(progress)));
+  if (isSelected("burst")) rows.push(...(await withLoadCluster({}, measureFailoverBurst)));
   if (isSelected("overload"))
     rows.push(...(await withLoadCluster({}, (cluster) => overload(cluster, progress))));
   if (isSelected("firewall")) rows.push(...(await runIsolated("recovery", progress)));

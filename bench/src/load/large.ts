@@ -79,7 +79,7 @@ async function measure(cluster: LoadCluster): Promise<Row[]> {
   expectNone(countFailures(await stop()), "updates failed");
   peaks.stop();
   const figures = [
-    { name: "large/new-node", unit: "s", samples: [newNodeMs / 1_000], peer: rsync },
+    { name: "large/new-node-replays-log", unit: "s", samples: [newNodeMs / 1_000], peer: rsync },
     {
       name: "large/peak-directory",
       unit: "MiB",

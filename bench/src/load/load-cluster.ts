@@ -75,7 +75,7 @@ export class LoadNode {
 
 export interface LoadSettings {
   /** Default: none, so the nodes have `auto`. */
-  readonly transport?: "tcp";
+  readonly transport?: "tcp" | "quic";
   /** Where each node runs. Default: loopback. */
   readonly hosts?: readonly Host[];
   /** Writes a continuous backup to `backup` in the cluster's directory. */

@@ -1,6 +1,7 @@
 /** A node of {@link loadStore}. Its argument is its options, and its parent calls its probes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNode } from "@octopii/store";
+import { type RoundResult, runRound } from "../cluster/load.js";
 import { type ExcessLoad, sendExcess } from "./excess-load.js";
 import { block, loadStore } from "./load-store.js";
 
@@ -22,9 +23,18 @@ async function fill(count: number): Promise<void> {
   await Promise.all(Array.from({ length: 4 }, write));
 }
 
+/** Writes 100 documents of 4 KiB a second, without waiting for the earlier ones. */
+async function saveDocuments(durationMs: number): Promise<RoundResult> {
+  const { commands } = await starting;
+  const document = crypto.getRandomValues(new Uint8Array(4_096));
+  const round = { inFlight: 1, ratePerSecond: 100, durationMs };
+  return runRound(round, (index) => commands.save({ key: index % 100, document }));
+}
+
 const probes = {
   status: async () => (await starting).cluster.status(),
   fill,
+  saveDocuments,
   snapshot: async () => void (await (await starting).cluster.snapshot(slow)),
   /** Resolves once the node has applied everything that is committed now. */
   catchUp: async () => void (await (await starting).queries.has(0, slow)),

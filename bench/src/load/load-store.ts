@@ -16,6 +16,10 @@ export const loadStore = defineStore({
     put({ db }, keys: number[]) {
       for (const key of keys) db.rows.set(key, value);
     },
+    save({ db }, { key, document }: { key: number; document: Uint8Array }) {
+      db.rows.set(key, document);
+      return key;
+    },
     compute: (_context, ms: number) => block(ms),
     echo: (_context, value: number) => value,
   },

@@ -1,5 +1,6 @@
 import { openWalrus, type Walrus } from "@octopii/walrus";
 import { readSettings, repeat } from "../cluster/settings.js";
+import { time } from "../load/timing.js";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
 import { createRow, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
@@ -9,11 +10,29 @@ interface Workload {
   readonly name: string;
   readonly batch: number;
   readonly entries: number;
+  readonly blocking?: true;
+  /** If set, the figure is the rate at which one reader then gets {@link readCount} entries. */
+  readonly read?: keyof typeof readers;
 }
+
+/** Leaves out the last block of Walrus in Rust, where `read_next` would fsync for each entry. */
+const readCount = 190 * 1_024;
+
+const readers = {
+  async batches(log: Walrus): Promise<void> {
+    for (let next = 1; next <= readCount; ) next += (await log.read("a", next)).length;
+  },
+  async entries(log: Walrus): Promise<void> {
+    for await (const { index } of log.tail("a", 1)) if (index === readCount) return;
+  },
+};
 
 const workloads: readonly Workload[] = [
   { name: "walrus/append-one-at-a-time", batch: 1, entries: 3_000 },
+  { name: "walrus/append-one-at-a-time-blocking", batch: 1, entries: 3_000, blocking: true },
   { name: "walrus/append-batches-of-1000", batch: 1_000, entries: 200_000 },
+  { name: "walrus/read-in-batches", batch: 1_000, entries: 200_000, read: "batches" },
+  { name: "walrus/read-one-at-a-time", batch: 1_000, entries: 200_000, read: "entries" },
 ];
 
 /** Compares the log with Walrus in Rust. */
@@ -34,17 +53,19 @@ export async function benchWalrus(progress: (line: string) => void): Promise<Row
   return rows;
 }
 
-function measureOurs({ batch, entries }: Workload): Promise<number> {
+function measureOurs({ batch, entries, blocking, read }: Workload): Promise<number> {
   const payload = new Uint8Array(256).fill(2);
   const append = Array.from({ length: batch }, () => payload);
   const write = (log: Walrus): Promise<unknown> =>
     batch === 1 ? log.append("a", payload) : log.appendBatch([{ topic: "a", append }]);
   return withDirectory(async (directory) => {
-    const log = await openWalrus({ directory });
+    const log = await openWalrus({ directory, blocking });
     try {
-      const startedAt = performance.now();
-      for (let count = 0; count < entries; count += batch) await write(log);
-      return (1_000 * entries) / (performance.now() - startedAt);
+      const writeMs = await time(async () => {
+        for (let count = 0; count < entries; count += batch) await write(log);
+      });
+      if (read === undefined) return (1_000 * entries) / writeMs;
+      return (1_000 * readCount) / (await time(() => readers[read](log)));
     } finally {
       await log.close();
     }
@@ -52,11 +73,12 @@ function measureOurs({ batch, entries }: Workload): Promise<number> {
 }
 
 /** Walrus in Rust never closes a file, so each round gets a new process. */
-function measureRust(start: StartRustPeer, { batch, entries }: Workload): Promise<number> {
+function measureRust(start: StartRustPeer, { batch, entries, read }: Workload): Promise<number> {
   return withDirectory(async (directory) => {
     const peer = start(directory, "always");
     try {
-      return await peer.round(`1 ${batch} ${entries}`);
+      const writeRate = await peer.round(`1 ${batch} ${entries}`);
+      return read === undefined ? writeRate : await peer.round(`read ${read} ${readCount}`);
     } finally {
       await peer.close();
     }

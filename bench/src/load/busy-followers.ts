@@ -1,0 +1,42 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { readSettings } from "../cluster/settings.js";
+import { createRow, expectNone, type Row } from "../row.js";
+import { type LoadSettings, type Progress, withLoadCluster } from "./load-cluster.js";
+
+const turnMs = 40;
+
+/** Returns the median latency of the slower follower. */
+function measureWrites(settings: LoadSettings, progress: Progress): Promise<number> {
+  // A backlog needs longer than a call's timeout to cause failures.
+  const { roundMs } = readSettings({ roundMs: 20_000 });
+  const transport = settings.transport ?? "auto";
+  progress(`busy: followers on ${transport}`);
+  return withLoadCluster(settings, async ({ nodes }) => {
+    await Promise.all(nodes.map((node) => node.call("catchUp")));
+    // A new cluster first records which code its members run.
+    await sleep(1_500);
+    await Promise.all(nodes.map((node) => node.call("slowDown", turnMs)));
+    const followers = nodes.slice(1);
+    const results = await Promise.all(followers.map((node) => node.call("saveDocuments", roundMs)));
+    for (const { failures } of results)
+      expectNone(failures, `writes of a busy follower failed on ${transport}`);
+    return Math.max(...results.map(({ p50Ms }) => p50Ms));
+  });
+}
+
+/** Measures writes from both followers, while every node's process is busy with other work. */
+export async function measureBusyFollowers(progress: Progress): Promise<Row[]> {
+  const tcp = await measureWrites({ transport: "tcp" }, progress);
+  const auto = await measureWrites({}, progress);
+  const quic = await measureWrites({ transport: "quic" }, progress);
+  return Object.entries({ auto, quic }).map(([transport, ms]) =>
+    createRow({
+      name: `busy/follower-writes-${transport}`,
+      unit: "ms",
+      better: "less",
+      samples: [ms],
+      peer: { name: "Octopii on TCP", value: tcp },
+      goalRatio: 1.25,
+    }),
+  );
+}
