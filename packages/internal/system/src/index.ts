@@ -1,4 +1,5 @@
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
+export type { FileJob, FileStep, StepResult } from "./file-system/file-steps.js";
 export { withShortPath } from "./file-system/short-path.js";
 export {
   blockingFileSystem,
@@ -15,5 +16,6 @@ export { systemMeasureMemory } from "./memory.js";
 export { onExit } from "./on-exit.js";
 export { systemRandom } from "./random.js";
 export { systemHostName, systemResolveHost } from "./resolve-host.js";
+export { runFileJob } from "./run-file-job.js";
 export { backgroundScheduler, systemClock, systemScheduler } from "./scheduler.js";
 export { admitLogLine, printToStderr } from "./stderr.js";

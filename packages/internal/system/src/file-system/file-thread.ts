@@ -1,0 +1,100 @@
+import type { Worker } from "node:worker_threads";
+import { createSystemError } from "./callbacks.js";
+import type { FileJob, StepResult } from "./file-steps.js";
+import { fileThreadSource } from "./file-thread-source.js";
+import { accessFlags } from "./node-file.js";
+
+/** After this long without a message, an idle thread stops and a busy one counts as hung. */
+const quietMs = 1_000;
+
+interface Reply {
+  readonly id: number;
+  /** JSON, which is faster than a structured clone for many small objects. */
+  readonly results: string;
+  readonly content: Uint8Array;
+  readonly isSlow: boolean;
+}
+
+interface PendingJob {
+  readonly job: FileJob;
+  readonly resolve: (results: StepResult[]) => void;
+}
+
+/** A worker thread that runs file jobs. It keeps the process alive only while it has one. */
+export class FileThread {
+  /** Resolves once the thread runs, or has failed to start. */
+  readonly started: Promise<unknown>;
+  readonly #worker: Worker;
+  readonly #pending = new Map<number, PendingJob>();
+  #quietTimer: NodeJS.Timeout | undefined;
+  #nextId = 0;
+  #isStopped = false;
+  #isHung = false;
+  #isSlow = false;
+
+  /** @throws if the process cannot start a thread. */
+  constructor(onExit: () => void) {
+    // Bundlers try to resolve the argument of an imported `Worker` as a file.
+    const threads = process.getBuiltinModule("node:worker_threads");
+    // The application's preloaded modules must not run again, so the thread inherits no options.
+    const options = { eval: true, execArgv: [], env: {}, workerData: accessFlags };
+    this.#worker = new threads.Worker(fileThreadSource, options);
+    this.started = new Promise((resolve) => {
+      this.#worker.once("message", resolve).once("exit", resolve);
+    });
+    const error = createSystemError("EIO", "the file thread has stopped. Repeat the operation.");
+    this.#worker.on("message", (reply: Reply | null) => this.#receive(reply));
+    this.#worker.on("error", (cause) => {
+      error.cause = cause;
+    });
+    this.#worker.on("exit", () => {
+      this.#isStopped = true;
+      onExit();
+      for (const { job, resolve } of this.#pending.values())
+        resolve(job.sequences.map(() => ({ error })));
+    });
+  }
+
+  /**
+   * False if a call hangs, or if calls are slow, as on a network mount. The thread runs one call at
+   * a time, so libuv's pool is faster then.
+   */
+  get isResponsive(): boolean {
+    return !this.#isStopped && !this.#isHung && !this.#isSlow;
+  }
+
+  /** Requires {@link isResponsive}. */
+  run(job: FileJob): Promise<StepResult[]> {
+    if (this.#pending.size === 0) this.#quietTimer?.refresh();
+    this.#nextId += 1;
+    const id = this.#nextId;
+    const content = new Uint8Array(job.content ?? []);
+    const sequences = JSON.stringify(job.sequences);
+    this.#worker.postMessage({ id, sequences, content }, [content.buffer]);
+    this.#worker.ref();
+    return new Promise((resolve) => this.#pending.set(id, { job, resolve }));
+  }
+
+  /** @param reply - Null if the thread only reports progress. */
+  #receive(reply: Reply | null): void {
+    this.#isHung = false;
+    this.#quietTimer ??= setTimeout(() => this.#onQuiet(), quietMs).unref();
+    this.#quietTimer.refresh();
+    for (const { job } of this.#pending.values()) job.onWork();
+    if (reply !== null) {
+      const { job, resolve } = this.#pending.get(reply.id) as PendingJob;
+      this.#pending.delete(reply.id);
+      this.#isSlow = reply.isSlow;
+      job.content?.set(reply.content);
+      resolve(JSON.parse(reply.results));
+    }
+    if (this.#pending.size === 0) this.#worker.unref();
+  }
+
+  #onQuiet(): void {
+    this.#isHung = this.#pending.size > 0;
+    if (this.#isHung) return;
+    this.#isStopped = true;
+    void this.#worker.terminate();
+  }
+}
