@@ -1,11 +1,14 @@
+import type { Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import { createLocalError, createStorageError, getSystemCode } from "../errors.js";
 import { dirName } from "../name.js";
 import type { PartialFileStore } from "./partial-file-store.js";
 
-/** The errors of opening a directory. Its fsync has not started, so no entry was discarded. */
-const openErrorCodes: readonly string[] = ["ENOENT", "ENOTDIR", "EMFILE", "ENFILE"];
+/** Whether opening the directory failed. Its fsync has not started, so no entry was discarded. */
+const isOpenError = (error: unknown): boolean =>
+  (error as { syscall?: unknown }).syscall === "open" ||
+  ["ENOENT", "ENOTDIR", "EMFILE", "ENFILE"].includes(getSystemCode(error));
 
 interface UnsyncedEntry {
   /** The number of fsyncs that had failed before the entry was written. */
@@ -24,9 +27,12 @@ export class DirectorySyncer {
   readonly #fileSystem: FileSystem;
   readonly #unsynced = new Map<string, UnsyncedEntry>();
   readonly #partials: PartialFileStore;
+  readonly #linkLock: Semaphore;
+  readonly #running = new Map<Promise<void>, string>();
   #failures = 0;
 
-  constructor(fileSystem: FileSystem, partials: PartialFileStore) {
+  constructor(fileSystem: FileSystem, partials: PartialFileStore, linkLock: Semaphore) {
+    this.#linkLock = linkLock;
     this.#partials = partials;
     this.#fileSystem = fileSystem;
   }
@@ -38,14 +44,20 @@ export class DirectorySyncer {
     this.#unsynced.set(path, { failures, creator });
   }
 
+  /**
+   * Fsyncs a directory. The kernel may report lost entries to only one of several concurrent
+   * fsyncs, and that one may settle last. A success therefore counts once the others have settled.
+   */
   async sync(directory: string): Promise<void> {
     const covered = [...this.#unsynced].filter(([path]) => dirName(path) === directory);
-    try {
-      await this.#fileSystem.syncDirectory(directory);
-    } catch (error) {
-      if (!openErrorCodes.includes(getSystemCode(error))) this.#failures++;
+    const syncing = this.#fileSystem.syncDirectory(directory).catch((error: unknown) => {
+      if (!isOpenError(error)) this.#failures++;
       throw error;
-    }
+    });
+    this.#running.set(syncing, directory);
+    await syncing.finally(() => this.#running.delete(syncing));
+    const others = [...this.#running].filter(([, path]) => path === directory);
+    await Promise.allSettled(others.map(([other]) => other));
     for (const [path, entry] of covered)
       if (entry.failures === this.#failures && this.#unsynced.get(path) === entry)
         this.#unsynced.delete(path);
@@ -90,14 +102,17 @@ export class DirectorySyncer {
   /**
    * Writes a new directory's entry again, because other batches may have put files in it. None of
    * them was confirmed, so a crash between the renames loses nothing that a sender relies on.
+   * A link that took the vacant name would redirect their writes, so none is created meanwhile.
    */
   async #rewrite(path: string): Promise<void> {
+    await this.#linkLock.acquire(new AbortController().signal);
     const temporary = this.#partials.reserve(dirName(path), "directory");
     try {
       await this.#fileSystem.rename(path, temporary);
       await this.track(path, null, () => this.#fileSystem.rename(temporary, path));
     } finally {
       this.#partials.release(temporary);
+      this.#linkLock.release();
     }
   }
 
