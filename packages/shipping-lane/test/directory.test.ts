@@ -60,6 +60,13 @@ describe("on simulated disks", () => {
     expect(await harness.wait(harness.b.fileSystem.readDirectory("/in/out/s/t"))).toEqual([]);
   });
 
+  it("times out if a small file hangs", async () => {
+    const { harness, send } = await setUp();
+    harness.a.fileSystem.open = () => new Promise(() => undefined);
+    const options = { noProgressTimeoutMs: 1_000, filter: (path: string) => path === "a" };
+    await expect(send(options)).rejects.toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
+  });
+
   it("fsyncs a file that it skips", async () => {
     const { harness, send, expectDurable } = await setUp();
     await harness.wait(harness.b.fileSystem.makeDirectory("/in/out/s/t"));

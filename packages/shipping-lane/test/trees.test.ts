@@ -256,6 +256,17 @@ describe("on a real disk", () => {
     expect(filter.mock.calls).toEqual([["kept"], ["s"]]);
     expect(fs.readdirSync(at("in/d"))).toEqual(["kept"]);
   });
+
+  it("copies enough small files to use a thread, and replaces a changed one", async () => {
+    const { at, send } = await setUp();
+    for (let size = 0; size < 40; size++) fs.writeFileSync(at(`d/${size}`), content(size, size));
+    await send({});
+    expect(describeTree(at("in/d"))).toEqual(describeTree(at("d")));
+    fs.writeFileSync(at("d/7"), "changed");
+    await expect(send({})).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+    await send({ replace: true });
+    expect(describeTree(at("in/d"))).toEqual(describeTree(at("d")));
+  });
 });
 
 describe("on simulated disks", () => {

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Semaphore } from "@octopii/common";
 import type { File, FileAttributes, FileStats, FileSystem } from "@octopii/interfaces";
+import { type FileStep, runFileJob, type StepResult } from "@octopii/system";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import {
   createLocalError,
@@ -28,7 +29,7 @@ export interface Batch {
 }
 
 /** The dependencies of a batch's file work. All other inputs and outputs are plain data. */
-interface BatchContext {
+export interface BatchContext {
   readonly directories: Pick<DirectorySyncer, "track">;
   readonly fileSystem: FileSystem;
   /** Aborts when the transfer fails. */
@@ -85,10 +86,38 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
       plan.unchanged.push(path);
     });
   });
-  await forEachEntry(context, batch, fileConcurrency, async (entry, _path, at) => {
-    if (entry.size !== null) plan.needed[at] = await isFileNeeded(context, batch, entry);
+  if (batch.entries.every(({ size }) => size === null)) return plan;
+  const isUnused = await findUnusedPaths(context, batch);
+  const existing = new Map<Entry, number>();
+  for (const [at, entry] of batch.entries.entries()) {
+    if (entry.size === null) continue;
+    if (isUnused[at]) plan.needed[at] = true;
+    else existing.set(entry, at);
+  }
+  const entries = [...existing.keys()];
+  await forEachEntry(context, { ...batch, entries }, fileConcurrency, async (entry) => {
+    plan.needed[existing.get(entry) as number] = await isFileNeeded(context, batch, entry);
   });
   return plan;
+}
+
+/** Returns, for each entry, whether it is certain that nothing exists at its path. */
+export async function findUnusedPaths(context: BatchContext, batch: Batch): Promise<boolean[]> {
+  const sequences = batch.entries.map((entry): FileStep[] => [
+    ["expectUnused", resolveEntry(batch.root, entry)],
+  ]);
+  const results = await runBatchJob(context, batch, sequences);
+  return results.map(({ error }) => error === undefined);
+}
+
+/** Runs operations on the files of a batch. Never rejects. */
+export function runBatchJob(
+  { fileSystem, signal, onWork }: BatchContext,
+  { root }: Batch,
+  sequences: readonly FileStep[][],
+  content: Uint8Array = new Uint8Array(0),
+): Promise<StepResult[]> {
+  return runFileJob(fileSystem, { root, sequences, content, signal, onWork });
 }
 
 /**
@@ -98,7 +127,10 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
  */
 export function recheckParents(context: BatchContext, batch: Batch): Promise<void> {
   const checked = new Set<string>();
-  return forEachEntry(context, batch, 1, (entry) =>
+  // One entry stands for all its siblings.
+  const children = batch.entries.filter(({ path }) => path !== "");
+  const byParent = new Map(children.map((entry) => [dirName(entry.path), entry]));
+  return forEachEntry(context, { ...batch, entries: [...byParent.values()] }, 1, (entry) =>
     checkParents(context.fileSystem, batch.root, entry, checked),
   );
 }
@@ -306,8 +338,12 @@ async function hashFile(context: BatchContext, file: File, size: number): Promis
 
 function assertReplaceable({ replace, links }: Batch, path: string, stats: FileStats): void {
   if (!stats.isFile && !(links && stats.isSymbolicLink)) throw createObstacleError(path);
-  if (replace) return;
-  throw createLocalError(
+  if (!replace) throw createExistsError(path);
+}
+
+/** The error for an entry that may not be replaced. */
+export function createExistsError(path: string): LaneError {
+  return createLocalError(
     "OCTOPII_LANE_EXISTS",
     `${path} already exists. Choose another path or set the 'replace' option.`,
     "a file with that name already exists",
@@ -331,8 +367,8 @@ function ignoreUnsupported(error: unknown): void {
   if (!unsupportedCodes.includes(getSystemCode(error))) throw error;
 }
 
-/** Runs `work` for each entry, and names the entry in errors, also for the sender. */
-export function forEachEntry(
+/** Runs `work` for each entry, and names the entry in errors. */
+function forEachEntry(
   { signal, onWork }: BatchContext,
   { root, entries }: Batch,
   limit: number,
@@ -343,12 +379,17 @@ export function forEachEntry(
     const path = resolveEntry(root, entry);
     await work(entry, path, index).catch((cause: unknown) => {
       signal.throwIfAborted();
-      const error = cause instanceof LaneError ? cause : createStorageError(path, "save", cause);
-      const reason = `${String(error.details.reason)}: '${entry.path}'`;
-      throw withDetails(error, { reason, relativePath: entry.path });
+      throw createEntryError(entry, path, cause);
     });
     onWork();
   });
+}
+
+/** Returns an error that names the entry, also for the sender. */
+export function createEntryError(entry: Entry, path: string, cause: unknown): unknown {
+  const error = cause instanceof LaneError ? cause : createStorageError(path, "save", cause);
+  const reason = `${String(error.details.reason)}: '${entry.path}'`;
+  return withDetails(error, { reason, relativePath: entry.path });
 }
 
 /** Returns the path of an entry on the receiver. */

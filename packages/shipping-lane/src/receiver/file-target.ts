@@ -1,4 +1,4 @@
-import type { File, FileAttributes, FileSystem, Logger } from "@octopii/interfaces";
+import type { File, FileAttributes, FileStats, FileSystem, Logger } from "@octopii/interfaces";
 import {
   createLocalError,
   createStorageError,
@@ -24,6 +24,10 @@ const interruptions: readonly LaneErrorCode[] = ["OCTOPII_LANE_INTERRUPTED", "OC
 
 /** The errors of file systems that do not store attributes, such as FAT. */
 export const unsupportedCodes: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS"];
+
+/** Whether a file may be published as it is, after setting its attributes failed with `error`. */
+export const mayKeepAttributes = (staged: FileStats, allowed: number, error: unknown): boolean =>
+  (staged.permissions & ~allowed) === 0 && unsupportedCodes.includes(getSystemCode(error));
 
 /** Constructor options of {@link FileTarget}. */
 export interface FileTargetOptions {
@@ -162,8 +166,7 @@ export class FileTarget implements Target {
       if (!staged.isFile) throw createStorageError(temporary, "publish", { code: "ESTALE" });
       const permissions = (attributes ?? staged).permissions & allowed;
       await file.setAttributes({ ...attributes, permissions }).catch((err: unknown) => {
-        const isTooWide = (staged.permissions & ~allowed) !== 0;
-        if (isTooWide || !unsupportedCodes.includes(getSystemCode(err))) throw err;
+        if (!mayKeepAttributes(staged, allowed, err)) throw err;
         logger.warn({ path, err }, "Failed to preserve the attributes of a file");
       });
     });
@@ -173,9 +176,7 @@ export class FileTarget implements Target {
     const { temporary, basis, partials } = this.#options;
     await partials.remove(temporary);
     await basis?.remove();
-    // On a full disk, new transfers take priority over partial files.
-    const isFull = reason instanceof LaneError && getSystemCode(reason.cause ?? {}) === "ENOSPC";
-    if (isFull) await partials.clear(dirName(temporary)).catch(() => undefined);
+    await partials.clearIfFull(dirName(temporary), reason);
   }
 
   async #run(action: string, operation: () => Promise<void>): Promise<void> {

@@ -1,10 +1,9 @@
-import { toHex } from "@octopii/common";
+import { createHash } from "node:crypto";
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { getSystemCode } from "../errors.js";
+import { getSystemCode, LaneError } from "../errors.js";
 import { baseName, dirName, temporaryPrefix } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
-import { computeDigest } from "../protocol/frames.js";
 
 /** Per directory. Enough to resume every transfer in progress at shutdown, by default. */
 const maxPartialFiles = 128;
@@ -49,7 +48,7 @@ export class PartialFileStore {
    */
   computeKey({ cluster, name, nodeId }: PeerIdentity, path: string): string {
     const text = JSON.stringify([cluster, name, nodeId, baseName(path)]);
-    return toHex(computeDigest(new TextEncoder().encode(text))).slice(0, 32);
+    return createHash("sha256").update(text).digest("hex").slice(0, 32);
   }
 
   /** Returns the partial file with the given key, or null. Never rejects. */
@@ -108,6 +107,12 @@ export class PartialFileStore {
     let removed = 0;
     for (const path of await this.#list(directory)) if (await this.remove(path)) removed += 1;
     return removed;
+  }
+
+  /** Clears a directory if `reason` is a full disk, because new transfers take priority. */
+  async clearIfFull(directory: string, reason: unknown): Promise<void> {
+    const isFull = reason instanceof LaneError && getSystemCode(reason.cause ?? {}) === "ENOSPC";
+    if (isFull) await this.clear(directory).catch(() => undefined);
   }
 
   /** Like {@link clear}, including subdirectories. Does not follow links. */
@@ -181,7 +186,7 @@ export class PartialFileStore {
 
   #newPath(directory: string, key: string): string {
     const { clock, random } = this.#dependencies;
-    const suffix = `${Math.floor(clock.wallTime())}-${toHex(random.bytes(12))}`;
+    const suffix = `${Math.floor(clock.wallTime())}-${Buffer.from(random.bytes(12)).toString("hex")}`;
     return joinPath(directory, `${temporaryPrefix}1-${key}-${suffix}`);
   }
 

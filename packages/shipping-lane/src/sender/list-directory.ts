@@ -1,4 +1,5 @@
 import { onAbort } from "@octopii/common";
+import type { FileStats } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import type { ResolvedDependencies } from "../dependencies.js";
 import { LaneError } from "../errors.js";
@@ -6,9 +7,12 @@ import { foldName, temporaryPrefix } from "../name.js";
 import type { Entry } from "../protocol/frames.js";
 import type { SendDirectoryOptions, SkippedEntry } from "../transfer.js";
 import { inspectPath, type SourceLimits } from "./file-source.js";
+import { statFiles } from "./small-files.js";
 
 /** Bounds the memory of a listing. */
 const maxEntries = 1_000_000;
+/** Bounds the time for which the results of one job block the event loop. */
+const maxPathsPerJob = 1_024;
 
 /** An entry as it was listed. */
 export interface SourceEntry extends Entry {
@@ -39,7 +43,7 @@ export async function listDirectory(
 ): Promise<Listing> {
   const entries: SourceEntry[] = [];
   const skipped: SkippedEntry[] = [];
-  const found: Child[] = [{ path: "", round: 0 }];
+  const found: Child[] = [];
   const visit = async (child: Child): Promise<void> => {
     const { path } = child;
     const isRoot = path === "";
@@ -51,15 +55,7 @@ export async function listDirectory(
       skipped.push({ path, reason: "special-file" });
       return;
     }
-    // The copy has no sticky bit, so anyone who could write to it could replace others' files.
-    const mask = stats.isDirectory && stats.isSticky ? 0o755 : 0o777;
-    entries.push({
-      ...child,
-      size: stats.isFile ? stats.size : null,
-      attributes: { permissions: stats.permissions & mask, modifiedAtMs: stats.modifiedAtMs },
-      version: stats.version,
-      ...(target !== undefined && { target }),
-    });
+    entries.push(createEntry(child, stats, target));
     const included: string[] = [];
     for (const name of children) {
       const next = isRoot ? name : `${path}/${name}`;
@@ -67,18 +63,40 @@ export async function listDirectory(
       if (name.startsWith(temporaryPrefix)) skipped.push({ path: next, reason: "partial-file" });
       else included.push(next);
     }
-    if (found.length + included.length > maxEntries)
+    if (found.length + included.length >= maxEntries)
       throw createSourceError(
         `${root} has more than ${maxEntries} entries. Send its subdirectories separately.`,
       );
     for (const sibling of markCollisions(included)) found.push(sibling);
   };
+  await visit({ path: "", round: 0 });
   for (let visited = 0; visited < found.length; ) {
-    const level = found.slice(visited);
-    visited = found.length;
-    await forEachConcurrently(level, fileConcurrency, visit);
+    const children = found.slice(visited, visited + maxPathsPerJob);
+    visited += children.length;
+    const results = await statFiles({ dependencies, root, limits }, children);
+    const others: Child[] = [];
+    for (const [at, child] of children.entries()) {
+      const stats = results[at]?.stats;
+      if (stats?.isFile) entries.push(createEntry(child, stats, undefined));
+      else others.push(child);
+    }
+    await forEachConcurrently(others, fileConcurrency, visit);
   }
   return { entries, skipped };
+}
+
+function createEntry(child: Child, stats: FileStats, target: string | undefined): SourceEntry {
+  // The copy has no sticky bit, so anyone who could write to it could replace others' files.
+  const mask = stats.isDirectory && stats.isSticky ? 0o755 : 0o777;
+  return {
+    path: child.path,
+    round: child.round,
+    ...(child.mayCollide && { mayCollide: true }),
+    size: stats.isFile ? stats.size : null,
+    attributes: { permissions: stats.permissions & mask, modifiedAtMs: stats.modifiedAtMs },
+    version: stats.version,
+    ...(target !== undefined && { target }),
+  };
 }
 
 /** A filter that hangs must not prevent the cancellation of the call. */

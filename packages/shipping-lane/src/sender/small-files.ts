@@ -1,0 +1,113 @@
+import { orAborted } from "@octopii/common";
+import { type FileJob, type FileStep, runFileJob, type StepResult } from "@octopii/system";
+import type { ResolvedDependencies } from "../dependencies.js";
+import { getSystemCode, withDetails } from "../errors.js";
+import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import {
+  createChangedError,
+  createFileError,
+  createSizeError,
+  createTimeoutError,
+  type SourceLimits,
+} from "./file-source.js";
+
+/** A directory that is being sent. */
+export interface SourceTree {
+  readonly dependencies: ResolvedDependencies;
+  readonly root: string;
+  readonly limits: SourceLimits;
+}
+
+interface ListedFile {
+  readonly path: string;
+  readonly size: number | null;
+  readonly version: string;
+}
+
+/**
+ * Returns the content of each file.
+ * @throws {LaneError} `SOURCE_FAILED`, `SOURCE_CHANGED`, `INTERRUPTED`
+ */
+export async function readFiles(
+  tree: SourceTree,
+  files: readonly ListedFile[],
+): Promise<Uint8Array[]> {
+  const starts: number[] = [];
+  let end = 0;
+  const sequences = files.map(({ path, size, version }): FileStep[] => {
+    const start = end;
+    starts.push(start);
+    // Generated files, such as those in /proc, report a size of 0. Reading a byte detects them.
+    end += Math.max(size ?? 0, 1);
+    return [
+      ["open", `${tree.root}/${path}`, "read"],
+      ["expectVersion", version],
+      ["read", start, end],
+    ];
+  });
+  const content = new Uint8Array(end);
+  const results = await runSourceJob(tree, sequences, content);
+  return files.map(({ path, size }, at) => {
+    const { error, bytesRead } = results[at] as StepResult;
+    if (error === undefined && bytesRead === size)
+      return new Uint8Array(content.buffer, starts[at], size);
+    if (error !== undefined || size !== 0) throw createReadError(tree, path, error, ["ECHANGED"]);
+    throw withDetails(createSizeError(`${tree.root}/${path}`), { relativePath: path });
+  });
+}
+
+/** Checks that each path still has its listed version. Fails like {@link readFiles}. */
+export async function assertFilesUnchanged(
+  tree: SourceTree,
+  files: readonly ListedFile[],
+): Promise<void> {
+  const results = await statFiles(tree, files);
+  for (const [at, { path, version }] of files.entries()) {
+    const { error, stats } = results[at] as StepResult;
+    if (stats?.version !== version) throw createReadError(tree, path, error, ["ENOENT", "ENOTDIR"]);
+  }
+}
+
+/**
+ * Describes each path, without following links.
+ * @throws {LaneError} `INTERRUPTED`
+ */
+export function statFiles(
+  tree: SourceTree,
+  files: readonly Pick<ListedFile, "path">[],
+): Promise<StepResult[]> {
+  const sequences = files.map(({ path }): FileStep[] => [["stat", `${tree.root}/${path}`, false]]);
+  return runSourceJob(tree, sequences, new Uint8Array(0));
+}
+
+/** Runs a job, and stops waiting for it on an abort or when it makes no progress. */
+async function runSourceJob(
+  { dependencies, root, limits }: SourceTree,
+  sequences: FileJob["sequences"],
+  content: Uint8Array,
+): Promise<StepResult[]> {
+  const { signal, timeoutMs } = limits;
+  let watchdog: ProgressWatchdog | undefined;
+  const running = new Promise<StepResult[]>((resolve, reject) => {
+    watchdog = new ProgressWatchdog(dependencies, timeoutMs, () =>
+      reject(createTimeoutError("read files in", root, timeoutMs)),
+    );
+    const onWork = (): void => watchdog?.recordProgress();
+    const job = { root, sequences, content, mayHang: true, signal, onWork };
+    runFileJob(dependencies.fileSystem, job).then(resolve, reject);
+  });
+  return orAborted(running, signal).finally(() => watchdog?.stop());
+}
+
+/** Reports a changed file if `cause` is absent or has one of `changeCodes`. */
+function createReadError(
+  { root }: SourceTree,
+  relativePath: string,
+  cause: unknown,
+  changeCodes: readonly string[],
+): unknown {
+  const path = `${root}/${relativePath}`;
+  const isChanged = cause === undefined || changeCodes.includes(getSystemCode(cause));
+  const error = isChanged ? createChangedError(path) : createFileError("open", path, cause);
+  return withDetails(error, { relativePath });
+}
