@@ -54,7 +54,7 @@ async function measureSmallFiles(
     if (rsync) peer.samples.push(await rsync.copy(`${from}/`, `${from}-rsync-${round}`, ["-rpt"]));
   }
   const name = "shipping-lane/small-files";
-  return [createRow({ name, unit: "ms", better: "less", samples, peer, goalRatio: 1.25 })];
+  return [createRow({ name, unit: "ms", better: "less", samples, peer, goalRatio: 0.8 })];
 }
 
 async function measureLargeFile(
@@ -81,6 +81,7 @@ async function measureLargeFile(
       better: "more",
       samples: reports.map(({ durationMs }) => toSpeed(durationMs)),
       peer,
+      goalRatio: 1,
     }),
     createRow({
       name: "shipping-lane/large-file-extra-memory",
