@@ -145,6 +145,9 @@ export interface StateMachine<Result> {
    * Applies committed commands in order and returns one result for each. To reject a command,
    * return a result that says so. A throw or a rejected promise is treated as a bug: the node stops
    * without counting any of the batch as applied, so nothing is lost.
+   *
+   * To yield between slow commands, the node passes a batch in parts of 1 to 32 commands, unless
+   * the previous call waited for I/O.
    * @param commands - must not be modified. `data` may be a view of a whole network frame, so copy
    *   small parts that you keep.
    * @param onProgress - call it during a slow batch, so that it is not reported as stalled.
@@ -153,6 +156,24 @@ export interface StateMachine<Result> {
     commands: readonly Entry[],
     onProgress?: () => void,
   ): readonly Result[] | Promise<readonly Result[]>;
+  /**
+   * Called instead of {@link apply}, with a whole batch. Implement it if each call has a high fixed
+   * cost, such as a synchronous transaction. Returns the results of the commands that it applied,
+   * at least the first. The node passes the others again in a later turn of the event loop.
+   * @param shouldYield - call it before each command, or every few, and stop if it returns true.
+   *   The first call starts the `maxApplyMs` timer and returns false.
+   */
+  applySome?(
+    commands: readonly Entry[],
+    shouldYield: () => boolean,
+    onProgress: () => void,
+  ): readonly Result[] | Promise<readonly Result[]>;
+  /**
+   * Called after each batch. Returns the milliseconds that it adds to a restart, which count toward
+   * `snapshotApplyMs`: for example 0 if the state is persistent. Default: `applyMs`.
+   * @param applyMs - how long the batch took to apply.
+   */
+  estimateReplayMs?(applyMs: number): number;
   /**
    * Receives the membership entries of a batch, in order, after `apply`. Use it to record the
    * context of a change, such as an address. A throw stops the node, as in `apply`.

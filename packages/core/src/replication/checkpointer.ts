@@ -143,15 +143,19 @@ export class Checkpointer {
   }
 
   /** Call before a batch is applied. Returns a promise if the batch must wait for the disk. */
-  beforeApply(commands: readonly Entry[]): Promise<void> | null {
+  beforeApply(): Promise<void> | null {
     const mustWait = !this.#persistence.concurrent || this.#pendingBytes >= maxPendingBytes;
     const running = mustWait ? this.#persisting : null;
-    if (running !== null) return running.then(() => this.beforeApply(commands) ?? undefined);
+    if (running !== null) return running.then(() => this.beforeApply() ?? undefined);
     this.#isApplying = true;
+    return null;
+  }
+
+  /** Call with the commands of a batch, before {@link afterApply}. */
+  countApplied(commands: readonly Entry[]): void {
     const bytes = commands.reduce((sum, { data }) => sum + data.length, 0);
     this.#pendingBytes += bytes;
     this.#bytesSinceSnapshot += bytes;
-    return null;
   }
 
   /** Call when the state matches the entry at `index`. */

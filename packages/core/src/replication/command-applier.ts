@@ -40,6 +40,15 @@ export interface ApplyWork {
   readonly replay?: AbortSignal;
   /** Called after each asynchronous command. */
   readonly onProgress?: (() => void) | undefined;
+  readonly shouldYield?: () => boolean;
+  /** Set when `shouldYield` has ended the work early. */
+  hasYielded?: boolean;
+}
+
+/** Reads the clock before the commands 0, 1, 2 and 4, and then only before every eighth. */
+function isSliceOver({ commands, results: { length }, shouldYield }: ApplyWork): boolean {
+  const isCheckDue = length <= 2 || length === 4 || length % 8 === 0;
+  return isCheckDue && commands.length > 1 && shouldYield?.() === true;
 }
 
 /**
@@ -111,6 +120,10 @@ export class CommandApplier {
   #applyEach(work: ApplyWork, awaitsLeft = maxAsyncBatchCommands): void | Promise<void> {
     const { commands, results } = work;
     while (results.length < commands.length && awaitsLeft > 0 && !this.#isDigestDue) {
+      if (isSliceOver(work)) {
+        work.hasYielded = true;
+        return;
+      }
       const entry = commands[results.length] as Entry;
       const envelope = decodeEnvelope(entry.data);
       if (work.replay === undefined) {

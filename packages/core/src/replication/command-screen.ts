@@ -10,10 +10,16 @@ import type { ApplyResult } from "./apply-result.js";
 import { plainView } from "./command-applier.js";
 import type { SessionTable } from "./session-table.js";
 
+/** How long screening may block the event loop: half of the default heartbeat interval. */
+const sliceMs = 50;
+
 /**
  * Passes proposals through a {@link Screened} hook, which must see the commands that `apply`
  * will see. After an election or a failed proposal those are unknown, so callers retry until the
  * leader has applied its whole log.
+ *
+ * The hook runs the command, so a burst of slow ones would delay heartbeats until the leader is
+ * deposed. After {@link sliceMs}, proposals therefore wait for the next turn, in order.
  */
 export class CommandScreen {
   readonly #screen: Screened[typeof screenKey] | undefined;
@@ -22,6 +28,9 @@ export class CommandScreen {
   readonly #pending = new Set<unknown>();
   /** The term in which the pending proposals are exactly the unapplied ones; 0 for none. */
   #exactTerm = 0;
+  readonly #waiting = new Set<() => void>();
+  #sliceSpentMs = 0;
+  #elapsedMs = 0;
 
   constructor(machine: StateMachine & Partial<Screened>, sessions: SessionTable) {
     this.#screen = machine[screenKey];
@@ -33,15 +42,64 @@ export class CommandScreen {
     raft: RaftNode<ApplyResult>,
     data: Uint8Array,
     limits: AttemptLimits,
-    { scheduler, logger }: BaseDependencies,
+    deps: BaseDependencies,
   ): Promise<ApplyResult> {
-    if (this.#screen === undefined) return raft.propose(data, { ...limits, copy: false });
+    const screen = this.#screen;
+    if (screen === undefined) return raft.propose(data, { ...limits, copy: false });
+    const { signal, timeoutMs } = limits;
+    signal?.throwIfAborted();
+    const waitMs = Math.min(timeoutMs, maxCallTimeoutMs);
+    const submit = (): Promise<ApplyResult> => this.#submit(screen, raft, data, limits, deps);
+    let start: (() => void) | undefined;
+    const proposed =
+      this.#sliceSpentMs < sliceMs && this.#waiting.size === 0
+        ? submit()
+        : new Promise<ApplyResult>((resolve) => {
+            const submitAsync = async (): Promise<ApplyResult> => submit();
+            start = () => resolve(submitAsync());
+            this.#waiting.add(start);
+          });
+    const limited = settlesWithin(proposed, waitMs, deps.scheduler).then((isSettled) => {
+      if (isSettled) return proposed;
+      if (start !== undefined && this.#waiting.has(start)) {
+        this.#waiting.delete(start);
+        const message = `The command waited ${Math.round(waitMs)} ms for earlier ones, and was not run. Send fewer commands at once, or raise timeoutMs.`;
+        throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "failed" });
+      }
+      const message = `The command was not applied within ${Math.round(waitMs)} ms, but may still be.`;
+      throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
+    });
+    return signal === undefined ? limited : orAborted(limited, signal);
+  }
+
+  /** Returns the time spent screening since the previous call. */
+  takeElapsedMs(): number {
+    const elapsedMs = this.#elapsedMs;
+    this.#elapsedMs = 0;
+    return elapsedMs;
+  }
+
+  #startSlice(): void {
+    this.#sliceSpentMs = 0;
+    for (const start of this.#waiting) {
+      this.#waiting.delete(start);
+      start();
+      if (this.#sliceSpentMs >= sliceMs) return;
+    }
+  }
+
+  #submit(
+    screen: Screened[typeof screenKey],
+    raft: RaftNode<ApplyResult>,
+    data: Uint8Array,
+    limits: AttemptLimits,
+    { clock, scheduler, logger }: BaseDependencies,
+  ): Promise<ApplyResult> {
     const { role, currentTerm, appliedIndex, lastIndex } = raft.status();
     // Raft rejects these. A candidate, however, may lead by the time that Raft takes the proposal.
     if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
       return raft.propose(data, limits);
-    const { signal, timeoutMs } = limits;
-    signal?.throwIfAborted();
+    limits.signal?.throwIfAborted();
     const isIdle = this.#pending.size === 0;
     if (role === "leader" && isIdle && appliedIndex === lastIndex) this.#exactTerm = currentTerm;
     const envelope = decodeEnvelope(data);
@@ -53,27 +111,22 @@ export class CommandScreen {
     }
     let entry = data;
     if ("command" in envelope) {
+      const startedAt = clock.now();
       const header = data.subarray(0, data.length - envelope.command.length);
       // Log only the header of a command that is a duplicate or has no open session. A pending
       // entry may open that session, and the command would then be applied unscreened.
       entry =
         inSession && !this.#sessions.isNew(envelope)
           ? header
-          : concatBytes([header, this.#screen(plainView(envelope.command), isIdle, logger)]);
+          : concatBytes([header, screen(plainView(envelope.command), isIdle, logger)]);
+      const elapsedMs = clock.now() - startedAt;
+      this.#elapsedMs += elapsedMs;
+      this.#sliceSpentMs += elapsedMs;
+      if (this.#sliceSpentMs >= sliceMs) scheduler.nextTurn(() => this.#startSlice());
     }
     // Do not give Raft the caller's timeout or signal. It would drop the command, although later
     // ones were screened on its result.
-    const proposed = this.#track(
-      key,
-      raft.propose(entry, { timeoutMs: maxCallTimeoutMs, copy: false }),
-    );
-    const waitMs = Math.min(timeoutMs, maxCallTimeoutMs);
-    const limited = settlesWithin(proposed, waitMs, scheduler).then((isSettled) => {
-      if (isSettled) return proposed;
-      const message = `The command was not applied within ${Math.round(waitMs)} ms, but may still be.`;
-      throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
-    });
-    return signal === undefined ? limited : orAborted(limited, signal);
+    return this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs, copy: false }));
   }
 
   async #track(key: unknown, proposed: Promise<ApplyResult>): Promise<ApplyResult> {

@@ -214,12 +214,13 @@ export class ReplicatedStateMachine {
   /** Returns the state machine interface that `@octopii/raft` drives. */
   forRaft(): RaftStateMachine<ApplyResult> {
     const machine: RaftStateMachine<ApplyResult> = {
-      apply: (commands, onProgress) => {
-        const work: ApplyWork = { commands, results: [], onProgress };
-        return (
-          this.#checkpointer?.beforeApply(commands)?.then(() => this.#apply(work)) ??
-          this.#apply(work)
-        );
+      apply: (commands, onProgress) => this.#begin({ commands, results: [], onProgress }),
+      applySome: (commands, shouldYield, onProgress) =>
+        this.#begin({ commands, results: [], onProgress, shouldYield, hasYielded: false }),
+      estimateReplayMs: (applyMs) => {
+        // The leader reuses the results of its screening, but a replay has to compute them.
+        const totalMs = applyMs + this.screen.takeElapsedMs();
+        return this.#checkpointer === null && this.isWorking ? totalMs : 0;
       },
       onApplied: (index, term) => {
         this.#checkpointer?.afterApply(index, term);
@@ -239,12 +240,18 @@ export class ReplicatedStateMachine {
     };
   }
 
+  #begin(work: ApplyWork): ApplyResult[] | Promise<ApplyResult[]> {
+    return this.#checkpointer?.beforeApply()?.then(() => this.#apply(work)) ?? this.#apply(work);
+  }
+
   #apply(work: ApplyWork): ApplyResult[] | Promise<ApplyResult[]> {
-    while (work.results.length < work.commands.length) {
+    while (work.results.length < work.commands.length && !work.hasYielded) {
       const pending = this.damage.pause ?? this.#applyNext(work);
       if (pending !== undefined) return pending.then(() => this.#apply(work));
     }
-    this.nonces.extend(work.commands);
+    const applied = work.hasYielded ? work.commands.slice(0, work.results.length) : work.commands;
+    this.#checkpointer?.countApplied(applied);
+    this.nonces.extend(applied);
     return work.results;
   }
 

@@ -11,7 +11,7 @@ export async function addAddressBook<Result>(
   book: AddressBook,
   snapshots: SnapshotStorage,
   onChange: () => void,
-): Promise<Required<StateMachine<Result>>> {
+): Promise<StateMachine<Result> & Required<Omit<StateMachine<Result>, "applySome">>> {
   async function read(chunks: Chunks, restore?: (rest: Chunks) => unknown): Promise<void> {
     const reader = new ChunkReader(chunks);
     try {
@@ -27,6 +27,8 @@ export async function addAddressBook<Result>(
   if (newest) await read(snapshots.read(0, newest.index));
   return {
     apply: (commands, onProgress) => machine.apply(commands, onProgress),
+    ...(machine.applySome && { applySome: machine.applySome.bind(machine) }),
+    estimateReplayMs: (applyMs) => machine.estimateReplayMs?.(applyMs) ?? applyMs,
     onApplied: (index, term) => machine.onApplied?.(index, term),
     membershipApplied(entries) {
       if (book.applyChanges(entries)) onChange();

@@ -19,7 +19,7 @@ export interface FetchedEntries {
 
 /** Reports that the state machine has applied the last {@link ApplyRange}. */
 export interface Applied {
-  /** Everything up to here was applied. */
+  /** Everything up to here was applied. The core outputs any rest of the range again. */
   readonly index: Index;
   /**
    * The applied `configuration` and `bootstrap` entries, in order (invariant: membership takes

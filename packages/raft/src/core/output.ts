@@ -11,8 +11,7 @@ import type { RaftState } from "./raft-state.js";
 const nothing: readonly never[] = [];
 
 /**
- * The maximum number of entries per apply batch. A synchronous state machine blocks the event loop,
- * including heartbeats: 10 ms per batch at 10 µs per command. An asynchronous one counts as stalled
+ * The maximum number of entries per apply batch. An asynchronous state machine counts as stalled
  * if a batch exceeds `stallTimeouts`. Batches larger than a few hundred entries are no faster.
  */
 const maxApplyEntries = 1_024;

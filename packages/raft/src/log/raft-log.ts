@@ -207,6 +207,8 @@ export class RaftLog {
     if (this.restoringIndex !== 0) return;
     if (index > this.applyingIndex)
       failInvariant(`applied index ${index} is beyond the applying index ${this.applyingIndex}`);
+    // The rest of a partly applied range is output again.
+    this.applyingIndex = index;
     if (index < this.appliedIndex) failInvariant(`applied ${index} after ${this.appliedIndex}`);
     this.appliedIndex = index;
     this.shrinkCache(Math.min(this.appliedIndex, this.durableIndex));

@@ -1,7 +1,11 @@
 import { isThenable } from "@octopii/common";
+import type { Clock } from "@octopii/interfaces";
 import type { ApplyRange } from "../core/input-output.js";
 import type { LogStorage, StateMachine } from "../interfaces.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
+import { ApplySlicer, describeResults } from "./apply-slicer.js";
+import type { ResolvedDependencies } from "./node-dependencies.js";
+import type { RaftNodeConfig } from "./node-options.js";
 
 /** Callbacks of the {@link Applier}. */
 export interface ApplierEvents<Result> {
@@ -11,15 +15,18 @@ export interface ApplierEvents<Result> {
    * @returns `undefined` if it is already durable.
    */
   persistCommit(): Promise<void> | undefined;
-  /** @param results - one for each of the commands among `entries`, in order. */
-  applied(entries: readonly Entry[], results: readonly Result[]): void;
+  /**
+   * @param results - one for each of the commands among `entries`, in order.
+   * @param elapsedMs - how long the state machine took.
+   */
+  applied(entries: readonly Entry[], results: readonly Result[], elapsedMs: number): void;
   /** Part of a long range or a restore is done. */
   readonly progressed: () => void;
   /**
-   * A whole range is applied.
+   * A range is applied up to `to`. The core outputs the rest again.
    * @param configurations - its membership entries.
    */
-  finished(range: ApplyRange, configurations: readonly Entry[]): void;
+  finished(range: ApplyRange, to: Index, configurations: readonly Entry[]): void;
   /** The state machine has restored the snapshot. */
   restored(snapshot: SnapshotMetadata): void;
   failed(error: unknown): void;
@@ -32,6 +39,8 @@ export interface ApplierEvents<Result> {
 export class Applier<Result> {
   readonly #stateMachine: StateMachine<Result>;
   readonly #storage: LogStorage;
+  readonly #clock: Clock;
+  readonly #slicer: ApplySlicer<Result>;
   readonly #group: GroupId;
   readonly #maxBatchBytes: number;
   readonly #events: ApplierEvents<Result>;
@@ -43,16 +52,17 @@ export class Applier<Result> {
   #stopped = false;
 
   constructor(
-    stateMachine: StateMachine<Result>,
-    storage: LogStorage,
+    dependencies: ResolvedDependencies<Result>,
     group: GroupId,
-    maxBatchBytes: number,
+    config: RaftNodeConfig,
     events: ApplierEvents<Result>,
   ) {
-    this.#stateMachine = stateMachine;
-    this.#storage = storage;
+    this.#stateMachine = dependencies.stateMachine;
+    this.#storage = dependencies.storage;
+    this.#clock = dependencies.clock;
+    this.#slicer = new ApplySlicer(dependencies, config.maxApplyMs, events.progressed);
     this.#group = group;
-    this.#maxBatchBytes = maxBatchBytes;
+    this.#maxBatchBytes = config.maxApplyBytes;
     this.#events = events;
   }
 
@@ -69,7 +79,7 @@ export class Applier<Result> {
     return this.#appliedIndex;
   }
 
-  /** Applies `range`. The core outputs the next range only after this one has finished. */
+  /** Applies `range` or a prefix. The core outputs the next range only after that has finished. */
   start(range: ApplyRange): void {
     const { entries } = range;
     const configurations: Entry[] = [];
@@ -103,7 +113,7 @@ export class Applier<Result> {
   }
 
   #finished(range: ApplyRange, configurations: readonly Entry[]): void {
-    if (!this.#stopped) this.#events.finished(range, configurations);
+    if (!this.#stopped) this.#events.finished(range, this.#appliedIndex, configurations);
   }
 
   /** Delays applying and restoring until the returned function is called. */
@@ -162,7 +172,7 @@ export class Applier<Result> {
     const settled = this.#running;
   }
 
-  /** @returns whether all of the range was applied. */
+  /** @returns false if the range was abandoned. */
   async #applyStored(range: ApplyRange, configurations: Entry[]): Promise<boolean> {
     let from = range.from;
     while (from <= range.to) {
@@ -175,51 +185,70 @@ export class Applier<Result> {
       await this.#apply(entries, configurations);
       from += entries.length;
       this.#events.progressed();
+      if (this.#appliedIndex < from - 1) break;
     }
     return true;
   }
 
   /** Returns a promise only if there is something to wait for. */
   #apply(entries: readonly Entry[], configurations: Entry[]): void | Promise<void> {
-    if (entries.every(isCommand)) return this.#applyTo(entries, entries);
-    for (const entry of entries) if (changesMembership(entry)) configurations.push(entry);
+    if (entries.every(isCommand)) return this.#applyTo(entries, entries, configurations);
     const commands = entries.filter(isCommand);
     const persisted = entries.some(changesMembership) ? this.#events.persistCommit() : undefined;
     return persisted === undefined
-      ? this.#applyTo(entries, commands)
-      : persisted.then(() => (this.#stopped ? undefined : this.#applyTo(entries, commands)));
+      ? this.#applyTo(entries, commands, configurations)
+      : persisted.then(() =>
+          this.#stopped ? undefined : this.#applyTo(entries, commands, configurations),
+        );
   }
 
-  #applyTo(entries: readonly Entry[], commands: readonly Entry[]): void | Promise<void> {
-    // Pass a copy, because the array belongs to the log.
-    const pending =
-      commands.length === 0
-        ? []
-        : this.#stateMachine.apply(commands.slice(), this.#events.progressed);
-    if (!isThenable(pending)) return this.#applied(entries, commands, pending);
-    return pending.then((results) => this.#applied(entries, commands, results));
+  #applyTo(
+    entries: readonly Entry[],
+    commands: readonly Entry[],
+    configurations: Entry[],
+  ): void | Promise<void> {
+    const startedAt = this.#clock.now();
+    const pending = commands.length === 0 ? [] : this.#slicer.apply(commands);
+    const finish = (results: readonly Result[]): void => {
+      const applied = getAppliedPrefix(entries, commands, results);
+      this.#applied(applied, results, configurations, this.#clock.now() - startedAt);
+    };
+    return isThenable(pending) ? pending.then(finish) : finish(pending);
   }
 
   #applied(
     entries: readonly Entry[],
-    commands: readonly Entry[],
     results: readonly Result[],
+    configurations: Entry[],
+    elapsedMs: number,
   ): void {
-    if (results?.length !== commands.length) {
-      const received = Array.isArray(results) ? `${results.length} results` : String(results);
-      throw new Error(
-        `apply() must return an array with one result per command, but it returned ${received} for ${commands.length} commands.`,
-      );
+    if (results.length < entries.length && entries.some(changesMembership)) {
+      const changes = entries.filter(changesMembership);
+      configurations.push(...changes);
+      this.#stateMachine.membershipApplied?.(changes);
     }
-    if (commands.length < entries.length && entries.some(changesMembership))
-      this.#stateMachine.membershipApplied?.(entries.filter(changesMembership));
     const last = entries.at(-1);
     if (last !== undefined) {
       this.#appliedIndex = last.index;
       this.#stateMachine.onApplied?.(last.index, last.term);
     }
-    if (!this.#stopped) this.#events.applied(entries, results);
+    if (!this.#stopped) this.#events.applied(entries, results, elapsedMs);
   }
+}
+
+/** Returns the entries before the first command that has no result. */
+function getAppliedPrefix(
+  entries: readonly Entry[],
+  commands: readonly Entry[],
+  results: readonly unknown[],
+): readonly Entry[] {
+  if (results?.length === commands.length) return entries;
+  const next = results?.length > 0 ? commands[results.length] : undefined;
+  if (next === undefined)
+    throw new Error(
+      `applySome() must return an array of 1 to ${commands.length} results, but it returned ${describeResults(results)}.`,
+    );
+  return entries.slice(0, entries.indexOf(next));
 }
 
 const changesMembership = ({ kind }: Entry): boolean =>

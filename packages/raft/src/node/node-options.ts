@@ -32,6 +32,18 @@ export interface RaftNodeOptions extends RaftOptions {
   /** Take a snapshot after applying this many bytes of entries. Default 256 MiB; 0 disables it. */
   readonly snapshotBytes?: number;
   /**
+   * Take a snapshot after slow commands have taken this long, because a restart replays them. Only
+   * the time beyond 0.1 ms per entry and per KiB counts, and it must also reach ten times the
+   * duration of the last snapshot. Voters vary it like `snapshotThreshold`. Default 1,000; 0
+   * disables it, as does a `snapshotThreshold` of 0.
+   */
+  readonly snapshotApplyMs?: number;
+  /**
+   * Yield to the event loop after commands have blocked it for this long. Keep it well below the
+   * election timeout. Default 50; 0 yields at every opportunity.
+   */
+  readonly maxApplyMs?: number;
+  /**
    * How many entries before a snapshot to keep for slightly lagging followers. Default 10,000.
    * Fewer are kept if they are large: none before an earlier snapshot since which `snapshotBytes`
    * were applied.
@@ -81,6 +93,8 @@ const table: OptionTable<RaftNodeConfig> = {
   maxQueuedProposals: [16_384, integer(1)],
   snapshotThreshold: [100_000, integer(0)],
   snapshotBytes: [256 * mebibyte, integer(0)],
+  snapshotApplyMs: [1_000, integer(0)],
+  maxApplyMs: [50, integer(0)],
   trailingEntries: [10_000, integer(0)],
   snapshotBytesPerSecond: [256 * mebibyte, integer(0)],
   snapshotStallMs: [10_000, duration],

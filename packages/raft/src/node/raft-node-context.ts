@@ -5,6 +5,7 @@ import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js
 import type { TraceEvent, TraceSink } from "../trace.js";
 import type { GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
+import { maxHoldMs } from "./async-iterables.js";
 import { stoppedError } from "./call-errors.js";
 import { PendingCalls } from "./calls/pending-calls.js";
 import { createFirstReadId } from "./calls/reads.js";
@@ -211,21 +212,25 @@ export class RaftNodeContext<Result> {
   }
 
   #createApplier(group: GroupId): Applier<Result> {
-    const { stateMachine, storage } = this.dependencies;
-    return new Applier(stateMachine, storage, group, this.config.maxApplyBytes, {
+    const { stateMachine } = this.dependencies;
+    return new Applier(this.dependencies, group, this.config, {
       persistCommit: () => this.driver.sync(),
-      applied: (entries, results) => {
+      applied: (entries, results, elapsedMs) => {
+        // With a turn pending, incoming messages start no further batch before the timers have run.
+        if (elapsedMs >= maxHoldMs) this.driver.wake();
+        const replayMs = stateMachine.estimateReplayMs?.(elapsedMs) ?? elapsedMs;
         if (this.#hasListeners) this.#emit({ type: "applied", entries });
-        if (this.#snapshots?.isDueAfter(entries) === true) this.snapshotCalls.due();
+        if (this.#snapshots?.isDueAfter(entries, replayMs) === true) this.snapshotCalls.due();
         this.calls.proposals.applied(entries, results);
       },
       progressed: () => {
         this.inbox.isApplying = true;
       },
-      finished: ({ to, hasNext }, configurations) => {
+      finished: (range, to, configurations) => {
         this.inbox.applied(to, configurations);
         this.calls.finished(to, configurations);
-        this.driver.completed(hasNext || configurations.length > 0);
+        if (to < range.to) this.driver.wake();
+        else this.driver.completed(range.hasNext || configurations.length > 0);
       },
       restored: (snapshot) => {
         this.inbox.restoredIndex = snapshot.index;

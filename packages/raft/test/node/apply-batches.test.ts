@@ -104,7 +104,7 @@ describe("many small commands committed at once", () => {
       void leader.node.propose(set("one more"));
     };
     await group.write(leader, 1_000);
-    expect(done.slice(0, 3)).toEqual(["send to 2", "send to 3", "apply 1000"]);
+    expect(done.slice(0, 3)).toEqual(["send to 2", "send to 3", "apply 1"]);
     await group.advance(20);
     await group.close();
   });

@@ -253,3 +253,19 @@ it("warns when the state machine supports snapshots but has no snapshot storage"
   ]);
   await group.close();
 });
+
+it("keeps at most twice snapshotBytes of log on every voter", async () => {
+  const group = await Group.open({ options: { snapshotBytes: 200_000 } });
+  const leader = await group.elect(1);
+  let mostEntries = 0;
+  for (let at = 0; at < 100; at++) {
+    await group.waitFor(leader.node.propose(set("key", "x".repeat(10_000))));
+    await group.advance(10);
+    for (const id of [1, 2, 3]) {
+      const { lastIndex, compactedIndex } = group.member(id).node.status();
+      mostEntries = Math.max(mostEntries, lastIndex - compactedIndex);
+    }
+  }
+  expect(mostEntries).toBeLessThanOrEqual(42);
+  await group.close();
+});

@@ -148,6 +148,8 @@ export class CoreDriver {
       const configurations = applied.filter(
         ({ kind }) => kind === "configuration" || kind === "bootstrap",
       );
+      // The core outputs the rest of a partly applied range again.
+      this.#applyRangeEnd = to;
       this.step({ applied: { index: to, configurations } });
       appliedIndex = to;
     }

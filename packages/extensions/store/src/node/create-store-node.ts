@@ -241,15 +241,18 @@ function resolveSystem(id: number | undefined, dependencies: StoreNodeDependenci
 
 function toCoreOptions(options: StoreNodeOptions): NodeOptions {
   const { engine, timers, worker, recordStacks, tracing, ...nodeOptions } = options;
-  return withSmallApplyBatches(nodeOptions);
+  return withApplyTuning(nodeOptions);
 }
 
-/** Raft's default of 4 MiB can hold 60,000 small rows, which would block a node for seconds. */
-function withSmallApplyBatches(options: NodeOptions): NodeOptions {
+/**
+ * Raft's default batch of 4 MiB can hold 60,000 small rows, which would block a node for seconds.
+ * An entry with many rows also looks like a slow command, so an import would cause many snapshots.
+ */
+function withApplyTuning(options: NodeOptions): NodeOptions {
   const { tuning = {} } = options;
   // Pass an invalid value on unchanged, so that core's validation reports it.
   if (!anObject.accepts(tuning)) return options;
-  return { ...options, tuning: { maxApplyBytes: 128 * 1024, ...tuning } };
+  return { ...options, tuning: { maxApplyBytes: 128 * 1024, snapshotApplyMs: 10_000, ...tuning } };
 }
 
 /** Any caller can make a handler fail, so each handler's failures are logged at most this often. */

@@ -26,6 +26,13 @@ import { SnapshotSender } from "./snapshot-sender.js";
  */
 const largeSnapshotBytes = 64 * 1024 * 1024;
 const minLogShare = 1 / 5;
+/**
+ * The time per entry and per KiB that does not count toward `snapshotApplyMs`. The other thresholds
+ * bound the replay of commands this fast, so a heavy load of them causes no further snapshots.
+ */
+const fastApplyMs = 0.1;
+/** Limits the snapshots that slow commands cause to a tenth of the time of those commands. */
+const minApplyToSnapshotRatio = 10;
 
 /** Callbacks of {@link Snapshots}. */
 export interface SnapshotEvents {
@@ -66,6 +73,10 @@ export class Snapshots {
   #bytesSince = 0;
   /** The size of the last snapshot that this process has taken. */
   #lastBytes = 0;
+  /** How long the last snapshot took, even if it failed. */
+  #lastDurationMs = 0;
+  /** The time to replay the entries since the last snapshot. */
+  #replayMs = 0;
   /** Null until it is needed in the current configuration. */
   #stagger: number | null = null;
   #isDroppingTrailing = false;
@@ -122,7 +133,8 @@ export class Snapshots {
    * Counts an applied batch.
    * @returns whether a snapshot threshold is reached.
    */
-  isDueAfter(entries: readonly Entry[]): boolean {
+  isDueAfter(entries: readonly Entry[], replayMs: number): boolean {
+    this.#replayMs += replayMs;
     this.#entriesSince += entries.length;
     let bytes = 0;
     for (const entry of entries) bytes += entry.data.length + entryMemoryBytes;
@@ -131,8 +143,8 @@ export class Snapshots {
     if (this.#taking !== null || this.#context.dependencies.stateMachine.snapshot === undefined)
       return false;
     const { snapshotThreshold, snapshotBytes } = this.#context.config;
-    this.#stagger ??= this.#events.getStagger();
-    const stagger = this.#stagger;
+    const stagger = this.#getStagger();
+    if (this.#isReplaySlow(stagger)) return true;
     const minBytes = this.#lastBytes >= largeSnapshotBytes ? minLogShare * this.#lastBytes : 0;
     if (this.#bytesSince < minBytes * stagger) return false;
     return (
@@ -140,6 +152,26 @@ export class Snapshots {
       // `snapshotBytes` bounds the disk usage, so the stagger lowers it.
       (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes / stagger)
     );
+  }
+
+  #isReplaySlow(stagger: number): boolean {
+    const { snapshotApplyMs, snapshotThreshold } = this.#context.config;
+    if (snapshotApplyMs === 0 || snapshotThreshold === 0) return false;
+    const slowMs = this.#replayMs - fastApplyMs * (this.#entriesSince + this.#bytesSince / 1024);
+    const limitMs = Math.max(snapshotApplyMs, minApplyToSnapshotRatio * this.#lastDurationMs);
+    return slowMs >= limitMs * stagger;
+  }
+
+  #getStagger(): number {
+    this.#stagger ??= this.#events.getStagger();
+    return this.#stagger;
+  }
+
+  /** Returns the newest snapshot since which this member's byte threshold was reached, or 0. */
+  #findOutgrownSnapshot(): Index {
+    const { snapshotBytes } = this.#context.config;
+    if (snapshotBytes === 0) return 0;
+    return this.#retained.snapshotBefore(snapshotBytes / this.#getStagger());
   }
 
   /**
@@ -154,13 +186,17 @@ export class Snapshots {
     }
     this.#entriesSince = 0;
     this.#bytesSince = 0;
+    this.#replayMs = 0;
     this.#keptIndex = Infinity;
     this.#retained.snapshotAt(metadata.index);
     if (this.#lastIndex > this.#unreadableIndex) this.#makeRoom(metadata.index);
+    const { clock } = this.#context.dependencies;
+    const startedAt = clock.now();
     const taking = this.#context.track(this.#takeNow(metadata));
     this.#taking = taking;
     const done = (): void => {
       this.#taking = null;
+      this.#lastDurationMs = clock.now() - startedAt;
     };
     taking.then(done, done);
     return taking;
@@ -180,8 +216,7 @@ export class Snapshots {
    * large trailing log, and snapshots that a crash has left. Two snapshots are about to exist.
    */
   #makeRoom(nextIndex: Index): void {
-    const { snapshotBytes } = this.#context.config;
-    const before = snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes);
+    const before = this.#findOutgrownSnapshot();
     const wanted = Math.min(before, this.#lastIndex, this.retainedIndex);
     const getMatchIndex = (peer: NodeId): Index => this.#events.getMatchIndex(peer);
     this.#events.outdated(this.#retained.compactableTo(nextIndex, wanted, getMatchIndex));
@@ -268,7 +303,6 @@ export class Snapshots {
   }
 
   #compact(metadata: SnapshotMetadata): void {
-    const { snapshotBytes } = this.#context.config;
     const trailingEntries = this.#isDroppingTrailing ? 0 : this.#context.config.trailingEntries;
     const limit = this.#isDroppingRetained ? Infinity : this.retainedIndex;
     const kept = this.#isDroppingTrailing ? null : this.#indexToKeep;
@@ -276,10 +310,7 @@ export class Snapshots {
     this.#indexToKeep = null;
     this.#isDroppingRetained = false;
     this.#isDroppingTrailing = false;
-    const wanted = Math.max(
-      metadata.index - trailingEntries,
-      snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes),
-    );
+    const wanted = Math.max(metadata.index - trailingEntries, this.#findOutgrownSnapshot());
     const compactTo = this.#retained.compactableTo(
       metadata.index,
       Math.min(kept ?? wanted, limit),
@@ -322,6 +353,7 @@ export class Snapshots {
     this.#keptIndex = Infinity;
     this.#entriesSince = 0;
     this.#bytesSince = 0;
+    this.#replayMs = 0;
     this.#retained.snapshotAt(index);
   }
 

@@ -190,6 +190,8 @@ const tuningNames: Readonly<Record<keyof PlanTuning, true>> = {
   maxClockDrift: true,
   snapshotThreshold: true,
   snapshotBytes: true,
+  snapshotApplyMs: true,
+  maxApplyMs: true,
   trailingEntries: true,
   snapshotBytesPerSecond: true,
 };

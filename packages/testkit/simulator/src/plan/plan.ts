@@ -21,6 +21,8 @@ export type PlanTuning = Pick<
   | "maxClockDrift"
   | "snapshotThreshold"
   | "snapshotBytes"
+  | "snapshotApplyMs"
+  | "maxApplyMs"
   | "trailingEntries"
   | "snapshotBytesPerSecond"
 >;

@@ -1,0 +1,63 @@
+import { expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { defineStateMachine } from "../../src/index.js";
+
+/** Starts one node whose commands advance its clock by 10 ms each. */
+async function start(options = {}) {
+  const thread = { busyMs: 0, turnedAt: 0, longestMs: 0 };
+  const counter = defineStateMachine({
+    name: "counter",
+    state: { count: 0 },
+    commands: {
+      next(state) {
+        thread.busyMs += 10;
+        thread.longestMs = Math.max(thread.longestMs, thread.busyMs - thread.turnedAt);
+        return state.count++;
+      },
+    },
+    queries: { get: ({ count }) => count },
+  });
+  let dependencies = {};
+  const cluster = await startCluster(counter.create, {
+    size: 1,
+    options,
+    dependencies: () => dependencies,
+  });
+  const clock = cluster.world.clock();
+  const scheduler = cluster.world.scheduler();
+  dependencies = {
+    clock: { now: () => clock.now() + thread.busyMs, wallTime: () => clock.wallTime() },
+    scheduler: {
+      setTimer: scheduler.setTimer.bind(scheduler),
+      nextTurn: (callback: () => void) =>
+        scheduler.nextTurn(() => {
+          thread.turnedAt = thread.busyMs;
+          callback();
+        }),
+    },
+  };
+  const restart = async () => {
+    await cluster.run(cluster.node(1).close());
+    return counter.client(await cluster.restart(1));
+  };
+  const client = await restart();
+  await cluster.run(client.get());
+  return { run: cluster.run, thread, client, restart };
+}
+
+const positions = Array.from({ length: 250 }, (_, at) => at);
+
+it("yields while it screens and replays a burst, and keeps the order", async () => {
+  const { run, thread, client, restart } = await start({ snapshotThreshold: 0 });
+  expect(await run(Promise.all(positions.map(() => client.next())))).toEqual(positions);
+  expect(await run((await restart()).get())).toBe(250);
+  expect(thread.longestMs).toBeLessThan(200);
+});
+
+it("counts the leader's screening toward the next snapshot", async () => {
+  const { run, thread, client, restart } = await start();
+  for (const _ of positions) await run(client.next());
+  const before = thread.busyMs;
+  expect(await run((await restart()).get())).toBe(250);
+  expect(thread.busyMs - before).toBeLessThan(1_100);
+});

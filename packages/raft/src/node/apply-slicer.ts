@@ -1,0 +1,103 @@
+import { isThenable } from "@octopii/common";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { StateMachine } from "../interfaces.js";
+import type { Entry } from "../types.js";
+
+/** Bounds the pause when slow commands follow fast ones, because `apply` cannot be interrupted. */
+const maxCommandsPerCall = 32;
+
+type Results<Result> = readonly Result[] | Promise<readonly Result[]>;
+
+/**
+ * Applies commands until they have blocked the event loop for `maxApplyMs`. A whole batch of slow
+ * commands would delay the heartbeats until the followers elect another leader. Time spent waiting
+ * for I/O blocks nothing, so it does not end a slice.
+ */
+export class ApplySlicer<Result> {
+  readonly #machine: StateMachine<Result>;
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #maxApplyMs: number;
+  readonly #onProgress: () => void;
+  /** Null until the first check of a slice, and again after the event loop has turned. */
+  #yieldAt: number | null = null;
+  #isAsync = false;
+  #isWatchingTurn = false;
+  /** Whether the event loop turned during the last call of `apply`. */
+  #waitsForIo = false;
+
+  constructor(
+    dependencies: { stateMachine: StateMachine<Result>; clock: Clock; scheduler: Scheduler },
+    maxApplyMs: number,
+    onProgress: () => void,
+  ) {
+    this.#machine = dependencies.stateMachine;
+    this.#clock = dependencies.clock;
+    this.#scheduler = dependencies.scheduler;
+    this.#maxApplyMs = maxApplyMs;
+    this.#onProgress = onProgress;
+  }
+
+  /** Returns the results of the first commands, at least one. */
+  apply(commands: readonly Entry[]): Results<Result> {
+    this.#yieldAt = null;
+    this.#isAsync = false;
+    if (this.#machine.applySome === undefined) return this.#applyInParts(commands, []);
+    // Pass a copy, because the array belongs to the log.
+    const results = this.#machine.applySome(commands.slice(), this.#shouldYield, this.#onProgress);
+    this.#isAsync = isThenable(results);
+    if (this.#isAsync && this.#yieldAt !== null) this.#watchTurn();
+    return results;
+  }
+
+  readonly #shouldYield = (): boolean => {
+    const now = this.#clock.now();
+    if (this.#yieldAt !== null) return now >= this.#yieldAt;
+    this.#yieldAt = now + this.#maxApplyMs;
+    if (this.#isAsync) this.#watchTurn();
+    return false;
+  };
+
+  #watchTurn(): void {
+    if (this.#isWatchingTurn) return;
+    this.#isWatchingTurn = true;
+    this.#scheduler.nextTurn(() => {
+      this.#isWatchingTurn = false;
+      this.#yieldAt = null;
+    });
+  }
+
+  /** Starts with one command and doubles the parts, because earlier batches predict nothing. */
+  #applyInParts(commands: readonly Entry[], results: Result[]): Results<Result> {
+    while (results.length < commands.length) {
+      if (commands.length > 1 && this.#shouldYield()) break;
+      const from = results.length;
+      const size = this.#waitsForIo ? commands.length : Math.min(from + 1, maxCommandsPerCall);
+      const part = commands.slice(from, from + size);
+      const { length } = part;
+      const pending = this.#machine.apply(part, this.#onProgress);
+      if (isThenable(pending)) {
+        this.#watchTurn();
+        return pending.then((settled) => {
+          this.#waitsForIo = !this.#isWatchingTurn;
+          appendResults(results, settled, length);
+          return this.#applyInParts(commands, results);
+        });
+      }
+      this.#waitsForIo = false;
+      appendResults(results, pending, length);
+    }
+    return results;
+  }
+}
+
+function appendResults<Result>(all: Result[], results: readonly Result[], count: number): void {
+  if (results?.length !== count)
+    throw new Error(
+      `apply() must return an array with one result per command, but it returned ${describeResults(results)} for ${count} commands.`,
+    );
+  for (const result of results) all.push(result);
+}
+
+export const describeResults = (results: unknown): string =>
+  Array.isArray(results) ? `${results.length} results` : String(results);
