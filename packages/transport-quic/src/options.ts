@@ -1,14 +1,16 @@
-import { aFunction, getDefaults, integer, type OptionTable } from "@octopii/common";
+import { aFunction, getDefaults, integer, nullable, type OptionTable } from "@octopii/common";
 import type { PeerIdentity, TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
 import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
+import { basePayloadBytes, maxPayloadBytes } from "./wire/packet.js";
 
 /** Options of {@link createQuicTransport}. */
 export interface QuicTransportOptions extends TlsTransportOptions {
   /**
-   * The largest UDP payload to send, from 1,200 to 16,383. There is no path MTU discovery, so raise
-   * it only if the whole path supports the size. Default: 1,200.
+   * The largest UDP payload to send, from 1,200 to 16,383. A connection falls back to 1,200 while
+   * its path drops larger datagrams. Default: null, which uses the link's MTU for a peer in a local
+   * subnet on Linux, and 1,200 otherwise.
    */
-  readonly udpPayloadBytes?: number;
+  readonly udpPayloadBytes?: number | null;
   /**
    * Returns why an identified peer may not use QUIC now, or null. The engine gets no 1-RTT packet
    * of a refused peer, and the dial fails with `HANDSHAKE_FAILED`. Open connections are checked
@@ -29,8 +31,7 @@ const table: OptionTable<QuicTransportConfig> = {
     sharedTable.connectionWindowBytes[0],
     integer(64 * 1024, 512 * 1024 ** 2),
   ],
-  // Every QUIC path carries 1,200 bytes (RFC 9000 §14). The engine builds at most 16,383.
-  udpPayloadBytes: [1_200, integer(1_200, 16_383)],
+  udpPayloadBytes: [null, nullable(integer(basePayloadBytes, maxPayloadBytes))],
   findRefusal: [() => null, aFunction],
 };
 

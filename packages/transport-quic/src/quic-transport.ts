@@ -11,6 +11,7 @@ import type {
 import { BaseTransport, type Dial, validateCredentials } from "@octopii/transport-common";
 import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
 import { loadNativeEngine } from "./io/engine.js";
+import { LocalLinks } from "./io/local-links.js";
 import { backgroundUdpSockets, nodeUdpSockets } from "./io/udp-socket.js";
 import {
   type QuicTransportConfig,
@@ -60,6 +61,7 @@ class QuicTransport
   readonly #sockets: UdpSockets;
   readonly #importEngine: () => Promise<QuicEngine>;
   readonly #endpoints = new Set<Endpoint>();
+  readonly #links = new LocalLinks(this.context.clock);
   /** Dial-only sockets that are being opened, by IP family. Concurrent dials share one. */
   readonly #opening = new Map<4 | 6, Promise<Endpoint>>();
   /** All sockets that are being opened. */
@@ -191,7 +193,6 @@ class QuicTransport
         ...normalized,
         applicationProtocol,
         idleTimeoutMs: config.idleTimeoutMs,
-        udpPayloadBytes: config.udpPayloadBytes,
         streamWindowBytes: config.streamWindowBytes,
         connectionWindowBytes: config.connectionWindowBytes,
         keyLogFile: config.insecureKeyLogFile,
@@ -229,6 +230,7 @@ class QuicTransport
       context: this.context,
       getEngine: () => this.#currentEngine(),
       getPrivateKey: () => this.#credentials.privateKey,
+      getLinkPayloadBytes: (remoteHost) => this.#links.getPayloadBytes(remoteHost),
       onUnused: (unused) => this.#linger(unused),
     };
     const endpoint = new Endpoint(endpointHost, family);

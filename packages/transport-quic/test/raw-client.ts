@@ -71,12 +71,11 @@ export class RawClient {
       ...credentials,
       applicationProtocol,
       idleTimeoutMs: 10_000,
-      udpPayloadBytes: 1_350,
       streamWindowBytes: 65_536,
       connectionWindowBytes: 1_048_576,
       keyLogFile: null,
     });
-    const engine = context.connect("node.octopii.internal", randomBytes(16));
+    const engine = context.connect("node.octopii.internal", randomBytes(16), 1_350);
     const socket = await nodeUdpSockets.open({
       host: "127.0.0.1",
       port: 0,

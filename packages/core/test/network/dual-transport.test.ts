@@ -2,11 +2,7 @@ import { identifyForCluster } from "@octopii/certificates";
 import { TransportError } from "@octopii/common";
 import type { Connection, Scheduler, Transport } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
-import {
-  createQuicTransport,
-  type QuicTransportOptions,
-  quicTransportDefaults,
-} from "@octopii/transport-quic";
+import { createQuicTransport, type QuicTransportOptions } from "@octopii/transport-quic";
 import { createTcpTransport, type TcpTransportOptions } from "@octopii/transport-tcp";
 import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import { createTransport } from "../../src/index.js";
@@ -34,10 +30,6 @@ const dial = async (transport: "quic" | "tcp", address: string, timeoutMs = time
   track(
     await createTransport({ transport, credentials: transport === "quic" ? second : client }),
   ).connect(address, { timeoutMs });
-
-it("sends datagrams that every QUIC path carries", () => {
-  expect(quicTransportDefaults.udpPayloadBytes).toBe(1_200);
-});
 
 it("serves QUIC and TCP on one port, and rotates the certificate of both", async () => {
   const server = await createTransport({ credentials: first, findRefusal });

@@ -13,6 +13,12 @@ export const quicVersion = 1;
  * prevents amplification.
  */
 export const minInitialDatagramBytes = 1_200;
+/** The UDP payload that every QUIC path carries (RFC 9000 §14). */
+export const basePayloadBytes = 1_200;
+/** A shorter datagram is not full, whatever the sender's limit is. */
+export const fullDatagramBytes = 1_150;
+/** The largest UDP payload that the engine builds. */
+export const maxPayloadBytes = 16_383;
 export const maxConnectionIdBytes = 20;
 
 /** The unencrypted fields of a long header (RFC 8999, RFC 9000 §17.2). */

@@ -292,6 +292,10 @@ class FakeConnection implements EngineConnection {
     return this.#closing;
   }
 
+  lostBytes(): number {
+    return 0;
+  }
+
   stats(): EngineStats {
     return {
       bytesSent: this.#bytesSent,

@@ -30,8 +30,11 @@ export interface CreateTransportOptions extends Omit<TlsTransportOptions, "ident
   // These repeat the transports' own options, so that the declarations need neither package.
   /** TCP: the largest data frame, from 1 KiB to 1 MiB. Default: 64 KiB. */
   readonly maxFrameBytes?: number;
-  /** QUIC: the largest UDP payload to send, from 1,200 to 16,383. Default: 1,200. */
-  readonly udpPayloadBytes?: number;
+  /**
+   * QUIC: the largest UDP payload to send, from 1,200 to 16,383. Default: null, which uses the
+   * link's MTU for a peer in a local subnet on Linux, and 1,200 otherwise.
+   */
+  readonly udpPayloadBytes?: number | null;
   /** QUIC: returns why a peer may not use QUIC now, or null. Must not throw. */
   readonly findRefusal?: (peer: PeerIdentity) => string | null;
 }
