@@ -27,6 +27,8 @@ export const pageRows: Readonly<Record<string, string>> = {
   "failover/sigkill": "Outage when the leader's process is killed",
   "failover/partitioned": "Outage when the leader is partitioned",
   "busy/failover-under-a-burst": "Finish 3,000 commands after the leader is killed",
+  "transport/quic-bulk": "One QUIC stream on loopback",
+  "transport/quic-bulk-mtu-1500": "One QUIC stream with an MTU of 1,500",
   "quiet/idle-memory": "Memory of an idle node, on a new cluster",
   "quiet/settled/idle-memory": "Memory of an idle node, on a settled cluster",
   "quiet/idle-cpu": "CPU use of an idle node, on a new cluster",

@@ -1,4 +1,5 @@
 import { readSettings, repeat } from "../cluster/settings.js";
+import { runIsolated } from "../load/isolated.js";
 import { createRow, median, type Row } from "../row.js";
 import { createIdentities } from "./credentials.js";
 import { openNodeTls } from "./wires/node-tls.js";
@@ -32,14 +33,17 @@ export async function benchTransport(progress: (line: string) => void): Promise<
         theirs: await measure(tls),
       }));
       const peer = { name: "node:tls", samples: rounds.map(({ theirs }) => theirs) };
-      rows.push(createRow({ ...figure, name, samples: rounds.map(({ ours }) => ours), peer }));
+      const goal = name === "transport/quic-bulk" ? { goalRatio: 0.4 } : {};
+      rows.push(
+        createRow({ ...figure, ...goal, name, samples: rounds.map(({ ours }) => ours), peer }),
+      );
     }
     await Promise.all([wire.close(), tls.close()]);
   }
-  return rows;
+  return [...rows, ...(await runIsolated("../transport/mtu", progress))];
 }
 
-async function measureBulk(wire: Wire): Promise<number> {
+export async function measureBulk(wire: Wire): Promise<number> {
   const startedAt = performance.now();
   await wire.bulk(bulkBytes);
   return bulkBytes / 1_000 / (performance.now() - startedAt);

@@ -1,21 +1,25 @@
 import type { Connection, Stream, Transport } from "@octopii/interfaces";
-import { createQuicTransport } from "@octopii/transport-quic";
+import { createQuicTransport, type QuicTransportOptions } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import type { Identities } from "../credentials.js";
 import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 type Kind = "quic" | "tcp";
+type QuicOptions = Pick<QuicTransportOptions, "udpPayloadBytes">;
 
 function createTransport(
   kind: Kind,
   credentials: Identities["server"],
   identify: Identities["identify"],
+  quic: QuicOptions,
 ): Transport {
   const options = { credentials, identify };
-  return kind === "quic" ? createQuicTransport(options) : createTcpTransport(options);
+  return kind === "quic"
+    ? createQuicTransport({ ...options, ...quic })
+    : createTcpTransport(options);
 }
 
-/** A pair of Octopii transports with their default options. */
+/** A pair of Octopii transports. */
 interface OctopiiPair {
   readonly dialer: Connection;
   readonly acceptor: Connection;
@@ -25,10 +29,11 @@ interface OctopiiPair {
 async function openPair(
   kind: Kind,
   { server, client, identify }: Identities,
+  quic: QuicOptions,
 ): Promise<OctopiiPair> {
   const [listening, dialing] = [
-    createTransport(kind, server, identify),
-    createTransport(kind, client, identify),
+    createTransport(kind, server, identify, quic),
+    createTransport(kind, client, identify, quic),
   ];
   const accepted: Connection[] = [];
   const listener = await listening.listen({
@@ -53,8 +58,12 @@ function echo(stream: Stream): void {
   };
 }
 
-export async function openOctopii(kind: Kind, identities: Identities): Promise<Wire> {
-  const { dialer, acceptor, close } = await openPair(kind, identities);
+export async function openOctopii(
+  kind: Kind,
+  identities: Identities,
+  quic: QuicOptions = {},
+): Promise<Wire> {
+  const { dialer, acceptor, close } = await openPair(kind, identities, quic);
   let onBulkEnd = (): void => undefined;
   acceptor.onStream = (stream) => {
     if (stream.protocol === "echo") return echo(stream);

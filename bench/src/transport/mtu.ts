@@ -1,0 +1,36 @@
+/** Measures QUIC at the MTUs of real links. It changes loopback, so start it with `runIsolated`. */
+import { execFileSync } from "node:child_process";
+import { networkInterfaces } from "node:os";
+import { readSettings, repeat } from "../cluster/settings.js";
+import { createRow, type Row } from "../row.js";
+import { createIdentities } from "./credentials.js";
+import { measureBulk } from "./transport.js";
+import { openNodeTls } from "./wires/node-tls.js";
+import { openOctopii } from "./wires/octopii.js";
+
+/** @param goalRatio - The goal against datagrams of 1,200 bytes. */
+async function measureMtu(mtu: number, goalRatio: number): Promise<Row[]> {
+  execFileSync("ip", ["link", "set", "lo", "up", "mtu", String(mtu)]);
+  const identities = await createIdentities();
+  const ours = await openOctopii("quic", identities);
+  const base = await openOctopii("quic", identities, { udpPayloadBytes: 1_200 });
+  const tls = await openNodeTls(identities);
+  const rounds = await repeat(readSettings(), async () => ({
+    ours: await measureBulk(ours),
+    base: await measureBulk(base),
+    tls: await measureBulk(tls),
+  }));
+  await Promise.all([ours.close(), base.close(), tls.close()]);
+  const name = `transport/quic-bulk-mtu-${mtu}`;
+  const figure = { unit: "MB/s", better: "more", samples: rounds.map((one) => one.ours) } as const;
+  const tlsPeer = { name: "node:tls", samples: rounds.map((one) => one.tls) };
+  const basePeer = { name: "1,200-byte datagrams", samples: rounds.map((one) => one.base) };
+  return [
+    createRow({ ...figure, name, peer: tlsPeer }),
+    createRow({ ...figure, name: `${name}-gain`, peer: basePeer, goalRatio }),
+  ];
+}
+
+if (Object.keys(networkInterfaces()).length > 0)
+  throw new Error("This script needs a new network namespace. Run `pnpm bench transport`.");
+console.log(JSON.stringify([...(await measureMtu(1_500, 1)), ...(await measureMtu(9_001, 3))]));
