@@ -378,7 +378,7 @@ class Import {
     try {
       // The validation has found no malformed line, and the file has not changed since.
       const rows = batch.map(({ row }) => row as ImportRow);
-      const options = { timeoutMs, idempotencyKey };
+      const options = { timeoutMs, idempotencyKey, background: true };
       const { revision, counts } = await client.importRows({ ...rules, rows }, options);
       this.#checkpoint = { target, revision, done: { number, digest } };
       this.#report.add(counts);

@@ -38,6 +38,12 @@ export interface CommandOptions extends CallOptions {
    * Reserved commands wait for each other. Default: false.
    */
   readonly reserved?: boolean | undefined;
+  /**
+   * Puts the command in a second queue, so that a bulk load does not delay the caller's other
+   * commands. Those can overtake it. The queues take turns on the leader, so neither starves.
+   * Combining it with `reserved` is a `TypeError`. Default: false.
+   */
+  readonly background?: boolean | undefined;
 }
 
 /** Options of a query. */

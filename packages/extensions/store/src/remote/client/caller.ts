@@ -70,6 +70,7 @@ const queryRules: Rules<QueryOptions> = {
 const commandRules: Rules<CommandOptions> = {
   ...callRules,
   reserved: boolean,
+  background: boolean,
   idempotencyKey: rule(
     `a well-formed string of 1 to ${maxIdempotencyKeyChars} characters`,
     (key) =>
@@ -94,13 +95,23 @@ function getSpanName(kind: "commands" | "queries", name: string): string | null 
   return name === "$jobs.enqueue" || name === "$jobs.complete" ? name.slice(1) : null;
 }
 
+type CommandQueue = "command" | "background" | "job" | "backgroundJob" | "reserved" | "poll";
+
+function chooseQueue(call: Call, options: CommandOptions | undefined): CommandQueue {
+  const [name] = call;
+  if (options?.reserved && options.background)
+    throw new TypeError(`commands.${name}(): set either reserved or background, not both.`);
+  if (options?.reserved) return "reserved";
+  if (name === pollCommand) return "poll";
+  if (isJobCall(call)) return options?.background ? "backgroundJob" : "job";
+  return options?.background ? "background" : "command";
+}
+
 const noReader = (): undefined => undefined;
 
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
-  readonly #batchers: Readonly<
-    Record<Consistency | "command" | "reserved" | "poll" | "job", Batcher>
-  >;
+  readonly #batchers: Readonly<Record<Consistency | CommandQueue, Batcher>>;
   readonly #requestTimeoutMs: number;
   readonly #maxInputBytes: number;
   readonly #tracing: Tracing | undefined;
@@ -122,6 +133,9 @@ export class Caller {
     const caller = toHex(dependencies.random.bytes(8));
     const send: typeof sendRequest = (request, timeoutMs) =>
       sendRequest({ ...request, caller }, timeoutMs);
+    // The leader has separate lanes for each caller ID.
+    const sendInBackground: typeof sendRequest = (request, timeoutMs) =>
+      sendRequest({ ...request, caller: `${caller}/background` }, timeoutMs);
     const frameBytes = this.#maxInputBytes + safeBatchBytes;
     const forQueries = (consistency: Consistency) =>
       new Batcher(
@@ -144,6 +158,8 @@ export class Caller {
       linearizable: forQueries("linearizable"),
       lease: forQueries("lease"),
       stale: forQueries("stale"),
+      background: new Batcher(sendInBackground, "commands", frameBytes, dependencies),
+      backgroundJob: new Batcher(sendInBackground, "ownCommands", frameBytes, dependencies),
     };
   }
 
@@ -158,8 +174,7 @@ export class Caller {
       options?.signal?.throwIfAborted();
       const packed = this.#pack(name, input);
       const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
-      const kind = name === pollCommand ? "poll" : isJobCall(call) ? "job" : "command";
-      const batcher = this.#batchers[options?.reserved ? "reserved" : kind];
+      const batcher = this.#batchers[chooseQueue(call, options)];
       return batcher.add(call, this.#getTimeoutMs(options), options?.signal, session?.confirm);
     };
     try {
