@@ -46,13 +46,13 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "run a command that ended a process again without the guard",
     file: "packages/extensions/store/src/node/serve-calls.ts",
-    patches: [{ find: "isClaimed ? runGuarded :", replace: "isClaimed ? runCommand :" }],
+    patches: [{ find: "runGuarded, clock, inRetry", replace: "runCommand, clock, undefined" }],
     profile: "store-crashes",
   },
   {
     name: "run a command that ended two processes on a third",
-    file: "packages/extensions/store/src/execution/requests/run-batch.ts",
-    patches: [{ find: "results?.[0] === processId", replace: "results !== null" }],
+    file: "packages/extensions/store/src/node/batch-claims.ts",
+    patches: [{ find: "if (!isFree)", replace: "if (false)" }],
     profile: "store-crashes",
   },
   {

@@ -52,6 +52,7 @@ import type { Feature, StoreParts } from "../schema/store-parts.js";
 import { addMonitor } from "./add-monitor.js";
 import { createAdminFeature } from "./admin/admin-feature.js";
 import { aDefinition, anEngine } from "./argument-rules.js";
+import { BatchClaims } from "./batch-claims.js";
 import { createHandlers } from "./create-handlers.js";
 import { startWithEngine } from "./engine-claims.js";
 import { HealthMonitor } from "./health-monitor.js";
@@ -86,9 +87,9 @@ export function createStoreNode<D extends StoreDefinition>(
   checkArguments(definition, options, dependencies);
   const timerOptions = resolveTimerOptions(options.timers);
   const { parts, engine, jobHost, polls } = createParts(definition, options, dependencies, {
-    beforeClose: async (signal) =>
+    beforeClose: async (signal): Promise<void> =>
       void (await Promise.all([schema.close(), shutdown.drain(signal)])),
-    resetTime: () => leadership.resetTime(),
+    resetTime: (): Promise<void> => leadership.resetTime(),
     findAlarms: () => health.findAlarms(),
     onEvent(event) {
       if (event.type === "stopped") jobs.abandon();
@@ -111,11 +112,10 @@ export function createStoreNode<D extends StoreDefinition>(
     createAdminFeature(parts),
   ];
   for (const feature of features) handlers.addBuiltIns(feature);
-  const schema: SchemaMigrator = new SchemaMigrator(parts, recorder);
-  const leadership: Leadership = new Leadership(parts, schema, features);
+  const { schema, claims, leadership } = createLeadership(parts, recorder, features);
   const health: HealthMonitor = new HealthMonitor(parts, schema);
-  const storeMetrics = new StoreMetrics(parts, leadership);
-  const link = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics, polls });
+  const metrics = new StoreMetrics(parts, leadership);
+  const link = serveCalls(parts, { leadership, schema, feed, metrics, polls, claims });
   const caller = new Caller(link.send, options, parts, () => link.reader);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, feed.live);
@@ -138,7 +138,7 @@ export function createStoreNode<D extends StoreDefinition>(
     startCausalSession: (token) => startCausalSession({ command, query }, token),
     watch: watch.bind(null, feed.watches) as StoreNode<D>["watch"],
     jobs: jobs.createClient<D>(),
-    instrument: (metrics) => storeMetrics.instrument(metrics),
+    instrument: (registry) => metrics.instrument(registry),
     async start() {
       await startWithEngine(engine, cluster);
       if (worker) worker.start();
@@ -147,6 +147,12 @@ export function createStoreNode<D extends StoreDefinition>(
     close: () => shutdown.close(),
     [Symbol.asyncDispose]: () => shutdown.close(),
   });
+}
+
+function createLeadership(parts: StoreParts, recorder: ManifestRecorder, features: Feature[]) {
+  const schema = new SchemaMigrator(parts, recorder);
+  const claims = new BatchClaims(parts);
+  return { schema, claims, leadership: new Leadership(parts, schema, [...features, claims]) };
 }
 
 /** The calls from core's node to the components that are created after it. */

@@ -7,7 +7,7 @@ import { encodeError } from "../execution/requests/wire-error.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /** Calls `runBatch`. */
-type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
+export type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
 
 /**
  * A batch of commands in its lane on the leader. It runs in slices, each a transaction that queues

@@ -17,12 +17,11 @@ import { Admission } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.js";
 import { getResponse, joinDuplicates } from "../execution/requests/join-duplicates.js";
 import {
-  claimBatch,
-  type FindRunAll,
   findResponse,
   type RunCommand,
   refuseCommand,
   runBatch,
+  type Sharing,
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { findJobName, isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
@@ -35,10 +34,11 @@ import { hasIndexes } from "../schema/derive-schema.js";
 import type { CallerRelease } from "../schema/release.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
+import { type BatchClaims, retryLane } from "./batch-claims.js";
 import { DirectQueries } from "./direct-queries.js";
 import type { Leadership } from "./leadership.js";
 import { OverloadMonitor } from "./overload-monitor.js";
-import { QueuedBatch } from "./queued-batch.js";
+import { QueuedBatch, type RunSlice } from "./queued-batch.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
 /** The components that a node builds on its {@link StoreParts}. */
@@ -48,6 +48,7 @@ interface Services {
   readonly feed: FeedFeature;
   readonly metrics: StoreMetrics;
   readonly polls: LongPolls;
+  readonly claims: BatchClaims;
 }
 
 /**
@@ -125,20 +126,17 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   return { runCommand, runQuery };
 }
 
-/** The lane for the bookkeeping of retried batches. It runs no handler. */
-const retryLane = "retries";
-
 /** Returns the function that runs a batch of commands on this node. */
 function createExecute(
   parts: StoreParts,
-  { leadership, schema, metrics, polls }: Services,
+  { leadership, schema, metrics, polls, claims }: Services,
   runCommand: RunCommand,
   overload: OverloadMonitor,
 ): LocalStore["execute"] {
   const { executor, handlers, clock } = parts;
   const refuse = () => Promise.reject(schema.explain() ?? createNotLeaderError());
   const admission = new Admission(parts, leadership.closed);
-  const execute = (batch: Batch, timeoutMs: number, run: RunCommand, find?: FindRunAll) => {
+  const execute = (batch: Batch, timeoutMs: number, run: RunSlice) => {
     if (!leadership.isExecuting) return refuse();
     const { turns } = executor;
     const queued: QueuedBatch = new QueuedBatch(
@@ -148,32 +146,29 @@ function createExecute(
       timeoutMs,
       (tx, isResumed) => {
         overload.check(queued.queuedAt, executor.turns - turns);
-        return runBatch(tx, batch, run, clock, find, isResumed);
+        return run(tx, isResumed);
       },
     );
     metrics.measure(queued.response);
     return queued;
   };
-  const findRunAll: FindRunAll = (command) => handlers.findRunAll(command);
-  const processId = parts.random.uint32();
+  const inFirstAttempt: Sharing = { findRunAll: handlers.findRunAll.bind(handlers) };
+  const inRetry: Sharing = { shareWatchdog: handlers.shareWatchdog.bind(handlers) };
   const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
   const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
     if (!leadership.isExecuting) return refuse();
     const deadline = clock.now() + timeoutMs;
     const runAtOnce = (run: RunCommand, isResumed = false) =>
       submitBatch(parts, (tx) => runBatch(tx, batch, run, clock, undefined, isResumed), retryLane);
-    const [isClaimed, hasRun] = await executor.submit(
-      (tx) => [claimBatch(tx, batch, processId, clock), findResponse(tx, batch) !== undefined],
-      retryLane,
-    );
+    const { isClaimed, hasRun } = await claims.claim(batch, timeoutMs);
     // Return the record. If another process claimed the batch, a call after the recorded ones may
     // have crashed it. Refuse those, or the caller would send them to a third node as a new batch.
-    if (hasRun) return runAtOnce(refuseCommand, !isClaimed);
+    if (hasRun || !isClaimed) return runAtOnce(refuseCommand, !isClaimed);
+    const runSlice: RunSlice = (tx, isResumed) =>
+      claims.run(batch, () => runBatch(tx, batch, runGuarded, clock, inRetry, isResumed));
     try {
       return await (refuseBatch(parts, leadership, batch, runCommand) ??
-        getResponse(
-          execute(batch, deadline - clock.now(), isClaimed ? runGuarded : refuseCommand),
-        ));
+        getResponse(execute(batch, deadline - clock.now(), runSlice)));
     } catch (error) {
       if (!isOverloadRefusal(error)) throw error;
       // Record the refusal, so that the attempt without a response cannot run either.
@@ -185,8 +180,10 @@ function createExecute(
   const runOrRefuse = (batch: BatchRequest, timeoutMs: number) =>
     refuseBatch(parts, leadership, batch, runCommand) ??
     (batch.isSuspect
-      ? executeSuspect(batch, timeoutMs)
-      : execute(batch, timeoutMs, runCommand, findRunAll));
+      ? executeSuspect(batch, timeoutMs).finally(() => claims.forget(batch))
+      : execute(batch, timeoutMs, (tx, isResumed) =>
+          runBatch(tx, batch, runCommand, clock, inFirstAttempt, isResumed),
+        ));
   // Joining also keeps a retry from responding with a record to which a later slice adds results.
   return joinDuplicates((batch, timeoutMs, context) => {
     if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);

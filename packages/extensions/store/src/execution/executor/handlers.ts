@@ -19,6 +19,7 @@ import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, shorten, validate } from "../../definition/validate.js";
 import { CallCounter } from "./call-counter.js";
 import { onPromiseCreated } from "./io/on-promise-created.js";
+import { watchAsyncContext } from "./io/watch-async-context.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** Supplies the parts of a handler's context that belong to jobs and timers, such as `enqueue`. */
@@ -77,6 +78,11 @@ export class Handlers {
   readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
   #isGuardingQueries = false;
+  #isSharingWatchdog = false;
+  /** Removes the promise hook of the running handler. Null between handlers. */
+  #endPromiseCheck: (() => void) | null = null;
+  /** While set, a guarded handler throws `cause` instead of running. */
+  #termination: { readonly cause: unknown } | null = null;
   readonly #database: DatabaseClass;
   readonly #tables: readonly [string, TableDefinition][];
   readonly #hasSchemas: boolean;
@@ -109,11 +115,62 @@ export class Handlers {
    * used only to retry work during which another node stopped responding.
    */
   guard<T>(work: () => T): T {
+    const wasGuarding = this.#isGuarding;
     this.#isGuarding = true;
     try {
       return work();
     } finally {
-      this.#isGuarding = false;
+      this.#isGuarding = wasGuarding;
+    }
+  }
+
+  /**
+   * Lets the commands that `runNext` runs under {@link guard} share one watchdog, whose thread
+   * costs far more than a typical command. Calls `runNext` at least once, and may stop early.
+   *
+   * A timeout skips every `catch` and `finally` block inside `runNext`. If it terminates a handler,
+   * this method undoes that command's writes, and repeats `runNext` with a handler that only
+   * throws. The failure is thus counted, logged and returned like any other. Elsewhere, a timeout
+   * may have interrupted the transaction's own bookkeeping, so the transaction is discarded.
+   * @param runNext - Runs one command, and returns whether there is time for another.
+   */
+  shareWatchdog(tx: Transaction, runNext: () => boolean): void {
+    let savepoint = 0;
+    const runCommands = (): void => {
+      // The commands also share an async context. Stop if one leaves a value in it for the next.
+      const hasContextChanged = watchAsyncContext();
+      do savepoint = tx.writes.length;
+      while (runNext() && !hasContextChanged());
+    };
+    try {
+      this.guard(() => this.#runWithWatchdog(tx, runCommands));
+    } catch (cause) {
+      limitReads(tx, Infinity);
+      tx.foreignFields = undefined;
+      if (this.#endPromiseCheck === null) {
+        tx.isTorn = true;
+        return;
+      }
+      this.#endPromiseCheck();
+      tx.rollBack(savepoint);
+      this.#termination = { cause };
+      runNext();
+    } finally {
+      this.#termination = null;
+    }
+  }
+
+  #runWithWatchdog(tx: Transaction, work: () => void): void {
+    const runContained = this.#dependencies.runContained || ((run: () => void) => run());
+    this.#isSharingWatchdog = true;
+    try {
+      // The end of this observer also removes the one that a terminated handler leaves behind.
+      tx.observe(
+        () => undefined,
+        () => runDetached(runContained, work, 2 * maxGuardedMs),
+      );
+    } finally {
+      this.#isSharingWatchdog = false;
     }
   }
 
@@ -308,9 +365,11 @@ export class Handlers {
   #callDetached(tx: ReadTransaction, subject: string, run: () => unknown): unknown {
     const { tracing } = this.#dependencies;
     const parent = tx.traceContext;
-    if (tracing === undefined || parent === undefined) return runDetached(call, subject, run);
+    // As in `guardQueries`, no async context may be entered under a watchdog.
+    const detach = this.#isSharingWatchdog ? runInPlace : runDetached;
+    if (tracing === undefined || parent === undefined) return detach(call, subject, run);
     // The span ends outside `run`, which must not create promises as an exporter does.
-    return runDetached(() =>
+    return detach(() =>
       tracing.trace({ name: subject, kind: "command", parent }, (context) => {
         tx.traceContext = context ?? parent;
         return call(subject, run);
@@ -319,6 +378,7 @@ export class Handlers {
   }
 
   #contain(tx: ReadTransaction, run: () => unknown): unknown {
+    if (this.#termination !== null) throw this.#termination.cause;
     const { clock, runContained } = this.#dependencies;
     if (!runContained) return run();
     const deadline = clock.now() + maxGuardedMs;
@@ -327,6 +387,7 @@ export class Handlers {
     const checkDeadline = (): void => {
       if (clock.now() > deadline) throw new Error(`It did not return within ${maxGuardedMs} ms`);
     };
+    if (this.#isSharingWatchdog) return tx.observe(checkDeadline, run);
     return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
   }
 
@@ -344,6 +405,14 @@ export class Handlers {
   #forbidPromises(subject: string, handler: object, run: () => unknown): unknown {
     const promises: Promise<unknown>[] = [];
     const stop = onPromiseCreated((promise) => void promises.push(promise));
+    const end = (): void => {
+      stop();
+      if (promises.length > 0) this.#mayBeAsync.set(handler, true);
+      // These promises reject if they use the closed context, which must not end the process.
+      for (const promise of promises) promise.catch(() => undefined);
+      this.#endPromiseCheck = null;
+    };
+    this.#endPromiseCheck = end;
     try {
       const result = run();
       if (promises.length === 0 || isThenable(result)) return result;
@@ -352,13 +421,12 @@ export class Handlers {
         `${subject} must be synchronous, but it created a promise, as forEach(async ...) does. Do asynchronous work before the call, or afterwards in a job.`,
       );
     } finally {
-      stop();
-      if (promises.length > 0) this.#mayBeAsync.set(handler, true);
-      // These promises reject if they use the closed context, which must not end the process.
-      for (const promise of promises) promise.catch(() => undefined);
+      end();
     }
   }
 }
+
+const runInPlace: typeof runDetached = (run, ...args) => run(...args);
 
 function addCounters<Context>(
   kind: HandlerTotals["kind"],

@@ -58,6 +58,10 @@ export interface Transaction extends ReadTransaction {
   exemptBytes: number;
   /** The totals of the deduplication records. A change is lost unless a row is written too. */
   requests: RequestSummary;
+  /** If set, the executor discards the transaction, and fails it with `UNAVAILABLE`. */
+  isTorn: boolean;
+  /** Undoes all but the first `count` writes. */
+  rollBack(count: number): void;
   table<Value, K extends Key = string>(name: string, definition?: TableBinding): Table<Value, K>;
   /**
    * Like {@link attempt}, for work that is subject to the quota and to low disk space.
@@ -339,7 +343,6 @@ export class OverlayTransaction extends ReadView implements Transaction {
     return transactions;
   }
 
-  /** Undoes all but the first `count` writes. */
   rollBack(count: number): void {
     while ((this.#revisionEnds.at(-1) ?? 0) > count) {
       this.#revisionEnds.pop();

@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
-import type { RunAll } from "../executor/handlers.js";
+import type { Handlers, RunAll } from "../executor/handlers.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import {
   type Batch,
@@ -20,8 +20,8 @@ import { encodeError } from "./wire-error.js";
 /** Runs the handler of a command in a transaction. */
 export type RunCommand = (tx: Transaction, name: string, input: unknown) => unknown;
 
-/** Returns the function that runs several calls of a command, if it has one. */
-export type FindRunAll = (name: string) => RunAll | undefined;
+/** How consecutive calls share work: `runAll` in a first attempt, and a watchdog in a retry. */
+export type Sharing = Partial<Pick<Handlers, "findRunAll" | "shareWatchdog">>;
 
 /** The results that a batch has after one of its transactions. */
 export interface BatchSlice extends BatchResponse {
@@ -41,6 +41,8 @@ const maxRecordBytes = 64 * 1024 * 1024;
  * heartbeats nor the other lanes.
  */
 const maxRunMs = 3;
+/** The same under a shared watchdog, whose thread can take this long to start on a busy host. */
+const maxWatchedRunMs = 10;
 /** The most calls passed to one `runAll`, during which `maxRunMs` cannot be checked. */
 const maxRunAllCalls = 64;
 const rowOverheadBytes = 64;
@@ -54,6 +56,24 @@ const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>(rec
 export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse | undefined {
   const results = view.table<Result[], [number, string]>("$requests").get([batch.time, batch.id]);
   return results && { time: view.now, results };
+}
+
+/** Whether the batch's time is within the period in which records are kept. */
+export const canRecord = (tx: Transaction, { time }: Batch): boolean =>
+  time >= tx.requests[1] && Math.abs(tx.now - time) <= recordRetentionMs;
+
+/** Stores the results of a batch in place of `replaced`, which is its current record. */
+export function writeRecord(
+  tx: Transaction,
+  batch: Batch,
+  results: Result[],
+  replaced: readonly Result[] | undefined,
+): void {
+  const [bytes, keptFrom] = tx.requests;
+  getRecords(tx).set([batch.time, batch.id], results);
+  const growthBytes = getRecordSize(results) - (replaced ? getRecordSize(replaced) : 0);
+  tx.requests = [bytes + growthBytes, keptFrom];
+  if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
 }
 
 /**
@@ -71,26 +91,21 @@ export function runBatch(
   batch: Batch,
   run: RunCommand,
   clock: Clock,
-  findRunAll?: FindRunAll,
+  sharing?: Sharing,
   isResumed = false,
 ): BatchSlice {
   const { now: time } = tx;
-  const records = getRecords(tx);
-  const recorded = records.get([batch.time, batch.id]);
+  const recorded = getRecords(tx).get([batch.time, batch.id]);
   if (recorded !== undefined && !isResumed) return { time, results: recorded };
-  const [bytes, keptFrom] = tx.requests;
-  if (batch.time < keptFrom || Math.abs(time - batch.time) > recordRetentionMs)
-    return { time: Math.max(time, keptFrom), results: null };
+  const [, keptFrom] = tx.requests;
+  if (!canRecord(tx, batch)) return { time: Math.max(time, keptFrom), results: null };
   const record = (getResults: () => Result[]): BatchSlice =>
     tx.attempt(() => {
       const results = getResults();
-      records.set([batch.time, batch.id], results);
-      const size = getRecordSize(results);
-      tx.requests = [bytes + size - (recorded ? getRecordSize(recorded) : 0), keptFrom];
-      if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
+      writeRecord(tx, batch, results, recorded);
       const hasMore =
         results.length > (recorded?.length ?? 0) && results.length < batch.calls.length;
-      return hasMore && size < safeBatchBytes
+      return hasMore && getRecordSize(results) < safeBatchBytes
         ? { time, results, canResume: true }
         : { time, results };
     });
@@ -98,7 +113,7 @@ export function runBatch(
   // only the first command. If even that does not fit, record the error as its result.
   for (let calls = batch.calls; ; calls = calls.slice(0, 1)) {
     try {
-      return record(() => runCalls(tx, calls, run, clock, findRunAll, recorded));
+      return record(() => runCalls(tx, calls, run, clock, sharing, recorded));
     } catch (error) {
       if (recorded !== undefined) return { time, results: recorded };
       if (calls.length === 1) return record(() => [[encodeError(error)]]);
@@ -111,19 +126,22 @@ function runCalls(
   calls: readonly Call[],
   run: RunCommand,
   clock: Clock,
-  findRunAll: FindRunAll | undefined,
+  sharing: Sharing | undefined,
   recorded: readonly Result[] = [],
 ): Result[] {
-  const deadline = clock.now() + maxRunMs;
+  const shareWatchdog = sharing?.shareWatchdog;
+  const isWatched = shareWatchdog !== undefined && canShareWatchdog(calls[recorded.length]);
+  let deadline: number | undefined;
   const results = [...recorded];
   let bytes = getRecordSize(recorded);
   /** The end of the last group passed to `runAll`. If that failed, its calls run one by one. */
   let triedEnd = 0;
-  while (results.length < calls.length) {
+  const runNext = (): boolean => {
+    deadline ??= clock.now() + (isWatched ? maxWatchedRunMs : maxRunMs);
     const start = results.length;
     const call = calls[start] as Call;
     tx.traceContext = call[4];
-    const runAll = start < triedEnd ? undefined : findRunAll?.(call[0]);
+    const runAll = start < triedEnd ? undefined : sharing?.findRunAll?.(call[0]);
     let next: Result[] | undefined;
     if (runAll !== undefined) {
       triedEnd = findRunAllEnd(calls, start);
@@ -134,7 +152,7 @@ function runCalls(
     } catch (error) {
       // The earlier commands may have filled the log entry. Stop without a result for this one, so
       // that the caller sends it again at the start of a new batch.
-      if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) break;
+      if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) return false;
       next = [[encodeError(error)]];
     }
     tx.endRevision();
@@ -142,9 +160,20 @@ function runCalls(
       results.push(result);
       bytes += getSize(result);
     }
-    if (bytes >= safeBatchBytes || clock.now() >= deadline) break;
-  }
+    if (shareWatchdog && canShareWatchdog(calls[results.length]) !== isWatched) return false;
+    return bytes < safeBatchBytes && clock.now() < deadline && results.length < calls.length;
+  };
+  let canContinue = results.length < calls.length;
+  if (isWatched) shareWatchdog(tx, runNext);
+  else while (canContinue) canContinue = runNext();
   return results;
+}
+
+/** Other built-in commands may take long or change the node's state, and must not be terminated. */
+function canShareWatchdog(call: Call | undefined): boolean {
+  if (call === undefined) return false;
+  const [name] = call;
+  return name[0] !== "$" || name === "$jobs.complete" || name === "$jobs.enqueue";
 }
 
 /**
@@ -213,28 +242,7 @@ export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
 const getRecordSize = (results: readonly Result[]): number =>
   results.reduce<number>((sum, result) => sum + getSize(result), rowOverheadBytes);
 
-/**
- * Records that this process is about to retry a batch that may have crashed the previous leader.
- * Commit `tx` before running the batch. If the batch crashes this process too, the next leader
- * finds the claim and refuses the batch, so one bad command cannot take down every node.
- *
- * The claim is stored as the result of a dummy batch, to reuse the deduplication and expiry of
- * those.
- * @param processId - A random number that identifies this process.
- * @returns false if another process has claimed the batch, or if it is too old to run.
- */
-export function claimBatch(
-  tx: Transaction,
-  batch: Batch,
-  processId: number,
-  clock: Clock,
-): boolean {
-  const claim: Batch = { id: `${batch.id}/claim`, time: batch.time, calls: [["", null]] };
-  const { results } = runBatch(tx, claim, () => processId, clock);
-  return results?.[0] === processId;
-}
-
-/** Runs in place of each command of a batch that another process claimed but never committed. */
+/** Runs in place of each command of a batch that another process claimed and has not released. */
 export const refuseCommand: RunCommand = (_tx, name) => {
   throw new StoreError(
     "OCTOPII_UNAVAILABLE",
