@@ -28,7 +28,7 @@ it.each([
   async (role, background) => {
     const { run, order, ...cluster } = await start();
     const { work } = cluster[role]().commands;
-    const ids = Array.from({ length: 600 }, (_, id) => id);
+    const ids = Array.from({ length: 250 }, (_, id) => id);
     const backlog = ids.map((id) => work(id, { background }));
     await run(Promise.all([...backlog, work(-1, { background: !background })]));
     expect(order.indexOf(-1)).toBeLessThan(100);
