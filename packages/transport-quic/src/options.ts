@@ -1,4 +1,4 @@
-import { aFunction, getDefaults, integer, nullable, type OptionTable } from "@octopii/common";
+import { aFunction, boolean, getDefaults, integer, nullable, type OptionTable } from "@octopii/common";
 import type { PeerIdentity, TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
 import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
 import { basePayloadBytes, maxPayloadBytes } from "./wire/packet.js";
@@ -17,11 +17,17 @@ export interface QuicTransportOptions extends TlsTransportOptions {
    * again periodically. Must not throw. Default: refuses no peer.
    */
   readonly findRefusal?: (peer: PeerIdentity) => string | null;
+  /**
+   * Whether each UDP socket runs on a worker thread. Without one, a process receives at most 32
+   * datagrams per turn of its event loop, and falls behind if its turns are long. A thread costs
+   * about 7 MiB and adds latency. Default: false.
+   */
+  readonly socketThread?: boolean;
 }
 
 /** {@link QuicTransportOptions} with the defaults applied. */
 export type QuicTransportConfig = TlsTransportConfig &
-  Required<Pick<QuicTransportOptions, "udpPayloadBytes" | "findRefusal">>;
+  Required<Pick<QuicTransportOptions, "udpPayloadBytes" | "findRefusal" | "socketThread">>;
 
 const table: OptionTable<QuicTransportConfig> = {
   ...sharedTable,
@@ -33,6 +39,7 @@ const table: OptionTable<QuicTransportConfig> = {
   ],
   udpPayloadBytes: [null, nullable(integer(basePayloadBytes, maxPayloadBytes))],
   findRefusal: [() => null, aFunction],
+  socketThread: [false, boolean],
 };
 
 /** The default value of every option that has one. */

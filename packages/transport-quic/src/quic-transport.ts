@@ -12,6 +12,7 @@ import { BaseTransport, type Dial, validateCredentials } from "@octopii/transpor
 import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
 import { loadNativeEngine } from "./io/engine.js";
 import { LocalLinks } from "./io/local-links.js";
+import { createThreadedUdpSockets } from "./io/threaded-udp-socket.js";
 import { backgroundUdpSockets, nodeUdpSockets } from "./io/udp-socket.js";
 import {
   type QuicTransportConfig,
@@ -81,7 +82,11 @@ class QuicTransport
   constructor(config: QuicTransportConfig, dependencies: QuicTransportDependencies) {
     super({ network: "UDP", config }, dependencies);
     this.#credentials = config.credentials;
-    const byDefault = dependencies.scheduler?.isBackground ? backgroundUdpSockets : nodeUdpSockets;
+    const isBackground = dependencies.scheduler?.isBackground === true;
+    const unthreaded = isBackground ? backgroundUdpSockets : nodeUdpSockets;
+    const byDefault = config.socketThread
+      ? createThreadedUdpSockets(this.context.logger, isBackground)
+      : unthreaded;
     this.#sockets = dependencies.sockets ?? byDefault;
     this.#importEngine = dependencies.loadEngine ?? loadNativeEngine;
   }

@@ -1,3 +1,4 @@
+import { Socket } from "node:dgram";
 import { mkdtempSync, rmSync } from "node:fs";
 import { isIP } from "node:net";
 import { tmpdir } from "node:os";
@@ -110,6 +111,18 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
     await node.start();
     const propose = () => node.propose(Uint8Array.of(1), { timeoutMs: 100 });
     await vi.waitFor(() => expect(propose()).rejects.toThrow(/join .*ENOTFOUND typo/), 25_000);
+  });
+
+  it.each([
+    [{ transport: "quic" }, false],
+    [{ transport: "quic", transportOptions: { socketThread: false } }, true],
+  ] as const)("with %j, binds UDP on the main thread: %s", async (options, isOnMainThread) => {
+    const members = await createMembers();
+    const node = await create(1, { db1: "127.0.0.1" }, { members, ...options });
+    const bind = vi.spyOn(Socket.prototype, "bind");
+    onTestFinished(() => bind.mockRestore());
+    await node.start();
+    expect(bind.mock.calls.length > 0).toBe(isOnMainThread);
   });
 
   it("passes transportOptions to its transport", async () => {

@@ -37,6 +37,8 @@ export interface CreateTransportOptions extends Omit<TlsTransportOptions, "ident
   readonly udpPayloadBytes?: number | null;
   /** QUIC: returns why a peer may not use QUIC now, or null. Must not throw. */
   readonly findRefusal?: (peer: PeerIdentity) => string | null;
+  /** QUIC: whether sockets run on worker threads. Default: false, but true on a `quic` node. */
+  readonly socketThread?: boolean;
 }
 
 /**

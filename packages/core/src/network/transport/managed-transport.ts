@@ -119,6 +119,7 @@ async function createDefaultTransport(
   try {
     return await createTransport(
       {
+        ...(config.transport === "quic" && { socketThread: true }),
         ...config.transportOptions,
         ...(config.transport === "auto" && { findRefusal: dependencies.findQuicRefusal }),
         transport: config.transport,
