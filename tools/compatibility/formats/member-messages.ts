@@ -10,7 +10,11 @@ import {
 import { memberReportMethod } from "../../../packages/core/src/node/exchange-reports.js";
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
-import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
+import {
+  barrierMethod,
+  leaderMethod,
+  serialNumbersMethod,
+} from "../../../packages/core/src/protocol/methods.js";
 import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
 import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.js";
 import { totalsService } from "../../../packages/extensions/store/src/node/serve-calls.js";
@@ -21,7 +25,10 @@ import {
 import { codeService } from "../../../packages/extensions/store/src/schema/schema-migrator.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
 import { hashBytes, hashText, hashWord } from "../../../packages/internal/common/src/hash.js";
-import { bulkProtocol } from "../../../packages/raft-server/src/network/peers/bulk-connection.js";
+import {
+  bulkCloseProtocol,
+  bulkProtocol,
+} from "../../../packages/raft-server/src/network/peers/bulk-connection.js";
 import {
   acceptHandshake,
   type Handshake,
@@ -129,7 +136,13 @@ const caller = {
 } as const;
 
 export const memberMessages: Format = defineSamples({
-  protocols: createConstants({ linkProtocol, raftProtocol, snapshotProtocol, bulkProtocol }),
+  protocols: createConstants({
+    linkProtocol,
+    raftProtocol,
+    snapshotProtocol,
+    bulkProtocol,
+    bulkCloseProtocol,
+  }),
   "close codes": createConstants({ tooManyClientsCode, revokedCode, revokedWhileOpenCode }),
   "rpc frame types": createConstants(frameTypes),
   "rpc frame flags": createConstants(frameFlags),
@@ -169,6 +182,7 @@ export const memberMessages: Format = defineSamples({
     { own: "A1", caller: null },
     serialNumbersMethod.response,
   ),
+  [barrierMethod.name]: createSample(Uint8Array.of(0), barrierMethod.request),
   [idleMethod.name]: createSample(true, idleMethod.response),
   [handoverMethod.name]: createSample(true, handoverMethod.response),
   [diskLowMethod.name]: createSample(true, diskLowMethod.message),

@@ -305,7 +305,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   service: EmbeddedNode["service"] = (service, member, options) => {
     checkArgument("service()", "member", member, integer(1));
     const target = createMemberTarget(
-      () => this.#expectRunning().memberCalls.requireClient(member),
+      () => this.#expectRunning().memberCalls.requireRoute(member),
       () => this.#checkMember(member),
       (limits) => this.#createRetryContext(limits),
     );

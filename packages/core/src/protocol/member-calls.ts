@@ -1,5 +1,6 @@
-import type { Connection, NodeId } from "@octopii/interfaces";
+import type { Clock, Connection, NodeId, Scheduler } from "@octopii/interfaces";
 import type {
+  CallTarget,
   Method,
   NotifyOptions,
   OneWayMethod,
@@ -9,20 +10,29 @@ import type {
   StreamMethod,
 } from "@octopii/rpc";
 import { CoreError } from "../types/errors.js";
+import { type BulkConnection, CallRoute } from "./call-route.js";
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly connectionTo: (member: NodeId) => Connection | null;
+  readonly bulkTo: (member: NodeId) => BulkConnection | null;
+}
 
 /** Makes RPC calls to members over the node's existing connections. */
 export class MemberCalls {
   readonly #rpc: Rpc;
-  readonly #connectionTo: (member: NodeId) => Connection | null;
+  readonly #dependencies: Dependencies;
   readonly #clients = new WeakMap<Connection, RpcClient>();
+  readonly #routes = new WeakMap<BulkConnection, CallRoute>();
 
-  constructor(rpc: Rpc, connectionTo: (member: NodeId) => Connection | null) {
+  constructor(rpc: Rpc, dependencies: Dependencies) {
     this.#rpc = rpc;
-    this.#connectionTo = connectionTo;
+    this.#dependencies = dependencies;
   }
 
   /**
-   * Sends the request without waiting for a connection.
+   * Sends a control request on the shared connection, without waiting for a connection.
    * @throws {CoreError} `UNAVAILABLE` if there is none.
    */
   callNow<Request, Response>(
@@ -34,14 +44,14 @@ export class MemberCalls {
     return this.requireClient(member).call(method, request, options);
   }
 
-  /** Like {@link callNow}, for a streaming call. */
+  /** Makes a streaming call on the result of {@link requireRoute}. */
   streamNow<Request, Response>(
     member: NodeId,
     method: StreamMethod<Request, Response>,
     requests: Iterable<Request> | AsyncIterable<Request>,
     signal: AbortSignal,
   ): AsyncIterable<Response> {
-    return this.requireClient(member).stream(method, requests, { signal });
+    return this.requireRoute(member).stream(method, requests, { signal });
   }
 
   notify<Message>(
@@ -50,16 +60,34 @@ export class MemberCalls {
     message: Message,
     options: NotifyOptions,
   ): boolean {
-    const connection = this.#connectionTo(member);
+    const connection = this.#dependencies.connectionTo(member);
     return connection !== null && this.#clientFor(connection).notify(method, message, options);
   }
 
   /** @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now. */
   requireClient(member: NodeId): RpcClient {
-    const connection = this.#connectionTo(member);
+    const connection = this.#dependencies.connectionTo(member);
     if (connection !== null) return this.#clientFor(connection);
     const message = `Cannot reach node ${member}: it is not a member, or it is not connected.`;
     throw new CoreError("OCTOPII_UNAVAILABLE", message);
+  }
+
+  /**
+   * Returns the target for calls whose traffic grows with the application's load.
+   * @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now.
+   */
+  requireRoute(member: NodeId): CallTarget {
+    const { clock, scheduler, bulkTo } = this.#dependencies;
+    const shared = this.requireClient(member);
+    const bulk = bulkTo(member);
+    if (bulk === null) return shared;
+    let route = this.#routes.get(bulk);
+    if (route === undefined) {
+      const getClient = (connection: Connection) => this.#clientFor(connection);
+      route = new CallRoute(shared.connection, bulk, { clock, scheduler, getClient });
+      this.#routes.set(bulk, route);
+    }
+    return route;
   }
 
   #clientFor(connection: Connection): RpcClient {

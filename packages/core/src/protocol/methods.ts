@@ -35,6 +35,12 @@ export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod(
   },
 );
 
+/** Ignores its padding. The response shows that the connection's earlier calls have started. */
+export const barrierMethod: Method<Uint8Array, void> = defineMethod("octopii.barrier", {
+  request: bytesCodec,
+  response: voidCodec,
+});
+
 /** Returns the status of the receiving node. */
 export const statusMethod: Method<void, NodeStatus> = defineMethod("octopii.status", {
   request: voidCodec,

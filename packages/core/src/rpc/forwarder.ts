@@ -184,7 +184,13 @@ export class Forwarder {
     limits: AttemptLimits,
   ): Promise<Response> {
     const options = { ...limits, metadata: encodeForwarded(context?.peer) };
-    const response = this.#running.memberCalls.callNow(leaderId, method, request, options);
+    const { memberCalls } = this.#running;
+    // An admin operation may change the leader's address, which closes the bulk connection.
+    const target =
+      onLeaderChange === "wait"
+        ? memberCalls.requireClient(leaderId)
+        : memberCalls.requireRoute(leaderId);
+    const response = target.call(method, request, options);
     let call!: ForwardedCall;
     try {
       return await new Promise<Response>((resolve, reject) => {

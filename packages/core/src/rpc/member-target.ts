@@ -5,7 +5,6 @@ import {
   isRpcError,
   type Method,
   type CallOptions as RpcCallOptions,
-  type RpcClient,
   RpcError,
 } from "@octopii/rpc";
 import { isClusterError, isRetryable, toCallerError } from "../protocol/error-mapping.js";
@@ -25,14 +24,14 @@ const done = { done: true, value: undefined } as const;
  * @param checkMember - Throws `UNAVAILABLE` unless the target is a member.
  */
 export function createMemberTarget(
-  requireClient: () => RpcClient,
+  requireClient: () => CallTarget,
   checkMember: () => void,
   createRetryContext: (options: CallOptions) => RetryContext,
 ): CallTarget<MemberCallOptions> {
   async function run<Value>(
     { timeoutMs, signal, metadata, idempotent = false }: MemberCallOptions,
     canResend: boolean,
-    send: (client: RpcClient, options: RpcCallOptions) => Promise<Value>,
+    send: (client: CallTarget, options: RpcCallOptions) => Promise<Value>,
   ): Promise<Value> {
     const attempts = createRetryContext({
       ...(timeoutMs !== undefined && { timeoutMs: Math.max(0, timeoutMs) }),

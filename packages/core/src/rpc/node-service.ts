@@ -3,6 +3,7 @@ import type { RpcContext, RpcRouter } from "@octopii/rpc";
 import { type AdminRequest, adminMethod } from "../protocol/admin-request.js";
 import { toRpcError } from "../protocol/error-mapping.js";
 import {
+  barrierMethod,
   proposeMethod,
   purgeLogMethod,
   queryMethod,
@@ -71,6 +72,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
     wrapHandler((_request: unknown, options) => node.listRevoked(options)),
   );
   router.handle(statusMethod, () => node.status());
+  router.handle(barrierMethod, () => undefined);
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
+import { defineService, serverStream, unary } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { describe, expect, it } from "vitest";
 import {
@@ -171,6 +172,26 @@ describe("appends between members with QUIC and TCP", () => {
     expect(stream.read() !== null).toBe(isAcknowledged);
   });
 
+  it("let only the node that dialed a connection close it as abandoned", async () => {
+    const { world, to, run } = await start();
+    const sendId = async (name: string, identity: PeerIdentity, protocol: string) => {
+      const { transport } = world.process(name, { identity });
+      const connection = await run(transport.connect(`${to}:7000`));
+      connection.openStream(protocol).write(Uint8Array.of(16, 0, 0, 0, ...new Uint8Array(16)));
+      await world.runFor(100);
+      return connection;
+    };
+    const bulk = await sendId("dialer", asNode(8), "octopii/bulk/1");
+    const reasons: string[] = [];
+    void bulk.closed.then(({ reason }) => reasons.push(reason));
+    await sendId("node", asNode(9), "octopii/bulk-close/1");
+    await sendId("client", asClient("admin"), "octopii/bulk-close/1");
+    await sendId("foreign", { ...asNode(8), cluster: "other" }, "octopii/bulk-close/1");
+    expect(reasons).toEqual([]);
+    await sendId("same", asNode(8), "octopii/bulk-close/1");
+    expect(reasons).toEqual(["abandoned by its dialer"]);
+  });
+
   it("stay on TCP while a large one crosses a slow link", async () => {
     const { world, from, to, write, dialed, listOpen } = await startLoaded();
     world.network.configureLink(from, to, { bytesPerSecond: 320 * kibibyte });
@@ -239,6 +260,140 @@ describe("appends between members with QUIC and TCP", () => {
     tcp.connect = (_address, options) => connect("clone:7000", options);
     expect(await write(1_000)).toBeLessThan(50);
     expect([...protocols]).toEqual(["octopii/bulk/1"]);
+  });
+});
+
+describe("calls between members with QUIC and TCP", () => {
+  const app = defineService("app", {
+    read: unary<number, Uint8Array>({ idempotent: true }),
+    record: unary<[id: number, padding?: Uint8Array], null>(),
+    wait: unary<number, null>(),
+    pause: serverStream<number, string>(),
+  });
+
+  /** The follower calls the leader. */
+  async function startCalling() {
+    const cluster = await start();
+    const { world, leader, run, followerId, dialed } = cluster;
+    const { scheduler } = world.process(cluster.from);
+    const wait = (ms: number) =>
+      new Promise<null>((resolve) => scheduler.setTimer(ms, () => resolve(null)));
+    const recorded: number[] = [];
+    leader.serve(app, {
+      read: (bytes) => new Uint8Array(bytes),
+      record([id]) {
+        recorded.push(id);
+        return null;
+      },
+      wait,
+      async *pause(ms) {
+        yield "first";
+        await wait(ms);
+        yield "last";
+      },
+    });
+    const client = cluster.node(followerId).service(app, leader.id);
+    const read = async (count: number, bytes: number, pauseMs: number) => {
+      for (let index = 0; index < count; index++) {
+        await run(client.read(bytes));
+        await world.runFor(pauseMs);
+      }
+    };
+    const getStats = () => dialed.find(({ by }) => by === followerId)?.connection.stats();
+    return { ...cluster, client, recorded, read, getStats, load: () => read(4, 100_000, 50) };
+  }
+
+  it("use TCP for forwarded writes", async () => {
+    const { node, followerId, run, world, getStats } = await startCalling();
+    for (let count = 0; count < 8; count++) {
+      await run(keyValueClient(node(followerId)).put("key", new Uint8Array(100_000)));
+      await world.runFor(50);
+    }
+    expect(getStats()?.bytesSent).toBeGreaterThan(500_000);
+  });
+
+  it("use TCP for large responses, but neither open nor keep it for small ones", async () => {
+    const { read, load, dialed, listOpen, getStats } = await startCalling();
+    await read(50, 1_000, 300);
+    expect(dialed).toEqual([]);
+    await load();
+    expect(getStats()?.bytesReceived).toBeGreaterThan(200_000);
+    await read(40, 1_000, 300);
+    expect(listOpen()).toEqual([]);
+  });
+
+  it("keep TCP open until a slow call has ended", async () => {
+    const { load, client, run, world, listOpen } = await startCalling();
+    await load();
+    await run(client.wait(12_000, { timeoutMs: 20_000 }));
+    expect(listOpen()).toHaveLength(1);
+    await world.runFor(6_000);
+    expect(listOpen()).toEqual([]);
+  });
+
+  it("keep TCP open for a silent stream, until it ends unread", async () => {
+    const { client, run, world, listOpen } = await startCalling();
+    const messages = client.pause(12_000)[Symbol.asyncIterator]();
+    await run(messages.next());
+    await world.runFor(11_000);
+    expect(listOpen()).toHaveLength(1);
+    await world.runFor(7_000);
+    expect(listOpen()).toEqual([]);
+    expect(await run(messages.next())).toMatchObject({ value: "last" });
+  });
+
+  it.each(Object.entries(faults))("meet their deadlines if TCP always %s", async (_, block) => {
+    const cluster = await startCalling();
+    block({ ...cluster, from: cluster.to, to: cluster.from });
+    const messages = cluster.client.pause(0, { timeoutMs: 300 })[Symbol.asyncIterator]();
+    expect(await cluster.run(messages.next())).toMatchObject({ value: "first" });
+    await cluster.load();
+    await cluster.run(cluster.client.record([1], { timeoutMs: 50 }));
+  });
+
+  it("are repeated after a stall only if they are idempotent", async () => {
+    const { load, client, run, world, from, to, recorded } = await startCalling();
+    await load();
+    world.network.cut(to, `${from}.tcp`);
+    expect(await run(Promise.allSettled([client.record([1]), client.read(1)]))).toMatchObject([
+      { reason: { code: "OCTOPII_UNAVAILABLE", outcome: "unknown" } },
+      { status: "fulfilled" },
+    ]);
+    await run(client.record([2]));
+    expect(recorded).toEqual([2]);
+  });
+
+  it("stay on TCP while a large response crosses a slow link", async () => {
+    const { load, read, world, from, to, dialed, listOpen } = await startCalling();
+    await load();
+    world.network.configureLink(from, to, { bytesPerSecond: 320 * kibibyte });
+    await read(1, 900 * kibibyte, 0);
+    expect([dialed.length, listOpen().length]).toEqual([1, 1]);
+  });
+
+  it.each([30_000, 300_000])("of %i bytes keep their order as they move to TCP", async (bytes) => {
+    const { client, run, world, from, to, recorded, getStats } = await startCalling();
+    world.network.configureLink(to, from, { bytesPerSecond: 8_000_000 });
+    const calls: Promise<null>[] = [];
+    const send = () => calls.push(client.record([calls.length, new Uint8Array(bytes)]));
+    while (calls.length * bytes < 12_000_000) send();
+    for (let count = 0; count < 10; count++) {
+      await world.runFor(100);
+      send();
+    }
+    const expiring = client.record([-1], { timeoutMs: 20 });
+    await expect(run(expiring)).rejects.toMatchObject({ outcome: "failed" });
+    await run(Promise.all(calls));
+    expect(recorded).toEqual([...calls.keys()]);
+    expect(getStats()?.bytesSent).toBeGreaterThan(bytes);
+  });
+
+  it("are denied on TCP once their node is removed", async () => {
+    const { load, client, run, leader, followerId, recorded } = await startCalling();
+    await load();
+    await run(leader.remove(followerId));
+    await expect(run(client.record([1]))).rejects.toMatchObject({ outcome: "failed" });
+    expect(recorded).toEqual([]);
   });
 });
 

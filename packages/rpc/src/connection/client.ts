@@ -108,6 +108,8 @@ export interface CallTarget<Options = CallOptions, StreamOptions = Options> {
 export interface RpcClient extends CallTarget {
   readonly connection: Connection;
   readonly peer: PeerIdentity;
+  /** Whether no call or stream is pending, and no message is queued. */
+  readonly isIdle: boolean;
   /**
    * Sends a one-way message, which is delivered at most once.
    * @returns false if the message was not queued, because the client is closed or its queue is
@@ -158,6 +160,10 @@ export class ConnectionClient implements RpcClient {
 
   get peer(): PeerIdentity {
     return this.connection.peer;
+  }
+
+  get isIdle(): boolean {
+    return this.#stream === null || !this.#stream.open || this.#stream.idle;
   }
 
   /** The calls awaiting a response, oldest first. */
@@ -254,7 +260,7 @@ export class ConnectionClient implements RpcClient {
     this.#drain ??= new Drain(
       this.#endpoint,
       deadline,
-      () => this.#stream === null || !this.#stream.open || this.#stream.idle,
+      () => this.isIdle,
       () => {
         this.#stream?.close();
         this.#onClosed(this);

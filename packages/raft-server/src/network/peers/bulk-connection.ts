@@ -24,6 +24,8 @@ const intervalMs = 200;
 const paddingBytes = 16 * 1024;
 /** TCP has stalled once the member has responded to this many pings since its acknowledgement. */
 const maxPings = 4;
+/** Incoming bytes in one interval that count as an acknowledgement. More than any keep-alive. */
+const minProgressBytes = 1_024;
 /** The traffic on the shared connection that justifies a TLS handshake. */
 const dialAfterBytes = 32 * 1024;
 /** How long a transfer waits for a new connection, in addition to six round trips. */
@@ -70,6 +72,8 @@ export class BulkConnection {
   #idleMs = 0;
   #retryMs = retryMs.min;
   #retryAt = Number.NEGATIVE_INFINITY;
+  /** Whether calls are pending on the connection, which then does not close as idle. */
+  hasCalls: (connection: Connection) => boolean = () => false;
 
   constructor(tcp: Transport, dependencies: LinkDependencies, member: BulkMember) {
     this.#tcp = tcp;
@@ -86,6 +90,12 @@ export class BulkConnection {
     return null;
   }
 
+  /** Dials if needed. Resolves when the connection is ready, has failed or takes too long. */
+  connect(): Promise<void> {
+    this.#dial();
+    return this.#dialed;
+  }
+
   /**
    * Runs a transfer on this connection, or on the shared one if TCP does not work.
    * @param isRepeatable - Whether to run it again on the shared connection, if it fails with this
@@ -97,8 +107,7 @@ export class BulkConnection {
   ): Promise<T> {
     this.#transfers += 1;
     try {
-      this.#dial();
-      await this.#dialed;
+      await this.connect();
       const connection = this.#connection;
       try {
         if (connection !== null) return await transfer(connection);
@@ -149,15 +158,20 @@ export class BulkConnection {
     let isAcknowledged = false;
     let isPinging = false;
     let pings = 0;
+    let receivedBytes = 0;
     this.#idleMs = 0;
     const stop = repeat(this.#dependencies.scheduler, () => {
       this.#idleMs += intervalMs;
-      if (this.#idleMs > maxIdleMs && this.#transfers === 0) {
+      if (this.#idleMs > maxIdleMs && this.#transfers === 0 && !this.hasCalls(connection)) {
         this.#retryMs = retryMs.min;
         return this.#end("idle");
       }
       frames.write(new Uint8Array(0));
-      if (isAcknowledged) pings = 0;
+      // On a slow link, the acknowledgements wait behind large responses.
+      const { bytesReceived } = connection.stats();
+      const isReceiving = bytesReceived - receivedBytes >= minProgressBytes;
+      receivedBytes = bytesReceived;
+      if (isAcknowledged || isReceiving) pings = 0;
       else if (pings >= maxPings) this.#fail("The member acknowledges nothing over TCP.");
       else if (!isPinging) {
         isPinging = true;

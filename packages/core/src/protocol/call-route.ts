@@ -1,0 +1,181 @@
+import { onAbort } from "@octopii/common";
+import type { Clock, Connection, Scheduler } from "@octopii/interfaces";
+import type { RaftMember } from "@octopii/raft-server";
+import type { CallOptions, CallTarget, Method, RpcClient, StreamMethod } from "@octopii/rpc";
+import { barrierMethod } from "./methods.js";
+import { maxCallTimeoutMs } from "./retry.js";
+
+export type BulkConnection = NonNullable<ReturnType<RaftMember["peers"]["bulkTo"]>>;
+
+export interface CallRouteDependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly getClient: (connection: Connection) => RpcClient;
+}
+
+/** A connection is under load once its traffic exceeds this rate by {@link burstBytes}. */
+const quietBytesPerMs = 16;
+const burstBytes = 32 * 1024;
+/** How long calls stay on TCP after the load has ended. */
+const lingerMs = 5_000;
+/** Limits how often a connection's statistics are read, which is a native call with QUIC. */
+const sampleIntervalMs = 20;
+/** RPC lets a request of up to 64 KiB overtake a larger one, so a barrier must be larger too. */
+const barrierBytes = 64 * 1024 + 1;
+
+/**
+ * Sends the calls to one member over its bulk TCP connection while they are under load, because a
+ * busy process reads only 32 datagrams in a turn. Otherwise they use the shared connection, so that
+ * occasional calls neither open TCP nor keep it open. The load counts both directions.
+ *
+ * A call on the new connection could overtake those that still wait on the old one. The route
+ * therefore sends a barrier after them, and holds further calls until it returns or fails. It never
+ * sends a call twice: those in flight on a failed connection fail, and their callers decide.
+ */
+export class CallRoute implements CallTarget {
+  readonly #shared: Connection;
+  readonly #bulk: BulkConnection;
+  readonly #dependencies: CallRouteDependencies;
+  #client: RpcClient;
+  /** Starts each call that waits for the barrier, in order. Null unless one is in flight. */
+  #held: Set<() => void> | null = null;
+  #sampledAt: number;
+  #sampledBytes: number;
+  #excessBytes = 0;
+  #loadedUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(shared: Connection, bulk: BulkConnection, dependencies: CallRouteDependencies) {
+    this.#shared = shared;
+    this.#bulk = bulk;
+    this.#dependencies = dependencies;
+    this.#client = dependencies.getClient(shared);
+    this.#sampledAt = dependencies.clock.now();
+    this.#sampledBytes = countBytes(shared);
+    bulk.hasCalls = (connection) => !dependencies.getClient(connection).isIdle;
+  }
+
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions = {},
+  ): Promise<Response> {
+    if (this.#held === null) this.#selectConnection();
+    const held = this.#held;
+    if (held !== null)
+      return new Promise((resolve) => {
+        const start = this.#defer(options, options.timeoutMs, (left) => {
+          held.delete(start);
+          resolve(this.#client.call(method, request, left));
+        });
+        held.add(start);
+      });
+    const response = this.#client.call(method, request, options);
+    // A large response starts the dial, so that the next call finds the connection ready.
+    if (this.#client.connection === this.#shared) response.then(this.#sample, this.#sample);
+    return response;
+  }
+
+  /** A stream cannot move later, and its size is unknown, so it uses TCP whenever that works. */
+  stream<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
+    options: CallOptions = {},
+  ): AsyncIterable<Response> {
+    const open = async (): Promise<AsyncIterator<Response>> => {
+      const maxWaitMs = options.timeoutMs === undefined ? undefined : options.timeoutMs / 2;
+      const left = await new Promise<CallOptions>((resolve) => {
+        void this.#bulk.connect().then(this.#defer(options, maxWaitMs, resolve));
+      });
+      const client = this.#dependencies.getClient(this.#bulk.select(0) ?? this.#shared);
+      return client.stream(method, requests, left)[Symbol.asyncIterator]();
+    };
+    const done = { done: true, value: undefined } as const;
+    let opening: Promise<AsyncIterator<Response>> | undefined;
+    let source: AsyncIterator<Response> | undefined;
+    let isClosed = false;
+    const iterator: AsyncIterator<Response> = {
+      async next() {
+        opening ??= open();
+        source = await opening;
+        return isClosed ? done : source.next();
+      },
+      async return() {
+        isClosed = true;
+        await source?.return?.();
+        return done;
+      },
+    };
+    return { [Symbol.asyncIterator]: () => iterator };
+  }
+
+  #selectConnection(): void {
+    const { clock, getClient } = this.#dependencies;
+    this.#sample();
+    const isLoaded = clock.now() < this.#loadedUntil;
+    const connection = (isLoaded ? this.#bulk.select(0) : null) ?? this.#shared;
+    const previous = this.#client;
+    if (connection === previous.connection) return;
+    this.#client = getClient(connection);
+    this.#sampledBytes = countBytes(connection);
+    if (previous.isIdle) return;
+    const held = new Set<() => void>();
+    this.#held = held;
+    const release = (): void => {
+      this.#held = null;
+      // TCP may have failed, or closed as idle, during the wait.
+      if (connection !== this.#shared)
+        this.#client = getClient(this.#bulk.select(0) ?? this.#shared);
+      this.#sampledBytes = countBytes(this.#client.connection);
+      for (const start of held) start();
+    };
+    previous.call(barrierMethod, new Uint8Array(barrierBytes)).then(release, release);
+  }
+
+  readonly #sample = (): void => {
+    const now = this.#dependencies.clock.now();
+    const elapsedMs = now - this.#sampledAt;
+    if (elapsedMs < sampleIntervalMs) return;
+    const bytes = countBytes(this.#client.connection);
+    const addedBytes = bytes - this.#sampledBytes - elapsedMs * quietBytesPerMs;
+    this.#excessBytes = Math.max(0, this.#excessBytes + addedBytes);
+    this.#sampledAt = now;
+    this.#sampledBytes = bytes;
+    if (this.#excessBytes < burstBytes) return;
+    this.#excessBytes = 0;
+    this.#loadedUntil = now + lingerMs;
+    void this.#bulk.connect();
+  };
+
+  /**
+   * Returns a function that calls `start` once, with the time that remains. It also runs after
+   * `maxWaitMs` and on an abort. The RPC client rejects an expired or aborted call as unsent.
+   */
+  #defer(
+    options: CallOptions,
+    maxWaitMs: number | undefined,
+    start: (left: CallOptions) => void,
+  ): () => void {
+    const { clock, scheduler } = this.#dependencies;
+    const { timeoutMs, signal } = options;
+    const startedAt = clock.now();
+    const delayMs = signal?.aborted ? 0 : Math.ceil(maxWaitMs ?? maxCallTimeoutMs);
+    let isStarted = false;
+    const run = (minWaitedMs: number): void => {
+      if (isStarted) return;
+      isStarted = true;
+      timer.cancel();
+      stopListening();
+      const waitedMs = Math.max(minWaitedMs, clock.now() - startedAt);
+      start(timeoutMs === undefined ? options : { ...options, timeoutMs: timeoutMs - waitedMs });
+    };
+    // A timer may fire slightly early, and the call would then be sent ahead of its turn.
+    const timer = scheduler.setTimer(delayMs, () => run(delayMs));
+    const stopListening = onAbort(signal?.aborted ? undefined : signal, () => run(0));
+    return () => run(0);
+  }
+}
+
+function countBytes(connection: Connection): number {
+  const { bytesSent, bytesReceived } = connection.stats();
+  return bytesSent + bytesReceived;
+}
