@@ -122,6 +122,8 @@ export class CallRoute implements CallTarget {
     this.#held = held;
     const release = (): void => {
       this.#held = null;
+      // Held calls cause no traffic, so a long wait must not count as the end of the load.
+      if (isLoaded) this.#loadedUntil = clock.now() + lingerMs;
       // TCP may have failed, or closed as idle, during the wait.
       if (connection !== this.#shared)
         this.#client = getClient(this.#bulk.select(0) ?? this.#shared);
