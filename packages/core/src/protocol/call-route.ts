@@ -42,6 +42,7 @@ export class CallRoute implements CallTarget {
   #sampledAt: number;
   #sampledBytes: number;
   #excessBytes = 0;
+  #hasAwaitedDial = false;
   #loadedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(shared: Connection, bulk: BulkConnection, dependencies: CallRouteDependencies) {
@@ -114,7 +115,11 @@ export class CallRoute implements CallTarget {
     const isLoaded = clock.now() < this.#loadedUntil;
     const connection = (isLoaded ? this.#bulk.select(0) : null) ?? this.#shared;
     const previous = this.#client;
-    if (connection === previous.connection) return;
+    // Calls that piled up on QUIC during the dial would delay the barrier and the heartbeats. They
+    // wait for the dial instead, but only once in a period of load, because TCP may be blocked.
+    const awaitsDial = isLoaded && !this.#hasAwaitedDial;
+    this.#hasAwaitedDial = isLoaded;
+    if (connection === previous.connection && !(awaitsDial && connection === this.#shared)) return;
     this.#client = getClient(connection);
     this.#sampledBytes = countBytes(connection);
     if (previous.isIdle) return;
@@ -125,12 +130,12 @@ export class CallRoute implements CallTarget {
       // Held calls cause no traffic, so a long wait must not count as the end of the load.
       if (isLoaded) this.#loadedUntil = clock.now() + lingerMs;
       // TCP may have failed, or closed as idle, during the wait.
-      if (connection !== this.#shared)
-        this.#client = getClient(this.#bulk.select(0) ?? this.#shared);
+      if (isLoaded) this.#client = getClient(this.#bulk.select(0) ?? this.#shared);
       this.#sampledBytes = countBytes(this.#client.connection);
       for (const start of held) start();
     };
-    previous.call(barrierMethod, new Uint8Array(barrierBytes)).then(release, release);
+    const barrier = previous.call(barrierMethod, new Uint8Array(barrierBytes));
+    void Promise.allSettled(awaitsDial ? [barrier, this.#bulk.connect()] : [barrier]).then(release);
   }
 
   readonly #sample = (): void => {
