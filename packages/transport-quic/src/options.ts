@@ -1,4 +1,11 @@
-import { aFunction, boolean, getDefaults, integer, nullable, type OptionTable } from "@octopii/common";
+import {
+  aFunction,
+  boolean,
+  getDefaults,
+  integer,
+  nullable,
+  type OptionTable,
+} from "@octopii/common";
 import type { PeerIdentity, TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
 import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
 import { basePayloadBytes, maxPayloadBytes } from "./wire/packet.js";
