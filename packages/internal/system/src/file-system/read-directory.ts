@@ -8,10 +8,22 @@ type Page = NonNullable<Parameters<FileSystem["readDirectory"]>[1]>;
 /** A directory up to this size is read at once. Most file systems count bytes, and ZFS names. */
 const maxSmallSize = 64 * 1024;
 
-/** Holds at most two pages of names. It is text, so that a bundler needs no second entry point. */
+/** The permission model of Node.js can forbid threads, and a container can run out of them. */
+const noThreadCode = /^ERR_(ACCESS_DENIED|WORKER_INIT_FAILED)$/;
+
+/**
+ * Holds at most two pages of names. It is text, so that a bundler needs no second entry point.
+ *
+ * Only `opendir()` reads a directory in pieces. If a file system reports no entry types, as NFS
+ * may, even its asynchronous form calls `lstatSync()` for each name. That would cost a round trip
+ * each, and fail for a file that has just been renamed. The scan needs no types, so it replaces
+ * that function. It has its own thread, so the application's `node:fs` stays as it is.
+ */
 const scanSource = `
 const { parentPort, workerData: { path, after, limit } } = require("node:worker_threads");
-const directory = require("node:fs").opendirSync(path, { bufferSize: 256 });
+const fs = require("node:fs");
+fs.lstatSync = () => ({});
+const directory = fs.opendirSync(path, { bufferSize: 256 });
 const names = [];
 let highest = null;
 try {
@@ -38,19 +50,13 @@ export async function readDirectory(path: string, page?: Page): Promise<string[]
     try {
       return await scanInWorker(path, page);
     } catch (error) {
-      // The permission model of Node.js can forbid threads.
-      if (errnoCode(error) !== "ERR_ACCESS_DENIED") throw error;
+      if (!noThreadCode.test(String(errnoCode(error)))) throw error;
     }
   }
   const names = (await readdir(path)).filter((name) => name > page.after);
   return names.sort().slice(0, page.limit);
 }
 
-/**
- * Only `opendir()` reads a directory in pieces. If a file system reports no entry types, as NFS
- * may, even its asynchronous form calls `lstatSync()` for each name. A slow mount would then block
- * the event loop, so the scan has its own thread.
- */
 async function scanInWorker(path: string, page: Page): Promise<string[]> {
   const threads = await import("node:worker_threads");
   const worker = new threads.Worker(scanSource, {
