@@ -27,15 +27,22 @@ export async function readOutline(
   for await (const snapshot of stored.scanSnapshots(fromIndex)) snapshots.push(snapshot);
   const boundaries = new Set([last, ...snapshots.map((one) => one.previous)]);
   const { log, overlapping } = await mergeRuns(stored.scanLog(fromIndex), boundaries);
-  const all = [...snapshots, ...log];
-  const named = new Set([last, ...all.map((one) => one.previous)]);
+  const listed = [...snapshots, ...log, ...overlapping];
+  const ids = new Set(listed.map((one) => one.id));
+  const named = new Set([last, ...listed.map((one) => one.previous)]);
+  // In a copy of a live backup, the head can be older than the objects. Its owner then uploads the
+  // same entries again, and deleting those would leave a gap. So an object that is named is never
+  // an orphan, and an overlap counts only against one whose predecessor a merge has hidden.
+  const strays = new Set(overlapping.filter((one) => !named.has(one.id) && !ids.has(one.previous)));
+  const kept = [...log, ...overlapping].filter((one) => !strays.has(one));
+  const all = [...snapshots, ...kept.toSorted((a, b) => a.index - b.index)];
   const linked = selectLinked(all, last).filter((one) => fromIndex === 0 || named.has(one.id));
   const successors = new Map(linked.map((one) => [one.previous, one.id]));
   const replaced = all.filter(({ id, previous }) => id !== (successors.get(previous) ?? id));
   return {
     snapshots: await stored.selectWhole(linked.filter((one) => "bytes" in one)),
     log: linked.filter((one) => "firstIndex" in one),
-    orphans: [...replaced, ...overlapping],
+    orphans: [...replaced.filter((one) => !named.has(one.id)), ...strays],
   };
 }
 
@@ -47,8 +54,7 @@ const follows = (next: LogObject, object: LogObject): boolean =>
  *
  * A merge hides a link, so an orphan that branches off there would seem to have no rival. No run
  * therefore continues past `boundaries`, the IDs at which a snapshot branches off or the head ends.
- * A log object that branches off starts inside the run. Linked objects never overlap, so it is an
- * orphan, and is returned in `overlapping`.
+ * A log object that branches off starts inside the run, and is returned in `overlapping`.
  */
 async function mergeRuns(objects: AsyncIterable<LogObject>, boundaries: ReadonlySet<number>) {
   const log: LogObject[] = [];

@@ -134,3 +134,27 @@ it("agrees with a restore about histories with orphans and lost objects", async 
   }
   expect(verdicts.size).toBe(2);
 });
+
+it("keeps what was uploaded to a copy whose head was older than its objects", async () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const history = new History(seed);
+    const { stored, destination } = history;
+    history.addLog();
+    history.addSnapshot();
+    for (let count = 0; count < 4; count++) history.addLog();
+    const copied = { head: history.head, index: history.index };
+    for (let count = history.draw(12); count > 0; count--) history.addLog();
+    Object.assign(history, copied);
+    const earlier = new Set(destination.find(""));
+    if (history.draw(4) === 0) history.addSnapshot();
+    for (let count = history.draw(4); count > 0; count--) history.addLog(1 + history.draw(12));
+    const { head } = history;
+    // The owner continues while the check runs.
+    for (let count = history.draw(4); count > 0; count--) history.addLog(1 + history.draw(6));
+    const uploaded = destination.find("").filter((name) => !earlier.has(name));
+
+    await pruneBackup(stored, head.last, { time: 2, ageMs: 2 });
+    expect(destination.find(""), `seed ${seed}`).toEqual(expect.arrayContaining(uploaded));
+    expect(await isRestorable(stored, history.head), `seed ${seed}`).toBe(true);
+  }
+});
