@@ -1,4 +1,4 @@
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { isMap } from "node:util/types";
 
 /**
@@ -16,12 +16,27 @@ function readStores(): unknown[] {
     .filter((store) => store !== undefined);
 }
 
+let canReadStores: boolean | undefined;
+
+/**
+ * No documented API lists the stores. If a runtime kept them elsewhere, `readStores` would miss a
+ * change, and one caller's value would reach another's command. So try it on a known value first.
+ */
+function probeStores(): boolean {
+  const storage = new AsyncLocalStorage<object>();
+  const marker = {};
+  const isFound = storage.run(marker, readStores).includes(marker);
+  storage.disable();
+  return isFound;
+}
+
 /**
  * Returns a function that reports whether `enterWith()` may have changed the async context since
- * this call. Only Node.js exposes the context, so on other runtimes it always returns true.
+ * this call. If the runtime does not expose the context, it always returns true.
  */
 export function watchAsyncContext(): () => boolean {
-  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return () => true;
+  canReadStores ??= probeStores();
+  if (!canReadStores) return () => true;
   const before = readStores();
   return () => {
     const stores = readStores();
