@@ -109,7 +109,7 @@ export class BatchClaims implements Feature {
     const claim = readClaim(tx, batch);
     if (claim === undefined) return;
     const [processId, nodeId, count] = claim;
-    if (processId !== this.#processId) return;
+    if (processId !== this.#processId || count >= maxInterruptions) return;
     writeRecord(tx, toDummy(batch), [null, nodeId, count], claim);
   }
 

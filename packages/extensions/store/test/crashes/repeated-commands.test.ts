@@ -15,7 +15,12 @@ const service = defineService("octopii-store.v1", { command: unary({ request, re
 const user = new AsyncLocalStorage<number>();
 
 async function start() {
-  const state = { watchdogs: 0, loops: 0, block: (_ms: number): void => undefined };
+  const state = {
+    watchdogs: 0,
+    loops: 0,
+    lateTimeouts: 0,
+    block: (_ms: number): void => undefined,
+  };
   const app = defineStore({
     name: "app",
     tables: { rows: table<number>() },
@@ -42,7 +47,10 @@ async function start() {
   const dependencies = {
     runContained(work: () => unknown, timeoutMs: number) {
       state.watchdogs++;
-      return runContained(work, timeoutMs);
+      const result = runContained(work, timeoutMs);
+      if (state.lateTimeouts === 0) return result;
+      state.lateTimeouts--;
+      throw new Error("Script execution timed out");
     },
   };
   await run(Promise.all(members.map(({ id }) => cluster.create(id, { dependencies }).start())));
@@ -89,6 +97,14 @@ it("fails and undoes only the command that the shared watchdog terminates", asyn
   expect(state.loops).toBe(1);
 }, 30_000);
 
+it("blames no command and applies each once if the watchdog fires outside a handler", async () => {
+  const { run, repeat, state, leader } = await start();
+  state.lateTimeouts = 1;
+  await run(repeat(adds).catch(() => undefined));
+  expect(await run(leader().queries.count())).toBe(0);
+  expect(await run(repeat(adds))).toEqual(countTo(200));
+});
+
 it("hides the async context of a repeated command from the next", async () => {
   const { run, repeat } = await start();
   expect(await run(repeat(["logIn", "getUser"]))).toEqual([undefined, undefined]);
@@ -100,6 +116,14 @@ it.each(["hands over", "closes"] as const)("refuses no command if the leader %s"
   const count = await run(leader().queries.count());
   expect(count).toBeLessThan(adds.length);
   expect(results).toEqual(countTo(count));
+});
+
+it("keeps the tenth claim of a batch even if the leader closes", async () => {
+  const { run, repeat, state, interrupt } = await start();
+  state.lateTimeouts = 9;
+  while (state.lateTimeouts > 0) await run(repeat(adds).catch(() => undefined));
+  const results = await interrupt(adds, "closes");
+  expect(String(results?.at(-1))).toContain("two leaders stopped");
 });
 
 it("refuses the rest of a batch that has blocked the previous leader", async () => {
