@@ -41,6 +41,8 @@ export interface CommandOptions extends CallOptions {
   /**
    * Puts the command in a second queue, so that a bulk load does not delay the caller's other
    * commands. Those can overtake it. The queues take turns on the leader, so neither starves.
+   * Background commands are sent in order, and wait instead of being refused for overload. Their
+   * `timeoutMs` restarts whenever an earlier one finishes, so use `signal` to limit the total time.
    * Combining it with `reserved` is a `TypeError`. Default: false.
    */
   readonly background?: boolean | undefined;

@@ -33,9 +33,13 @@ export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchRespon
 
 /**
  * The outcome of queries is never `unknown`. The store's own commands, such as keep-alives, are
- * retried if the leader refuses them.
+ * retried if the leader refuses them. So are background commands. Those are sent one batch at a
+ * time, which keeps their order, and their timeouts restart whenever one of them gets its result.
  */
-type CallKind = "queries" | "commands" | "ownCommands";
+type CallKind = "queries" | "commands" | "ownCommands" | "background";
+
+const retriesRefusals = (kind: CallKind): boolean =>
+  kind === "ownCommands" || kind === "background";
 
 export interface BatcherDependencies {
   readonly clock: Clock;
@@ -64,9 +68,9 @@ interface Group {
   /** `count` and `bytes` are the group's share of the limits on pending calls. */
   count: number;
   bytes: number;
-  readonly startedAt: number;
+  startedAt: number;
   readonly timeoutMs: number;
-  readonly timer: Timer;
+  timer: Timer;
   /** The next hedge or retry. */
   nextStep: Timer | null;
   /** The batch that retries must repeat unchanged. If null, the next attempt creates a new one. */
@@ -145,14 +149,20 @@ export class Batcher {
   #timeOffset: number;
   /** When a response last arrived for the oldest batch of queries in flight. */
   #respondedAt = -Infinity;
+  /** When a background command last got its result. */
+  #progressedAt = -Infinity;
   #isClosed = false;
 
-  /** @param frameBytes - The size of the largest batch. An RPC connection queues four of them. */
+  /**
+   * @param frameBytes - The size of the largest batch. An RPC connection queues four of them.
+   * @param idPrefix - Starts the ID of each batch. No other batcher may have the same one.
+   */
   constructor(
     send: SendBatch,
     kind: CallKind,
     frameBytes: number,
     { clock, scheduler, random }: BatcherDependencies,
+    idPrefix: string = toHex(random.bytes(12)),
   ) {
     this.#send = send;
     this.#kind = kind;
@@ -160,7 +170,7 @@ export class Batcher {
     this.#maxSendingBytes = Math.min(maxSendingBytes, frameBytes);
     this.#clock = clock;
     this.#scheduler = scheduler;
-    this.#idPrefix = toHex(random.bytes(12));
+    this.#idPrefix = idPrefix;
     this.#timeOffset = clock.wallTime() - clock.now();
   }
 
@@ -226,6 +236,8 @@ export class Batcher {
 
   #openGroup(timeoutMs: number): Group {
     const group = this.#createGroup(timeoutMs, () => this.#timeOut(group));
+    // A later call with another timeout must not join an earlier group, and overtake this one.
+    if (this.#kind === "background") this.#open.clear();
     this.#open.set(timeoutMs, group);
     this.#scheduler.nextTurn(() => this.#enqueue(group));
     return group;
@@ -261,8 +273,14 @@ export class Batcher {
     if (this.#open.get(group.timeoutMs) === group) this.#open.delete(group.timeoutMs);
   }
 
+  #getSendable(): Iterable<Group> {
+    if (this.#kind !== "background") return this.#waiting;
+    const [oldest] = this.#groups;
+    return oldest !== undefined && this.#waiting.has(oldest) ? [oldest] : [];
+  }
+
   #sendWaiting(): void {
-    for (const group of this.#waiting) {
+    for (const group of this.#getSendable()) {
       // Cap the estimate at half the limit, so that two batches can be in flight even with large
       // responses. The node then prepares one response while the caller processes the other.
       const bytes = Math.max(group.bytes, Math.min(this.#responseBytes, this.#maxSendingBytes / 2));
@@ -338,7 +356,7 @@ export class Batcher {
     if (this.#kind === "queries" && group.lostAttempts > 1)
       return this.#end(group, createLostError(error));
     // The leader refuses only a batch that has waited, so a loop that retries at once cannot spin.
-    if (outcome === "failed" && isOverloadRefusal(error) && this.#kind !== "ownCommands")
+    if (outcome === "failed" && isOverloadRefusal(error) && !retriesRefusals(this.#kind))
       return this.#end(group, error);
     this.#retry(group, delayMs);
   }
@@ -402,6 +420,8 @@ export class Batcher {
       backlog = error;
       group.calls.push(pending);
     }
+    if (this.#kind === "background" && group.calls.length < group.count)
+      this.#progressedAt = this.#clock.now();
     this.#pendingCalls -= group.count - group.calls.length;
     group.count = group.calls.length;
     const bytes = group.calls.reduce((sum, { call }) => sum + getCallSize(call), 0);
@@ -417,6 +437,12 @@ export class Batcher {
   }
 
   #timeOut(group: Group): void {
+    if (this.#progressedAt > group.startedAt) {
+      group.startedAt = this.#progressedAt;
+      const leftMs = Math.max(0, group.timeoutMs - this.#getAgeMs(group));
+      group.timer = this.#scheduler.setTimer(leftMs, () => this.#timeOut(group));
+      return;
+    }
     const { lastError: cause } = group.retries;
     const outcome = this.#getOutcome(group);
     const why = cause === undefined ? "" : ` The last attempt failed: ${getErrorMessage(cause)}`;
@@ -431,7 +457,7 @@ export class Batcher {
   }
 
   #getAgeMs({ startedAt }: Group): number {
-    return this.#clock.now() - startedAt;
+    return this.#clock.now() - Math.max(startedAt, this.#progressedAt);
   }
 
   /** Rejects the calls that are left with `error`. */
@@ -442,6 +468,8 @@ export class Batcher {
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;
     group.timer.cancel();
+    // A group that ends between two attempts frees no room, but the next one has waited for it.
+    if (this.#kind === "background") this.#scheduler.nextTurn(() => this.#sendWaiting());
     this.#stopSending(group);
     for (const { reject, stopListening } of group.calls) {
       stopListening?.();
@@ -466,7 +494,7 @@ function settle(
   try {
     if (isFailure(result)) {
       const error = decodeError(result[0]);
-      if (mustWait(error) || (kind === "ownCommands" && isOverloadRefusal(error))) return error;
+      if (mustWait(error) || (retriesRefusals(kind) && isOverloadRefusal(error))) return error;
       reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
     } else resolve(unpack(result));
   } catch (error) {

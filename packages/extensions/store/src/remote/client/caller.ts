@@ -144,8 +144,11 @@ export class Caller {
         frameBytes,
         dependencies,
       );
+    const idPrefix = toHex(dependencies.random.bytes(12));
+    const forBackground = (tag: string) =>
+      new Batcher(sendInBackground, "background", frameBytes, dependencies, tag + idPrefix);
     this.#batchers = {
-      command: new Batcher(send, "commands", frameBytes, dependencies),
+      command: new Batcher(send, "commands", frameBytes, dependencies, idPrefix),
       job: new Batcher(send, "ownCommands", frameBytes, dependencies),
       // The leader holds polls, so they must not share a batch with other commands.
       poll: new Batcher(send, "ownCommands", frameBytes, dependencies),
@@ -158,8 +161,8 @@ export class Caller {
       linearizable: forQueries("linearizable"),
       lease: forQueries("lease"),
       stale: forQueries("stale"),
-      background: new Batcher(sendInBackground, "commands", frameBytes, dependencies),
-      backgroundJob: new Batcher(sendInBackground, "ownCommands", frameBytes, dependencies),
+      background: forBackground("b-"),
+      backgroundJob: forBackground("j-"),
     };
   }
 
