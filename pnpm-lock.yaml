@@ -1294,6 +1294,9 @@ importers:
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
+      esbuild:
+        specifier: 'catalog:'
+        version: 0.27.7
 
   packages/internal/transport-common:
     dependencies:

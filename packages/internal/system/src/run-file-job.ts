@@ -33,7 +33,7 @@ export async function runFileJob(fileSystem: FileSystem, job: FileJob): Promise<
 
 function startThread(root: string): FileThread | null {
   if (threads.size >= maxThreads) return null;
-  // The thread assumes POSIX modes, and would not inherit the limits of Node's permission model.
+  // The thread is untested on Windows, and would not inherit Node's permission model.
   if (process.platform === "win32" || process.permission !== undefined) return null;
   try {
     const thread = new FileThread(() => threads.delete(root));

@@ -1,5 +1,6 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
+import { build } from "esbuild";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { type FileJob, type FileStep, runSteps } from "../src/file-system/file-steps.js";
 import { FileThread } from "../src/file-system/file-thread.js";
@@ -103,17 +104,61 @@ it("uses the pool if the thread fails to start", async () => {
   expect(first?.stats?.isDirectory).toBe(true);
 });
 
+const hangUntilReleased = `const fs = require("fs");
+fs.statSync = (path) => {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  while (!fs.existsSync(path + "/released")) Atomics.wait(cell, 0, 0, 10);
+  return fs.lstatSync(path, { bigint: true });
+}`;
+
+it("starts no further sequence in a thread after an abort", async () => {
+  const job = createJob();
+  const controller = new AbortController();
+  patchNextThread(hangUntilReleased);
+  const thread = new FileThread(() => undefined);
+  await thread.started;
+  const running = thread.run({ ...job, signal: controller.signal });
+  controller.abort();
+  fs.writeFileSync(`${job.root}/released`, "");
+  expect((await running).at(-1)).toMatchObject({ error: { code: "ECANCELED" } });
+});
+
 it("runs the jobs of other directories while a thread hangs", async () => {
   const job = createJob();
-  patchNextThread(`require("fs").statSync = (path) => {
-    const cell = new Int32Array(new SharedArrayBuffer(4));
-    while (!fs.existsSync(path + "/released")) Atomics.wait(cell, 0, 0, 10);
-    return fs.lstatSync(path, { bigint: true });
-  }`);
+  patchNextThread(hangUntilReleased);
   const onDone = vi.fn();
   const hung = runFileJob(nodeFileSystem, job).then(onDone);
   expect(await runFileJob(nodeFileSystem, createJob())).toHaveLength(30);
   expect(onDone).not.toHaveBeenCalled();
   fs.writeFileSync(`${job.root}/released`, "");
   await hung;
+});
+
+it("embeds the current program of the thread (regenerate it with vitest's --update)", async () => {
+  const { outputFiles } = await build({
+    absWorkingDir: `${import.meta.dirname}/..`,
+    entryPoints: ["src/file-system/file-thread-main.ts"],
+    alias: { "@octopii/common": "../common/src/index.ts" },
+    external: ["@octopii/interfaces"],
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    target: "node20",
+    write: false,
+  });
+  // An evaluated worker is a script, so it cannot have import statements.
+  const script = (outputFiles[0]?.text ?? "")
+    .replace(/^import (\{[^}]*\}) from ("node:.*");/gm, (_, names: string, module: string) => {
+      const pattern = names.replaceAll(" as ", ": ").replace(/\s+/g, " ");
+      return `const ${pattern} = process.getBuiltinModule(${module});`;
+    })
+    .replace(/^import .*;\n/gm, "")
+    .replace(/^ *(\/\/.*|\/\*\*[\s\S]*?\*\/)?\n/gm, "");
+  await expect(`/**
+ * Generated from file-thread-main.ts by running test/file-job.test.ts with --update. It is a
+ * string, so that an application's bundler can neither omit nor rewrite it.
+ */
+export const fileThreadSource = \`"use strict";
+${script.replace(/[\\`]|\$\{/g, "\\$&")}\`;
+`).toMatchFileSnapshot("../src/file-system/file-thread-source.ts");
 });

@@ -42,7 +42,8 @@ export async function openBlockingFile(path: string, options: OpenOptions): Prom
   return new BlockingFile(path, descriptor, durable && !supportsDsync);
 }
 
-class BlockingFile implements File {
+/** The result of {@link openBlockingFile}. */
+export class BlockingFile implements File {
   readonly #path: string;
   readonly #descriptor: number;
   readonly #syncAfterWrite: boolean;

@@ -35,17 +35,24 @@ export interface FileJob {
   readonly content?: Uint8Array;
   /** As in `OpenOptions`. */
   readonly mayHang?: boolean;
-  /** Once it aborts, sequences that have not started may fail with its reason. */
+  /** Once it aborts, sequences that have not started fail. */
   readonly signal: AbortSignal;
   /** Called repeatedly while steps complete. */
   readonly onWork: () => void;
+}
+
+/** The primitives of {@link runSteps}. */
+export type StepFileSystem = Pick<FileSystem, "open" | "stat" | "rename">;
+
+interface StepJob extends Omit<FileJob, "root" | "signal"> {
+  readonly signal: Pick<AbortSignal, "throwIfAborted">;
 }
 
 /** Enough sequences at a time to keep libuv's thread pool busy. */
 const concurrency = 8;
 
 /** Runs a job with one call of `fileSystem` per step. */
-export async function runSteps(fileSystem: FileSystem, job: FileJob): Promise<StepResult[]> {
+export async function runSteps(fileSystem: StepFileSystem, job: StepJob): Promise<StepResult[]> {
   const results: StepResult[] = [];
   const queue = job.sequences.entries();
   const drain = async (): Promise<void> => {
@@ -56,8 +63,8 @@ export async function runSteps(fileSystem: FileSystem, job: FileJob): Promise<St
 }
 
 async function runSequence(
-  fileSystem: FileSystem,
-  { content = new Uint8Array(0), mayHang = false, signal, onWork }: FileJob,
+  fileSystem: StepFileSystem,
+  { content = new Uint8Array(0), mayHang = false, signal, onWork }: StepJob,
   steps: readonly FileStep[],
 ): Promise<StepResult> {
   const result: StepResult = {};
@@ -85,7 +92,7 @@ async function runSequence(
   return result;
 }
 
-async function expectUnused(fileSystem: FileSystem, path: string): Promise<void> {
+async function expectUnused(fileSystem: StepFileSystem, path: string): Promise<void> {
   try {
     await fileSystem.stat(path, { followLinks: false });
   } catch (error) {

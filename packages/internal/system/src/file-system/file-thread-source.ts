@@ -1,127 +1,319 @@
 /**
- * The program of a `FileThread`, which maps each `FileStep` to the system calls that
- * `nodeFileSystem` makes for it. It is a string without imports, so a bundler can neither omit nor
- * rewrite it.
- *
- * Fsyncs wait for the disk, so they overlap in libuv's pool. All other calls block the thread.
+ * Generated from file-thread-main.ts by running test/file-job.test.ts with --update. It is a
+ * string, so that an application's bundler can neither omit nor rewrite it.
  */
-export const fileThreadSource = `
-const fs = process.getBuiltinModule("node:fs");
-const { parentPort, workerData: flags } = process.getBuiltinModule("node:worker_threads");
-const concurrency = 8;
-const progressIntervalMs = 20;
-const slowStepMs = 0.5;
-const exact = { bigint: true };
-let reportedAt = 0;
-Error.stackTraceLimit = 0;
-
-const describe = ({ code, message }) => ({ code, message });
-const getVersion = (stats) =>
-  [stats.dev, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(":");
-
-const steps = {
-  stat({ result }, path, followLinks) {
-    const stats = (followLinks ? fs.statSync : fs.lstatSync)(path, exact);
-    const mode = Number(stats.mode);
-    const type = mode & fs.constants.S_IFMT;
-    result.stats = {
-      isFile: type === fs.constants.S_IFREG,
-      isDirectory: type === fs.constants.S_IFDIR,
-      isSymbolicLink: type === fs.constants.S_IFLNK,
-      isSticky: (mode & 0o1000) === 0 ? undefined : true,
-      size: Number(stats.size),
-      permissions: mode & 0o777,
-      modifiedAtMs: Number(stats.mtimeNs / 1000n) / 1000,
-      version: getVersion(stats),
-    };
-  },
-  expectUnused(state, path) {
-    if (fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined)
-      throw { code: "EEXIST", message: "the path exists" };
-  },
-  rename: (state, from, to) => fs.renameSync(from, to),
-  open(state, path, mode, permissions) {
-    state.file = fs.openSync(path, flags[mode], permissions ?? 0o644);
-  },
-  expectVersion({ file }, version) {
-    const stats = fs.fstatSync(file, exact);
-    if (getVersion(stats) !== version) throw { code: "ECHANGED", message: "the file has changed" };
-    // See waitForNextTimestamp().
-    const stepMs = stats.ctimeNs % 1000000000n === 0n ? 2020 : 20;
-    const ageMs = Date.now() - Number(stats.ctimeMs);
-    if (Math.abs(ageMs) < stepMs) return new Promise((done) => setTimeout(done, stepMs - ageMs));
-  },
-  read({ file, content, result }, start, end) {
-    let at = start;
-    while (at < end) {
-      const count = fs.readSync(file, content, at, end - at, at - start);
-      if (count === 0) break;
-      at += count;
-    }
-    result.bytesRead = at - start;
-  },
-  write({ file, content }, start, end) {
-    for (let at = start; at < end; ) {
-      const count = fs.writeSync(file, content, at, end - at, at - start);
-      if (count === 0) throw { code: "EIO", message: "a write wrote 0 bytes" };
-      at += count;
-    }
-  },
-  setAttributes({ file, result }, { permissions, modifiedAtMs }) {
-    // See toUnixTime().
-    const microseconds = Math.round(modifiedAtMs * 1000);
-    const time = String((microseconds + Math.sign(microseconds) / 2) / 1e6);
-    try {
-      fs.fchmodSync(file, permissions & 0o777);
-      fs.futimesSync(file, Date.now() / 1000, time);
-    } catch (error) {
-      result.attributesError = describe(error);
-    }
-  },
-  sync: ({ file }) =>
-    new Promise((done, fail) => fs.fsync(file, (error) => (error ? fail(error) : done()))),
+export const fileThreadSource = `"use strict";
+const { fsync: fsync2, lstatSync, openSync: openSync2, renameSync, statSync } = process.getBuiltinModule("node:fs");
+const { parentPort } = process.getBuiltinModule("node:worker_threads");
+const { setTimeout: sleep } = process.getBuiltinModule("node:timers/promises");
+function callAsync(call) {
+  return new Promise((resolve, reject) => {
+    call((error, value) => error ? reject(error) : resolve(value));
+  });
+}
+var errnoCode = (error) => Object(error).code;
+var createSystemError = (code, message) => Object.assign(new Error(\`\${code}: \${message}\`), { code });
+var permissionMask = process.platform === "win32" ? 493 : 511;
+function toFileStats(stats) {
+  return {
+    isFile: stats.isFile(),
+    isDirectory: stats.isDirectory(),
+    isSymbolicLink: stats.isSymbolicLink(),
+    ...(stats.mode & 0o1000n) !== 0n && { isSticky: true },
+    size: Number(stats.size),
+    permissions: Number(stats.mode) & permissionMask,
+    modifiedAtMs: Number(stats.mtimeNs / 1000n) / 1e3,
+    version: [stats.dev, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(":")
+  };
+}
+async function waitForNextTimestamp({ ctimeNs, ctimeMs }) {
+  const stepMs = ctimeNs % 1000000000n === 0n ? 2020 : 20;
+  const ageMs = Date.now() - Number(ctimeMs);
+  if (Math.abs(ageMs) < stepMs) await sleep(stepMs - ageMs);
+}
+function toUnixTime(timeMs) {
+  const microseconds = Math.round(timeMs * 1e3);
+  return String((microseconds + Math.sign(microseconds) / 2) / 1e6);
+}
+const { closeSync, fchmodSync, fdatasyncSync, fstatSync, fsyncSync, ftruncateSync, futimesSync, openSync, readSync, writeSync, writevSync } = process.getBuiltinModule("node:fs");
+function shareAcrossCopies(name, create) {
+  const values = globalThis;
+  const key = /* @__PURE__ */ Symbol.for(\`octopii.\${name}\`);
+  values[key] ??= create();
+  return values[key];
+}
+var operations = /* @__PURE__ */ shareAcrossCopies("fileOperations.v1", () => ({
+  pending: 0,
+  isStopped: false
+}));
+function onSettled() {
+  operations.pending--;
+}
+function trackFileOperation(start) {
+  if (operations.isStopped) return new Promise(() => void 0);
+  const result = start();
+  operations.pending++;
+  result.then(onSettled, onSettled);
+  return result;
+}
+var bufferedFiles = /* @__PURE__ */ shareAcrossCopies(
+  "bufferedFiles.v1",
+  () => /* @__PURE__ */ new Set()
+);
+const { close, constants, fchmod, fdatasync, fstat, fsync, ftruncate, futimes, open, read, write, writev } = process.getBuiltinModule("node:fs");
+var supportsDsync = process.platform === "linux";
+var maxVectors = 1024;
+var maxWriteBytes = 1024 ** 3;
+function takeWritablePrefix(buffers) {
+  let room = maxWriteBytes;
+  let at = 0;
+  for (let next = buffers[0]; next !== void 0 && at < maxVectors; next = buffers[++at]) {
+    if (next.length > room) return [...buffers.slice(0, at), next.subarray(0, room)];
+    room -= next.length;
+  }
+  return at === buffers.length ? buffers : buffers.slice(0, at);
+}
+var accessFlags = {
+  read: constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY,
+  readWrite: constants.O_RDWR,
+  create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL
 };
-
-function runStep(job, state, step) {
-  const startedAt = performance.now();
-  if (startedAt - reportedAt > progressIntervalMs) {
-    reportedAt = startedAt;
-    parentPort.postMessage(null);
+var durableFlags = supportsDsync ? constants.O_DSYNC : 0;
+function skipBytes(buffers, written) {
+  let skip = written;
+  let at = 0;
+  let head = buffers[0];
+  while (head !== void 0 && skip >= head.length) {
+    skip -= head.length;
+    head = buffers[++at];
   }
+  if (head === void 0) return [];
+  return [skip === 0 ? head : head.subarray(skip), ...buffers.slice(at + 1)];
+}
+function createZeroWriteError(path) {
+  return createSystemError(
+    "EIO",
+    \`a write to \${path} wrote 0 bytes. Check the disk and its free space.\`
+  );
+}
+function checkPosition(position) {
+  if (!Number.isSafeInteger(position) || position < 0)
+    throw new RangeError(\`File position must be a non-negative integer, not \${position}.\`);
+}
+var BlockingFile = class {
+  #path;
+  #descriptor;
+  #syncAfterWrite;
+  #isClosed = false;
+  #needsFullSync = false;
+  #syncError = null;
+  constructor(path, descriptor, syncAfterWrite) {
+    this.#path = path;
+    this.#descriptor = descriptor;
+    this.#syncAfterWrite = syncAfterWrite;
+  }
+  write(buffers, position) {
+    return trackFileOperation(() => this.#write(buffers, position));
+  }
+  async #write(buffers, position) {
+    this.#assertOpen();
+    checkPosition(position);
+    let at = position;
+    for (let rest = buffers; rest.length > 0; ) {
+      const part = takeWritablePrefix(rest);
+      const only = part[0];
+      const count = part.length === 1 && only !== void 0 ? writeSync(this.#descriptor, only, 0, only.length, at) : writevSync(this.#descriptor, part, at);
+      const left = skipBytes(rest, count);
+      if (count === 0 && left.length > 0) throw createZeroWriteError(this.#path);
+      at += count;
+      rest = left;
+    }
+    if (this.#syncAfterWrite) fdatasyncSync(this.#descriptor);
+  }
+  async read(buffer, position) {
+    this.#assertOpen();
+    checkPosition(position);
+    let filled = 0;
+    while (filled < buffer.length) {
+      const count = readSync(
+        this.#descriptor,
+        buffer,
+        filled,
+        buffer.length - filled,
+        position + filled
+      );
+      if (count === 0) break;
+      filled += count;
+    }
+    return filled;
+  }
+  async sync() {
+    this.#assertOpen();
+    if (this.#syncError !== null) throw this.#syncError;
+    try {
+      (this.#needsFullSync ? fsyncSync : fdatasyncSync)(this.#descriptor);
+    } catch (error) {
+      this.#syncError = error;
+      throw error;
+    }
+  }
+  truncate(size) {
+    return trackFileOperation(async () => {
+      this.#assertOpen();
+      ftruncateSync(this.#descriptor, size);
+    });
+  }
+  async size() {
+    this.#assertOpen();
+    return fstatSync(this.#descriptor).size;
+  }
+  async stat() {
+    this.#assertOpen();
+    const stats = fstatSync(this.#descriptor, { bigint: true });
+    await waitForNextTimestamp(stats);
+    return toFileStats(stats);
+  }
+  setAttributes({ permissions, modifiedAtMs }) {
+    return trackFileOperation(async () => {
+      this.#assertOpen();
+      this.#needsFullSync = true;
+      if (permissions !== void 0) fchmodSync(this.#descriptor, permissions & 511);
+      if (modifiedAtMs !== void 0)
+        futimesSync(this.#descriptor, /* @__PURE__ */ new Date(), toUnixTime(modifiedAtMs));
+    });
+  }
+  async close() {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    bufferedFiles.delete(this.#descriptor);
+    closeSync(this.#descriptor);
+  }
+  #assertOpen() {
+    if (this.#isClosed)
+      throw createSystemError("EBADF", \`\${this.#path} is closed. Reopen the file.\`);
+  }
+};
+var concurrency = 8;
+async function runSteps(fileSystem, job) {
+  const results = [];
+  const queue = job.sequences.entries();
+  const drain = async () => {
+    for (const [at, steps] of queue) results[at] = await runSequence(fileSystem, job, steps);
+  };
+  await Promise.all(Array.from({ length: concurrency }, drain));
+  return results;
+}
+async function runSequence(fileSystem, { content = new Uint8Array(0), mayHang = false, signal, onWork }, steps) {
+  const result = {};
+  let file;
   try {
-    return steps[step[0]](state, step[1], step[2], step[3]);
-  } finally {
-    if (performance.now() - startedAt > slowStepMs) job.slowSteps++;
-  }
-}
-
-async function drain(job) {
-  while (job.results.length < job.sequences.length) {
-    const sequence = job.sequences[job.results.length];
-    const state = { file: -1, content: job.content, result: {} };
-    job.results.push(state.result);
-    try {
-      for (const step of sequence) {
-        const waiting = runStep(job, state, step);
-        if (waiting !== undefined) await waiting;
-      }
-    } catch (error) {
-      state.result.error = describe(error);
+    signal.throwIfAborted();
+    for (const step of steps) {
+      if (step[0] === "open") {
+        const [, path, mode, permissions] = step;
+        file = await fileSystem.open(path, { mode, permissions: permissions ?? 420, mayHang });
+      } else if (step[0] === "stat")
+        result.stats = await fileSystem.stat(step[1], { followLinks: step[2], mayHang });
+      else if (step[0] === "expectUnused") await expectUnused(fileSystem, step[1]);
+      else if (step[0] === "rename") await fileSystem.rename(step[1], step[2]);
+      else await runOnFile(file, step, content, result);
+      onWork();
     }
-    try {
-      if (state.file !== -1) fs.closeSync(state.file);
-    } catch (error) {
-      state.result.error ??= describe(error);
-    }
+  } catch (error) {
+    result.error = error;
   }
+  await file?.close().catch((error) => {
+    result.error ??= error;
+  });
+  onWork();
+  return result;
 }
-
-parentPort.on("message", async ({ id, sequences, content }) => {
-  const job = { sequences: JSON.parse(sequences), content, results: [], slowSteps: 0 };
-  await Promise.all(Array.from({ length: concurrency }, () => drain(job)));
-  const isSlow = job.slowSteps >= job.sequences.length;
-  const reply = { id, results: JSON.stringify(job.results), content, isSlow };
-  parentPort.postMessage(reply, [content.buffer]);
+async function expectUnused(fileSystem, path) {
+  try {
+    await fileSystem.stat(path, { followLinks: false });
+  } catch (error) {
+    if (errnoCode(error) === "ENOENT") return;
+    throw error;
+  }
+  throw createSystemError("EEXIST", "the path exists");
+}
+async function runOnFile(file, step, content, result) {
+  if (step[0] === "read") result.bytesRead = await file.read(content.subarray(step[1], step[2]), 0);
+  else if (step[0] === "write") await file.write([content.subarray(step[1], step[2])], 0);
+  else if (step[0] === "sync") await file.sync();
+  else if (step[0] === "setAttributes")
+    await file.setAttributes(step[1]).catch((error) => {
+      result.attributesError = error;
+    });
+  else if ((await file.stat()).version !== step[1])
+    throw createSystemError("ECHANGED", "the file has changed");
+}
+var progressIntervalMs = 20;
+var slowCallMs = 0.5;
+var reportedAt = 0;
+var ThreadFile = class extends BlockingFile {
+  #descriptor;
+  constructor(path, descriptor) {
+    super(path, descriptor, false);
+    this.#descriptor = descriptor;
+  }
+  sync() {
+    return callAsync((done) => fsync2(this.#descriptor, done));
+  }
+};
+function createFileSystem(onSlowCall) {
+  const time = async (call) => {
+    const startedAt = performance.now();
+    try {
+      return call();
+    } finally {
+      if (performance.now() - startedAt > slowCallMs) onSlowCall();
+    }
+  };
+  return {
+    open: (path, { mode, permissions }) => time(() => new ThreadFile(path, openSync2(path, accessFlags[mode], permissions))),
+    rename: (from, to) => time(() => renameSync(from, to)),
+    stat: async (path, options) => {
+      const call = options?.followLinks === false ? lstatSync : statSync;
+      const stats = await time(() => call(path, { bigint: true, throwIfNoEntry: false }));
+      if (stats === void 0) throw createSystemError("ENOENT", \`\${path} does not exist\`);
+      return toFileStats(stats);
+    }
+  };
+}
+function reportProgress() {
+  if (Math.abs(Date.now() - reportedAt) < progressIntervalMs) return;
+  reportedAt = Date.now();
+  parentPort?.postMessage(null);
+}
+var describeError = (error) => ({
+  ...Object(error),
+  message: Object(error).message
 });
-parentPort.postMessage(null);
+async function runRequest({ id, sequences, content, abortFlag }) {
+  let slowCalls = 0;
+  const fileSystem = createFileSystem(() => {
+    slowCalls += 1;
+  });
+  const throwIfAborted = () => {
+    if (Atomics.load(abortFlag, 0) === 1)
+      throw createSystemError("ECANCELED", "the job was aborted");
+  };
+  const results = await runSteps(fileSystem, {
+    sequences: JSON.parse(sequences),
+    content,
+    signal: { throwIfAborted },
+    onWork: reportProgress
+  });
+  for (const result of results) {
+    result.error &&= describeError(result.error);
+    result.attributesError &&= describeError(result.attributesError);
+  }
+  const isSlow = slowCalls >= results.length;
+  const reply = { id, results: JSON.stringify(results), content, isSlow };
+  parentPort?.postMessage(reply, [content.buffer]);
+}
+Error.stackTraceLimit = 0;
+parentPort?.on("message", (request) => void runRequest(request));
+parentPort?.postMessage(null);
 `;

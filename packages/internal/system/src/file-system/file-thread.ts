@@ -1,19 +1,12 @@
 import type { Worker } from "node:worker_threads";
+import { onAbort } from "@octopii/common";
 import { createSystemError } from "./callbacks.js";
 import type { FileJob, StepResult } from "./file-steps.js";
+import type { ThreadReply, ThreadRequest } from "./file-thread-main.js";
 import { fileThreadSource } from "./file-thread-source.js";
-import { accessFlags } from "./node-file.js";
 
 /** After this long without a message, an idle thread stops and a busy one counts as hung. */
 const quietMs = 1_000;
-
-interface Reply {
-  readonly id: number;
-  /** JSON, which is faster than a structured clone for many small objects. */
-  readonly results: string;
-  readonly content: Uint8Array;
-  readonly isSlow: boolean;
-}
 
 interface PendingJob {
   readonly job: FileJob;
@@ -37,13 +30,13 @@ export class FileThread {
     // Bundlers try to resolve the argument of an imported `Worker` as a file.
     const threads = process.getBuiltinModule("node:worker_threads");
     // The application's preloaded modules must not run again, so the thread inherits no options.
-    const options = { eval: true, execArgv: [], env: {}, workerData: accessFlags };
+    const options = { eval: true, execArgv: [], env: {} };
     this.#worker = new threads.Worker(fileThreadSource, options);
     this.started = new Promise((resolve) => {
       this.#worker.once("message", resolve).once("exit", resolve);
     });
     const error = createSystemError("EIO", "the file thread has stopped. Repeat the operation.");
-    this.#worker.on("message", (reply: Reply | null) => this.#receive(reply));
+    this.#worker.on("message", (reply: ThreadReply | null) => this.#receive(reply));
     this.#worker.on("error", (cause) => {
       error.cause = cause;
     });
@@ -70,13 +63,17 @@ export class FileThread {
     const id = this.#nextId;
     const content = new Uint8Array(job.content ?? []);
     const sequences = JSON.stringify(job.sequences);
-    this.#worker.postMessage({ id, sequences, content }, [content.buffer]);
+    const abortFlag = new Int32Array(new SharedArrayBuffer(4));
+    const unsubscribe = onAbort(job.signal, () => void Atomics.store(abortFlag, 0, 1));
+    const request: ThreadRequest = { id, sequences, content, abortFlag };
+    this.#worker.postMessage(request, [content.buffer]);
     this.#worker.ref();
-    return new Promise((resolve) => this.#pending.set(id, { job, resolve }));
+    const done = new Promise<StepResult[]>((resolve) => this.#pending.set(id, { job, resolve }));
+    return done.finally(unsubscribe);
   }
 
   /** @param reply - Null if the thread only reports progress. */
-  #receive(reply: Reply | null): void {
+  #receive(reply: ThreadReply | null): void {
     this.#isHung = false;
     this.#quietTimer ??= setTimeout(() => this.#onQuiet(), quietMs).unref();
     this.#quietTimer.refresh();

@@ -1,0 +1,109 @@
+/**
+ * The program of a `FileThread`. It runs `runSteps()`, as the simulator does, on blocking calls.
+ * `test/file-job.test.ts` bundles it into `file-thread-source.ts`.
+ */
+import { fsync, lstatSync, openSync, renameSync, statSync } from "node:fs";
+import { parentPort } from "node:worker_threads";
+import { toFileStats } from "./attributes.js";
+import { BlockingFile } from "./blocking-file.js";
+import { callAsync, createSystemError } from "./callbacks.js";
+import { runSteps, type StepFileSystem } from "./file-steps.js";
+import { accessFlags } from "./node-file.js";
+
+/** A job for the thread. JSON is faster than a structured clone for many small objects. */
+export interface ThreadRequest {
+  readonly id: number;
+  readonly sequences: string;
+  readonly content: Uint8Array<ArrayBuffer>;
+  /** Becomes 1 on an abort. It is shared, because a busy thread receives no messages. */
+  readonly abortFlag: Int32Array;
+}
+
+/** The outcome of a {@link ThreadRequest}. */
+export interface ThreadReply {
+  readonly id: number;
+  readonly results: string;
+  readonly content: Uint8Array;
+  readonly isSlow: boolean;
+}
+
+const progressIntervalMs = 20;
+const slowCallMs = 0.5;
+let reportedAt = 0;
+
+/** Fsyncs wait for the disk, so they overlap in libuv's pool. */
+class ThreadFile extends BlockingFile {
+  readonly #descriptor: number;
+
+  constructor(path: string, descriptor: number) {
+    super(path, descriptor, false);
+    this.#descriptor = descriptor;
+  }
+
+  override sync(): Promise<void> {
+    return callAsync((done) => fsync(this.#descriptor, done));
+  }
+}
+
+function createFileSystem(onSlowCall: () => void): StepFileSystem {
+  const time = async <Value>(call: () => Value): Promise<Value> => {
+    const startedAt = performance.now();
+    try {
+      return call();
+    } finally {
+      if (performance.now() - startedAt > slowCallMs) onSlowCall();
+    }
+  };
+  return {
+    open: (path, { mode, permissions }) =>
+      time(() => new ThreadFile(path, openSync(path, accessFlags[mode], permissions))),
+    rename: (from, to) => time(() => renameSync(from, to)),
+    stat: async (path, options) => {
+      const call = options?.followLinks === false ? lstatSync : statSync;
+      // Most destinations are missing, and Node's own error costs more than the system call.
+      const stats = await time(() => call(path, { bigint: true, throwIfNoEntry: false }));
+      if (stats === undefined) throw createSystemError("ENOENT", `${path} does not exist`);
+      return toFileStats(stats);
+    },
+  };
+}
+
+function reportProgress(): void {
+  if (Math.abs(Date.now() - reportedAt) < progressIntervalMs) return;
+  reportedAt = Date.now();
+  parentPort?.postMessage(null);
+}
+
+/** JSON omits the message of an `Error`. */
+const describeError = (error: unknown): object => ({
+  ...Object(error),
+  message: Object(error).message,
+});
+
+async function runRequest({ id, sequences, content, abortFlag }: ThreadRequest): Promise<void> {
+  let slowCalls = 0;
+  const fileSystem = createFileSystem(() => {
+    slowCalls += 1;
+  });
+  const throwIfAborted = (): void => {
+    if (Atomics.load(abortFlag, 0) === 1)
+      throw createSystemError("ECANCELED", "the job was aborted");
+  };
+  const results = await runSteps(fileSystem, {
+    sequences: JSON.parse(sequences),
+    content,
+    signal: { throwIfAborted },
+    onWork: reportProgress,
+  });
+  for (const result of results) {
+    result.error &&= describeError(result.error);
+    result.attributesError &&= describeError(result.attributesError);
+  }
+  const isSlow = slowCalls >= results.length;
+  const reply: ThreadReply = { id, results: JSON.stringify(results), content, isSlow };
+  parentPort?.postMessage(reply, [content.buffer]);
+}
+
+Error.stackTraceLimit = 0;
+parentPort?.on("message", (request: ThreadRequest) => void runRequest(request));
+parentPort?.postMessage(null);
