@@ -158,7 +158,8 @@ class Lane implements ShippingLane {
     );
     const rates = createRates(options.maxBytesPerSecond ?? 0);
     const report = this.#guardCallback(options.onProgress);
-    return sendBatches(listing, logger, report, (batch, onProgress) => {
+    const hasMetadata = options.metadata !== undefined;
+    return sendBatches({ ...listing, hasMetadata }, logger, report, (batch, onProgress) => {
       const open = (limits: SourceLimits) => openBatch(this.#dependencies, path, batch, limits);
       return this.#send(connection, { name, open, rates }, { ...options, onProgress });
     });

@@ -93,7 +93,7 @@ describe("on simulated disks", () => {
       resumedBytes: present,
       skipped: [],
     });
-    expect(harness.sender.stats().sent - before).toBe(5);
+    expect(harness.sender.stats().sent - before).toBe(4);
     await harness.restart({ unsynced: "lose" });
     for (const [at, bytes] of small.entries())
       expect(fingerprint(harness.cached(`/in/out/s/${at}`))).toBe(fingerprint(bytes));

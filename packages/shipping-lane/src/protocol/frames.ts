@@ -185,7 +185,7 @@ function validateEntry(input: Entry): Entry {
   const entry = { path, size, attributes, mayCollide: path !== "" && input.mayCollide === true };
   if (size !== null) {
     if (!isCount(size) || typeof checksum !== "string") throw new TypeError("Invalid file.");
-    return { ...entry, checksum };
+    return Object.assign(entry, { checksum });
   }
   if (target !== undefined) {
     if (typeof target !== "string") throw new TypeError("Invalid link.");

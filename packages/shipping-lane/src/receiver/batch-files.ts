@@ -65,7 +65,7 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
   const plan: BatchPlan = { needed: batch.entries.map(() => false), skipped: [], unchanged: [] };
   const checked = new Set<string>();
   const listings = new Map<string, Set<string>>();
-  await forEachEntry(context, batch, 1, async (entry, path, at) => {
+  const prepareEntry = async (entry: Entry, path: string, at: number): Promise<void> => {
     await checkParents(fileSystem, batch.root, entry, checked);
     if (entry.target !== undefined) {
       const isSafe = isSafeLink(entry.path, entry.target, runsOnWindows);
@@ -85,7 +85,10 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
       ignoreUnsupported(error);
       plan.unchanged.push(path);
     });
-  });
+  };
+  const hasOnlyFiles = batch.entries.every(({ size, mayCollide }) => size !== null && !mayCollide);
+  if (hasOnlyFiles) await checkAllParents(context, batch);
+  else await forEachEntry(context, batch, 1, prepareEntry);
   if (batch.entries.every(({ size }) => size === null)) return plan;
   const isUnused = await findUnusedPaths(context, batch);
   const existing = new Map<Entry, number>();
@@ -121,11 +124,11 @@ export function runBatchJob(
 }
 
 /**
- * Checks the parents again. A sender can hold a batch open until the application has moved the
- * tree, and then send a new tree that has links in their place.
+ * Checks that no path leads through a link. This is repeated before publishing: a sender can hold a
+ * batch open until the application has moved the tree, and then send links in place of its parents.
  * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
  */
-export function recheckParents(context: BatchContext, batch: Batch): Promise<void> {
+export function checkAllParents(context: BatchContext, batch: Batch): Promise<void> {
   const checked = new Set<string>();
   // One entry stands for all its siblings.
   const children = batch.entries.filter(({ path }) => path !== "");

@@ -186,7 +186,9 @@ export class PartialFileStore {
 
   #newPath(directory: string, key: string): string {
     const { clock, random } = this.#dependencies;
-    const suffix = `${Math.floor(clock.wallTime())}-${Buffer.from(random.bytes(12)).toString("hex")}`;
+    // Unlike `bytes()`, `uint32()` needs no native call for each file.
+    const words = Uint32Array.of(random.uint32(), random.uint32(), random.uint32());
+    const suffix = `${Math.floor(clock.wallTime())}-${Buffer.from(words.buffer).toString("hex")}`;
     return joinPath(directory, `${temporaryPrefix}1-${key}-${suffix}`);
   }
 
