@@ -45,12 +45,6 @@ export interface ApplyWork {
   hasYielded?: boolean;
 }
 
-/** Reads the clock before the commands 0, 1, 2 and 4, and then only before every eighth. */
-function isSliceOver({ commands, results: { length }, shouldYield }: ApplyWork): boolean {
-  const isCheckDue = length <= 2 || length === 4 || length % 8 === 0;
-  return isCheckDue && commands.length > 1 && shouldYield?.() === true;
-}
-
 /**
  * Passes commands to the state machine, one at a time and in batches. It turns rejections into
  * results, deduplicates session commands, and halts at any other error. Its methods return a
@@ -120,7 +114,7 @@ export class CommandApplier {
   #applyEach(work: ApplyWork, awaitsLeft = maxAsyncBatchCommands): void | Promise<void> {
     const { commands, results } = work;
     while (results.length < commands.length && awaitsLeft > 0 && !this.#isDigestDue) {
-      if (isSliceOver(work)) {
+      if (commands.length > 1 && work.shouldYield?.() === true) {
         work.hasYielded = true;
         return;
       }

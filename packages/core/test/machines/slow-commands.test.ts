@@ -2,15 +2,15 @@ import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine } from "../../src/index.js";
 
-/** Starts one node whose commands advance its clock by 10 ms each. */
-async function start(options = {}) {
+/** Starts one node whose commands advance its clock by `getCostMs(position)`. */
+async function start(options = {}, getCostMs = (_position: number) => 10) {
   const thread = { busyMs: 0, turnedAt: 0, longestMs: 0 };
   const counter = defineStateMachine({
     name: "counter",
     state: { count: 0 },
     commands: {
       next(state) {
-        thread.busyMs += 10;
+        thread.busyMs += getCostMs(state.count);
         thread.longestMs = Math.max(thread.longestMs, thread.busyMs - thread.turnedAt);
         return state.count++;
       },
@@ -60,4 +60,12 @@ it("counts the leader's screening toward the next snapshot", async () => {
   const before = thread.busyMs;
   expect(await run((await restart()).get())).toBe(250);
   expect(thread.busyMs - before).toBeLessThan(1_100);
+});
+
+it("yields between slow commands that follow fast ones", async () => {
+  const getCostMs = (position: number) => (position < 20 ? 0 : 200);
+  const { run, thread, client, restart } = await start({ snapshotThreshold: 0 }, getCostMs);
+  await run(Promise.all(positions.slice(0, 40).map(() => client.next())));
+  expect(await run((await restart()).get())).toBe(40);
+  expect(thread.longestMs).toBeLessThanOrEqual(400);
 });
