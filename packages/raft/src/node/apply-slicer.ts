@@ -42,7 +42,8 @@ export class ApplySlicer<Result> {
   apply(commands: readonly Entry[]): Results<Result> {
     this.#yieldAt = null;
     this.#isAsync = false;
-    if (this.#machine.applySome === undefined) return this.#applyInParts(commands, []);
+    if (this.#machine.applySome === undefined)
+      return this.#applyInParts(commands, new Array<Result>(commands.length), 0);
     // Pass a copy, because the array belongs to the log.
     const results = this.#machine.applySome(commands.slice(), this.#shouldYield, this.#onProgress);
     this.#isAsync = isThenable(results);
@@ -68,10 +69,10 @@ export class ApplySlicer<Result> {
   }
 
   /** Starts with one command and doubles the parts, because earlier batches predict nothing. */
-  #applyInParts(commands: readonly Entry[], results: Result[]): Results<Result> {
-    while (results.length < commands.length) {
-      if (commands.length > 1 && this.#shouldYield()) break;
-      const from = results.length;
+  #applyInParts(commands: readonly Entry[], results: Result[], start: number): Results<Result> {
+    let from = start;
+    while (from < commands.length) {
+      if (commands.length > 1 && this.#shouldYield()) return results.slice(0, from);
       const size = this.#waitsForIo ? commands.length : Math.min(from + 1, maxCommandsPerCall);
       const part = commands.slice(from, from + size);
       const { length } = part;
@@ -80,23 +81,29 @@ export class ApplySlicer<Result> {
         this.#watchTurn();
         return pending.then((settled) => {
           this.#waitsForIo = !this.#isWatchingTurn;
-          appendResults(results, settled, length);
-          return this.#applyInParts(commands, results);
+          copyResults(results, from, settled, length);
+          return this.#applyInParts(commands, results, from + length);
         });
       }
       this.#waitsForIo = false;
-      appendResults(results, pending, length);
+      copyResults(results, from, pending, length);
+      from += length;
     }
     return results;
   }
 }
 
-function appendResults<Result>(all: Result[], results: readonly Result[], count: number): void {
+function copyResults<Result>(
+  all: Result[],
+  from: number,
+  results: readonly Result[],
+  count: number,
+): void {
   if (results?.length !== count)
     throw new Error(
       `apply() must return an array with one result per command, but it returned ${describeResults(results)} for ${count} commands.`,
     );
-  for (const result of results) all.push(result);
+  for (let at = 0; at < count; at++) all[from + at] = results[at] as Result;
 }
 
 export const describeResults = (results: unknown): string =>
