@@ -135,6 +135,15 @@ describe("slow commands", () => {
     await group.close();
   });
 
+  it("trigger a snapshot however many fast ones came before", async () => {
+    const { group, seen, burst } = await open({ options: { snapshotApplyMs: 100 } });
+    await burst(2_000, 0);
+    await burst(18, 10);
+    await group.advance(10);
+    expect(seen.snapshots).toBe(1);
+    await group.close();
+  });
+
   it.each([
     ["each second", {}, 380, 10, 3],
     ["less often if it is expensive", { snapshotMs: 500 }, 380, 10, 1],

@@ -75,8 +75,8 @@ export class Snapshots {
   #lastBytes = 0;
   /** How long the last snapshot took, even if it failed. */
   #lastDurationMs = 0;
-  /** The time to replay the entries since the last snapshot. */
-  #replayMs = 0;
+  /** The time to replay the entries since the last snapshot, beyond {@link fastApplyMs}. */
+  #slowMs = 0;
   /** Null until it is needed in the current configuration. */
   #stagger: number | null = null;
   #isDroppingTrailing = false;
@@ -134,11 +134,13 @@ export class Snapshots {
    * @returns whether a snapshot threshold is reached.
    */
   isDueAfter(entries: readonly Entry[], replayMs: number): boolean {
-    this.#replayMs += replayMs;
     this.#entriesSince += entries.length;
     let bytes = 0;
     for (const entry of entries) bytes += entry.data.length + entryMemoryBytes;
     this.#bytesSince += bytes;
+    const fastMs = fastApplyMs * (entries.length + bytes / 1024);
+    // Fast commands offset earlier pauses, but must not save up time that hides later slow ones.
+    this.#slowMs = Math.max(0, this.#slowMs + replayMs - fastMs);
     this.#retained.applied(bytes);
     if (this.#taking !== null || this.#context.dependencies.stateMachine.snapshot === undefined)
       return false;
@@ -157,9 +159,8 @@ export class Snapshots {
   #isReplaySlow(stagger: number): boolean {
     const { snapshotApplyMs, snapshotThreshold } = this.#context.config;
     if (snapshotApplyMs === 0 || snapshotThreshold === 0) return false;
-    const slowMs = this.#replayMs - fastApplyMs * (this.#entriesSince + this.#bytesSince / 1024);
     const limitMs = Math.max(snapshotApplyMs, minApplyToSnapshotRatio * this.#lastDurationMs);
-    return slowMs >= limitMs * stagger;
+    return this.#slowMs >= limitMs * stagger;
   }
 
   #getStagger(): number {
@@ -186,7 +187,7 @@ export class Snapshots {
     }
     this.#entriesSince = 0;
     this.#bytesSince = 0;
-    this.#replayMs = 0;
+    this.#slowMs = 0;
     this.#keptIndex = Infinity;
     this.#retained.snapshotAt(metadata.index);
     if (this.#lastIndex > this.#unreadableIndex) this.#makeRoom(metadata.index);
@@ -353,7 +354,7 @@ export class Snapshots {
     this.#keptIndex = Infinity;
     this.#entriesSince = 0;
     this.#bytesSince = 0;
-    this.#replayMs = 0;
+    this.#slowMs = 0;
     this.#retained.snapshotAt(index);
   }
 
