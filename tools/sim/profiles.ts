@@ -9,7 +9,10 @@ import {
   storeFaults,
   targetedFaults,
 } from "../../packages/testkit/simulator/src/plan/kinds.js";
-import { noBackgroundFaults } from "../../packages/testkit/simulator/src/plan/plan.js";
+import {
+  noBackgroundFaults,
+  type PlanTuning,
+} from "../../packages/testkit/simulator/src/plan/plan.js";
 import {
   deployProfile,
   type Profile,
@@ -57,6 +60,12 @@ const frequentDataLoss = {
 /** Turns off what only a node of core has. */
 const withoutCore = { remoteClients: 0, meanMsBetweenShipments: 0 };
 
+function drawApplyTuning(seed: number): PlanTuning {
+  const random = createRandom(`${seed}/apply`);
+  // Computation takes no simulated time, so only a `maxApplyMs` of 0 interrupts a batch.
+  return { maxApplyMs: random.pick([0, 50]), snapshotApplyMs: random.pick([5, 1_000]) };
+}
+
 const operator: ServiceProfile = {
   ...everything,
   name: "operator",
@@ -92,6 +101,7 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     name: "async-machine",
     summary: "like swarm; the state machine awaits and has transactions",
     isAsync: true,
+    vary: (seed) => ({ tuning: drawApplyTuning(seed) }),
   },
   server: {
     ...everything,
@@ -104,7 +114,7 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     vary: (seed) =>
       createRandom(`${seed}/variant`).pick<Partial<Profile>>([
         { sizes: [3, 3, 5], fixed: { ...frequentDataLoss, ...withoutCore } },
-        {},
+        { tuning: drawApplyTuning(seed) },
         {},
       ]),
   },

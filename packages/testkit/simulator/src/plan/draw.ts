@@ -92,9 +92,6 @@ function drawTuning(random: SeededRandom): { maxClockSkew: number; tuning: PlanT
     maxClockDrift,
     snapshotThreshold: random.pick([0, 3, 20, 200]),
     snapshotBytes: 0,
-    snapshotApplyMs: random.fork("replay").pick([5, 1_000]),
-    // Synchronous commands take no simulated time, so only 0 interrupts a batch.
-    maxApplyMs: random.fork("slices").pick([0, 50, 50, 50]),
     trailingEntries: random.pick([0, 2, 50]),
     snapshotBytesPerSecond: random.pick([0, 2_000, 64 * 1024 * 1024]),
   };
