@@ -17,6 +17,7 @@ import {
 } from "../../../packages/core/src/protocol/methods.js";
 import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
 import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.js";
+import { claimService } from "../../../packages/extensions/store/src/node/batch-claims.js";
 import { totalsService } from "../../../packages/extensions/store/src/node/serve-calls.js";
 import {
   inputLimitMethod,
@@ -54,6 +55,7 @@ function getMethod<Methods extends Service["methods"], Key extends keyof Methods
 
 const reportMethod = getMethod(codeService, "schema");
 const announceMethod = getMethod(codeService, "announce");
+const releaseClaimMethod = getMethod(claimService, "release-claim");
 const handlerTotalsMethod = getMethod(totalsService, "handler-totals");
 
 const release = { version: 3, number: 7 };
@@ -202,6 +204,10 @@ export const memberMessages: Format = defineSamples({
   ),
   [reportMethod.name]: createSample(report, reportMethod.response),
   [announceMethod.name]: createSample([report, manifest, true] as const, announceMethod.request),
+  [releaseClaimMethod.name]: createSample<[number, string]>(
+    [7, "batch"],
+    releaseClaimMethod.request,
+  ),
   [inputLimitMethod.name]: createSample(1_048_576, inputLimitMethod.response),
   [handlerTotalsMethod.name]: createSample(
     [

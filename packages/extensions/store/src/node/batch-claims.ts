@@ -1,4 +1,4 @@
-import { defineService, unary } from "@octopii/rpc";
+import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
 import { maxInterruptions } from "../execution/executor/attempts.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { maxGuardedMs } from "../execution/executor/handlers.js";
@@ -13,7 +13,9 @@ type Claim = [processId: number | null, nodeId: number, count: number];
 type ReleaseRequest = [processId: number, batchKey: string];
 
 /** Returns true if the receiver is that process, and the batch has not harmed it and never will. */
-const claimService = defineService("octopii-store.v1", {
+export const claimService: Service<{
+  "release-claim": ServiceMethod<"unary", Codec<ReleaseRequest>, Codec<boolean>>;
+}> = defineService("octopii-store.v1", {
   "release-claim": unary<ReleaseRequest, boolean>(),
 });
 
