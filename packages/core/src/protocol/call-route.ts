@@ -39,6 +39,8 @@ export class CallRoute implements CallTarget {
   #client: RpcClient;
   /** Starts each call that waits for the barrier, in order. Null unless one is in flight. */
   #held: Set<() => void> | null = null;
+  /** Lets the held calls start after the barrier, although the dial has not ended. */
+  #skipDial: () => void = () => undefined;
   #sampledAt: number;
   #sampledBytes: number;
   #excessBytes = 0;
@@ -64,7 +66,11 @@ export class CallRoute implements CallTarget {
     const held = this.#held;
     if (held !== null)
       return new Promise((resolve) => {
+        // If TCP is blocked, the call still needs time to run on the shared connection.
+        const maxDialMs = Math.ceil((options.timeoutMs ?? maxCallTimeoutMs) / 2);
+        const dialTimer = this.#dependencies.scheduler.setTimer(maxDialMs, this.#skipDial);
         const start = this.#defer(options, options.timeoutMs, (left) => {
+          dialTimer.cancel();
           held.delete(start);
           resolve(this.#client.call(method, request, left));
         });
@@ -135,7 +141,12 @@ export class CallRoute implements CallTarget {
       for (const start of held) start();
     };
     const barrier = previous.call(barrierMethod, new Uint8Array(barrierBytes));
-    void Promise.allSettled(awaitsDial ? [barrier, this.#bulk.connect()] : [barrier]).then(release);
+    const dial = new Promise<void>((resolve) => {
+      this.#skipDial = resolve;
+      if (awaitsDial) void this.#bulk.connect().then(resolve);
+      else resolve();
+    });
+    void Promise.allSettled([barrier, dial]).then(release);
   }
 
   readonly #sample = (): void => {

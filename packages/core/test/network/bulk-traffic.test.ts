@@ -351,6 +351,15 @@ describe("calls between members with QUIC and TCP", () => {
     await cluster.run(cluster.client.record([1], { timeoutMs: 50 }));
   });
 
+  it("do not spend a short deadline on waiting for a blocked dial", async () => {
+    const { client, run, world, from, to, recorded } = await startCalling();
+    world.network.cut(to, `${from}.tcp`);
+    const pending = Promise.all([client.wait(2_000), client.read(100_000)]);
+    await world.runFor(50);
+    await run(Promise.all([client.record([1]), client.record([2], { timeoutMs: 300 }), pending]));
+    expect(recorded).toEqual([1, 2]);
+  });
+
   it("are repeated after a stall only if they are idempotent", async () => {
     const { load, client, run, world, from, to, recorded } = await startCalling();
     await load();
