@@ -44,6 +44,8 @@ export class CallRoute implements CallTarget {
   #sampledAt: number;
   #sampledBytes: number;
   #excessBytes = 0;
+  /** The bytes of the requests since the last sample. Counted only without load. */
+  #requestBytes = 0;
   #hasAwaitedDial = false;
   #loadedUntil = Number.NEGATIVE_INFINITY;
 
@@ -62,7 +64,11 @@ export class CallRoute implements CallTarget {
     request: Request,
     options: CallOptions = {},
   ): Promise<Response> {
-    if (this.#held === null) this.#selectConnection();
+    if (this.#held === null) {
+      this.#sample();
+      this.#countRequest(method, request);
+      this.#selectConnection();
+    }
     const held = this.#held;
     if (held !== null)
       return new Promise((resolve) => {
@@ -115,20 +121,35 @@ export class CallRoute implements CallTarget {
     return { [Symbol.asyncIterator]: () => iterator };
   }
 
+  /**
+   * A connection's statistics count only what it has sent, so a burst in one turn would be queued
+   * on QUIC before they showed any load. Requests are therefore measured until the load begins.
+   */
+  #countRequest<Request, Response>(method: Method<Request, Response>, request: Request): void {
+    if (this.#dependencies.clock.now() < this.#loadedUntil) return;
+    this.#hasAwaitedDial = false;
+    try {
+      this.#requestBytes += method.request.encode(request).length;
+    } catch {
+      // The RPC client reports an invalid request.
+    }
+    if (this.#requestBytes >= burstBytes) this.#recordLoad();
+  }
+
   #selectConnection(): void {
     const { clock, getClient } = this.#dependencies;
-    this.#sample();
     const isLoaded = clock.now() < this.#loadedUntil;
     const connection = (isLoaded ? this.#bulk.select(0) : null) ?? this.#shared;
     const previous = this.#client;
     // Calls that piled up on QUIC during the dial would delay the barrier and the heartbeats. They
     // wait for the dial instead, but only once in a period of load, because TCP may be blocked.
-    const awaitsDial = isLoaded && !this.#hasAwaitedDial;
-    this.#hasAwaitedDial = isLoaded;
+    const mayPileUp = !previous.isIdle || this.#requestBytes >= burstBytes;
+    const awaitsDial = isLoaded && mayPileUp && !this.#hasAwaitedDial;
+    if (awaitsDial) this.#hasAwaitedDial = true;
     if (connection === previous.connection && !(awaitsDial && connection === this.#shared)) return;
     this.#client = getClient(connection);
     this.#sampledBytes = countBytes(connection);
-    if (previous.isIdle) return;
+    if (previous.isIdle && !awaitsDial) return;
     const held = new Set<() => void>();
     this.#held = held;
     const release = (): void => {
@@ -140,7 +161,9 @@ export class CallRoute implements CallTarget {
       this.#sampledBytes = countBytes(this.#client.connection);
       for (const start of held) start();
     };
-    const barrier = previous.call(barrierMethod, new Uint8Array(barrierBytes));
+    const barrier = previous.isIdle
+      ? null
+      : previous.call(barrierMethod, new Uint8Array(barrierBytes));
     const dial = new Promise<void>((resolve) => {
       this.#skipDial = resolve;
       if (awaitsDial) void this.#bulk.connect().then(resolve);
@@ -158,11 +181,15 @@ export class CallRoute implements CallTarget {
     this.#excessBytes = Math.max(0, this.#excessBytes + addedBytes);
     this.#sampledAt = now;
     this.#sampledBytes = bytes;
-    if (this.#excessBytes < burstBytes) return;
-    this.#excessBytes = 0;
-    this.#loadedUntil = now + lingerMs;
-    void this.#bulk.connect();
+    this.#requestBytes = 0;
+    if (this.#excessBytes >= burstBytes) this.#recordLoad();
   };
+
+  #recordLoad(): void {
+    this.#excessBytes = 0;
+    this.#loadedUntil = this.#dependencies.clock.now() + lingerMs;
+    void this.#bulk.connect();
+  }
 
   /**
    * Returns a function that calls `start` once, with the time that remains. It also runs after

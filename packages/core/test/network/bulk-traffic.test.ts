@@ -322,6 +322,14 @@ describe("calls between members with QUIC and TCP", () => {
     expect(listOpen()).toEqual([]);
   });
 
+  it.each([1, 200])("use TCP for a sudden megabyte in %i calls", async (count) => {
+    const { client, run, recorded, getStats } = await startCalling();
+    const ids = Array.from({ length: count }, (_, id) => id);
+    await run(Promise.all(ids.map((id) => client.record([id, new Uint8Array(1_000_000 / count)]))));
+    expect(recorded).toEqual(ids);
+    expect(getStats()?.bytesSent).toBeGreaterThan(900_000);
+  });
+
   it("keep TCP open until a slow call has ended", async () => {
     const { load, client, run, world, listOpen } = await startCalling();
     await load();
@@ -385,7 +393,11 @@ describe("calls between members with QUIC and TCP", () => {
     world.network.configureLink(to, from, { bytesPerSecond: 8_000_000 });
     const calls: Promise<null>[] = [];
     const send = () => calls.push(client.record([calls.length, new Uint8Array(bytes)]));
+    // The dial takes so long that the calls queue on QUIC.
+    const fault = world.network.cut(to, `${from}.tcp`);
     while (calls.length * bytes < 12_000_000) send();
+    await world.runFor(1_050);
+    fault.heal();
     for (let count = 0; count < 10; count++) {
       await world.runFor(100);
       send();
