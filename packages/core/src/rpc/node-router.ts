@@ -115,7 +115,7 @@ export function createNodeRouter(
 type Messages = AsyncIterable<unknown>;
 
 /**
- * A node that is removed or demoted keeps its connection, and could use an open stream for ever.
+ * A node that is removed or demoted keeps its connection, and could use an open stream forever.
  * Each message of a node's stream is therefore checked against the current membership. A client's
  * role never changes, and a revocation closes the connection.
  */

@@ -118,7 +118,7 @@ describe("the shipping lane", () => {
 
 describe("retries of a member's call", () => {
   const lost = new RpcError("UNAVAILABLE", "Lost.");
-  const stranger = new RpcError("PERMISSION_DENIED", "Not a member.", {
+  const denial = new RpcError("PERMISSION_DENIED", "Not a member.", {
     outcome: "failed",
     details: { code: "OCTOPII_PERMISSION_DENIED", role: "non-member" },
   });
@@ -126,7 +126,7 @@ describe("retries of a member's call", () => {
 
   it.each(["check", "call", "cause"])("runs a handler once after a denied %s", async (kind) => {
     const { one, two, three, run } = await start();
-    three.serve(app, { ping: () => Promise.reject(stranger) });
+    three.serve(app, { ping: () => Promise.reject(denial) });
     let runCount = 0;
     async function work() {
       runCount += 1;
@@ -156,7 +156,7 @@ describe("retries of a member's call", () => {
   it.each([
     ["repeats an idempotent call", true, [lost], { value: 1 }],
     ["does not repeat another call", false, [lost], { code: "OCTOPII_UNAVAILABLE" }],
-    ["waits until the member knows a new caller", false, [stranger], { value: 1 }],
+    ["waits until the member knows a new caller", false, [denial], { value: 1 }],
     [
       "keeps an unknown outcome",
       true,

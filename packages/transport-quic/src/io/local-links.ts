@@ -5,7 +5,7 @@ import type { Clock } from "@octopii/interfaces";
 
 /** The sizes of the IP and UDP headers together. */
 const headerBytes = { ipv4: 28, ipv6: 48 } as const;
-/** How long the list of links is reused, so that a flood of handshakes does not read it anew. */
+/** How long the list of links is reused, so that a flood of handshakes does not reread it. */
 const cacheMs = 10_000;
 
 /** A network interface and its subnets in CIDR notation. */

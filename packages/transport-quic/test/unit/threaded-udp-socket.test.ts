@@ -10,7 +10,7 @@ import { nodeUdpSockets } from "../../src/io/udp-socket.js";
 const logError = vi.fn();
 const logger = { error: logError } as Partial<Logger> as Logger;
 const threaded = createThreadedUdpSockets(logger, false);
-const patience = { timeout: 20_000 };
+const pollOptions = { timeout: 20_000 };
 
 async function open(options: Partial<UdpSocketOptions> = {}, sockets = threaded) {
   const received: number[] = [];
@@ -42,7 +42,7 @@ it("sends its queue in order before it closes, past an invalid destination", asy
   send(from, 0, 1);
   for (const value of values) send(from, to.port, value);
   await from.close();
-  await expect.poll(() => to.received, patience).toEqual(values);
+  await expect.poll(() => to.received, pollOptions).toEqual(values);
 });
 
 it("delivers more than 32 datagrams in a long turn, but no more than its queue holds", async () => {
@@ -69,7 +69,7 @@ it("has no buffer while its thread is behind", async () => {
   post.mockRestore();
   expect(count).toBeLessThan(1_000);
   for (const [batch] of calls) (contexts[0] as Worker).postMessage(batch);
-  await expect.poll(() => socket.acquire(), patience).not.toBeNull();
+  await expect.poll(() => socket.acquire(), pollOptions).not.toBeNull();
 });
 
 it("rejects with the system's bind error, and frees its port when it closes", async () => {
@@ -92,7 +92,7 @@ it("logs the failure of its thread, and continues on the same port", async () =>
   await vi.waitFor(() => {
     send(socket, port, 7);
     expect(socket.received).toContain(7);
-  }, patience);
+  }, pollOptions);
 });
 
 it.each([true, false])("lets the process exit only in the background: %s", async (isBackground) => {
