@@ -4,6 +4,8 @@ import { createRow, expectNone, type Row } from "../row.js";
 import { type LoadSettings, type Progress, withLoadCluster } from "./load-cluster.js";
 
 const turnMs = 40;
+/** Node.js reads 32 datagrams in a turn. Loopback's large datagrams would hide that limit. */
+const udpPayloadBytes = 1_200;
 
 /** Returns the median latency of the slower follower. */
 function measureWrites(settings: LoadSettings, progress: Progress): Promise<number> {
@@ -27,8 +29,8 @@ function measureWrites(settings: LoadSettings, progress: Progress): Promise<numb
 /** Measures writes from both followers, while every node's process is busy with other work. */
 export async function measureBusyFollowers(progress: Progress): Promise<Row[]> {
   const tcp = await measureWrites({ transport: "tcp" }, progress);
-  const auto = await measureWrites({}, progress);
-  const quic = await measureWrites({ transport: "quic" }, progress);
+  const auto = await measureWrites({ udpPayloadBytes }, progress);
+  const quic = await measureWrites({ transport: "quic", udpPayloadBytes }, progress);
   return Object.entries({ auto, quic }).map(([transport, ms]) =>
     createRow({
       name: `busy/follower-writes-${transport}`,

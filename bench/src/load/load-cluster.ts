@@ -76,6 +76,8 @@ export class LoadNode {
 export interface LoadSettings {
   /** Default: none, so the nodes have `auto`. */
   readonly transport?: "tcp" | "quic";
+  /** The size of QUIC's datagrams. Default: the largest that the link carries. */
+  readonly udpPayloadBytes?: number;
   /** Where each node runs. Default: loopback. */
   readonly hosts?: readonly Host[];
   /** Writes a continuous backup to `backup` in the cluster's directory. */
@@ -93,7 +95,7 @@ export interface LoadCluster {
 
 /** Starts three nodes, calls `run`, and stops it. */
 export function withLoadCluster<Result>(
-  { transport, hosts = [loopback, loopback, loopback], hasBackup }: LoadSettings,
+  { transport, udpPayloadBytes, hosts = [loopback, loopback, loopback], hasBackup }: LoadSettings,
   run: (cluster: LoadCluster) => Promise<Result>,
 ): Promise<Result> {
   return withDirectory(async (directory) => {
@@ -108,6 +110,7 @@ export function withLoadCluster<Result>(
       const credentials = { ...issued, authorities };
       const network = {
         transport,
+        transportOptions: { udpPayloadBytes },
         credentials,
         listenAddress: `${host.ip}:${ports[at]}`,
       };
