@@ -25,25 +25,39 @@ export async function readOutline(
 ): Promise<Outline> {
   const snapshots: SnapshotObject[] = [];
   for await (const snapshot of stored.scanSnapshots(fromIndex)) snapshots.push(snapshot);
-  const boundaries = new Set([last, ...snapshots.map((one) => one.previous)]);
-  const { log, overlapping } = await mergeRuns(stored.scanLog(fromIndex), boundaries);
-  const listed = [...snapshots, ...log, ...overlapping];
-  const ids = new Set(listed.map((one) => one.id));
-  const named = new Set([last, ...listed.map((one) => one.previous)]);
-  // In a copy of a live backup, the head can be older than the objects. Its owner then uploads the
-  // same entries again, and deleting those would leave a gap. So an object that is named is never
-  // an orphan, and an overlap counts only against one whose predecessor a merge has hidden.
-  const strays = new Set(overlapping.filter((one) => !named.has(one.id) && !ids.has(one.previous)));
-  const kept = [...log, ...overlapping].filter((one) => !strays.has(one));
-  const all = [...snapshots, ...kept.toSorted((a, b) => a.index - b.index)];
+  const all = [...snapshots, ...(await readRuns(stored, snapshots, last, fromIndex))];
+  const named = new Set([last, ...all.map((one) => one.previous)]);
   const linked = selectLinked(all, last).filter((one) => fromIndex === 0 || named.has(one.id));
-  const successors = new Map(linked.map((one) => [one.previous, one.id]));
-  const replaced = all.filter(({ id, previous }) => id !== (successors.get(previous) ?? id));
+  // A listing can miss an object that is uploaded meanwhile. In a copy of a live backup, the head
+  // can be older than the objects, and its owner then uploads the same entries again. So neither a
+  // missing predecessor nor an overlap makes an orphan. Only a listed rival does, and only if the
+  // history names the rival and not the object.
+  const continued = new Set(linked.filter((one) => named.has(one.id)).map((one) => one.previous));
   return {
     snapshots: await stored.selectWhole(linked.filter((one) => "bytes" in one)),
     log: linked.filter((one) => "firstIndex" in one),
-    orphans: [...replaced.filter((one) => !named.has(one.id)), ...strays],
+    orphans: all.filter((one) => !named.has(one.id) && continued.has(one.previous)),
   };
+}
+
+/**
+ * Lists the log as runs that end wherever the head ends or another object branches off.
+ *
+ * A merge hides a link, so an orphan that branches off there would seem to have no rival. If an
+ * object's predecessor may be hidden, the log is therefore listed again, and that link is kept.
+ */
+async function readRuns(
+  stored: StoredObjects,
+  snapshots: readonly SnapshotObject[],
+  last: number,
+  fromIndex: number,
+): Promise<LogObject[]> {
+  const boundaries = new Set([last, ...snapshots.map((one) => one.previous)]);
+  const log = await mergeRuns(stored.scanLog(fromIndex), boundaries);
+  const ids = new Set([...snapshots, ...log].map((one) => one.id));
+  if (log.slice(1).every((one) => ids.has(one.previous))) return log;
+  for (const one of log) boundaries.add(one.previous);
+  return mergeRuns(stored.scanLog(fromIndex), boundaries);
 }
 
 const follows = (next: LogObject, object: LogObject): boolean =>
@@ -51,32 +65,15 @@ const follows = (next: LogObject, object: LogObject): boolean =>
 
 /**
  * Merges an object into its predecessor once a successor proves that the head has named it.
- *
- * A merge hides a link, so an orphan that branches off there would seem to have no rival. No run
- * therefore continues past `boundaries`, the IDs at which a snapshot branches off or the head ends.
- * A log object that branches off starts inside the run, and is returned in `overlapping`.
+ * @param boundaries - The IDs past which no run continues.
  */
 async function mergeRuns(objects: AsyncIterable<LogObject>, boundaries: ReadonlySet<number>) {
   const log: LogObject[] = [];
-  const overlapping: LogObject[] = [];
-  const runs = new Set<LogObject>();
-  const startsInRun = ({ firstIndex }: LogObject): boolean => {
-    const start = log.findLastIndex((one) => one.index < firstIndex) + 1;
-    return log.slice(start).some((one) => runs.has(one) && one.firstIndex < firstIndex);
-  };
   for await (const next of objects) {
-    if (startsInRun(next)) {
-      overlapping.push(next);
-      continue;
-    }
     const [run, object] = [log.at(-2), log.at(-1)];
-    if (run && object && follows(object, run) && follows(next, object) && !boundaries.has(run.id)) {
-      const merged = { ...object, firstIndex: run.firstIndex, previous: run.previous };
-      log.splice(-2, 2, merged);
-      runs.delete(run);
-      runs.add(merged);
-    }
+    if (run && object && follows(object, run) && follows(next, object) && !boundaries.has(run.id))
+      log.splice(-2, 2, { ...object, firstIndex: run.firstIndex, previous: run.previous });
     log.push(next);
   }
-  return { log, overlapping };
+  return log;
 }

@@ -158,3 +158,74 @@ it("keeps what was uploaded to a copy whose head was older than its objects", as
     expect(await isRestorable(stored, history.head), `seed ${seed}`).toBe(true);
   }
 });
+
+it("keeps a log object that follows a snapshot which the listing has missed", async () => {
+  const history = new History();
+  const { stored, destination } = history;
+  history.addLog();
+  history.addSnapshot();
+  const copied = { head: history.head, index: history.index };
+  for (let count = 0; count < 6; count++) history.addLog();
+  Object.assign(history, copied);
+  history.addLog(2);
+  const scanLog = stored.scanLog.bind(stored);
+  vi.spyOn(stored, "scanLog").mockImplementationOnce((fromIndex) => {
+    history.addSnapshot();
+    history.addLog(10);
+    return scanLog(fromIndex);
+  });
+
+  await pruneBackup(stored, history.head.last, { time: 2, ageMs: 2 });
+  const log = await new HistoryObjects(destination, history.head).listLog();
+  expect(log.at(-1)?.index).toBe(history.index);
+});
+
+it("prunes nothing that a restore selects in a copy with orphans and lost objects", async () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const history = new History(seed);
+    const { stored, destination } = history;
+    history.addLog();
+    history.addSnapshot();
+    let copied = { head: history.head, index: history.index };
+    for (let step = 0; step < 40; step++) {
+      const isOrphan = history.draw(8) === 0;
+      const choice = history.draw(12);
+      if (choice === 0) copied = { head: history.head, index: history.index };
+      else if (choice === 1) Object.assign(history, copied);
+      else if (choice === 2) history.addSnapshot(history.draw(6), isOrphan);
+      else history.addLog(1 + history.draw(choice === 3 ? 12 : 2), isOrphan);
+    }
+    const names = destination.find("");
+    for (let count = history.draw(8); count > 0; count--)
+      destination.objects.delete(names[history.draw(names.length)] as string);
+    const { head, index } = history;
+    const full = new HistoryObjects(destination, head);
+    const snapshots = await full.listWholeSnapshots();
+    const newest = snapshots.at(-1);
+    const verdict = newest !== undefined && (await full.followLog(newest)).index >= index;
+    expect(await isRestorable(stored, head), `seed ${seed}`).toBe(verdict);
+
+    const log = await full.listLog();
+    const needed = [
+      ...snapshots.filter((one) => one.index >= 2).map((one) => stored.getSnapshotName(one)),
+      ...log.filter((one) => one.index > 2).map((one) => stored.getLogName(one)),
+    ];
+    await pruneBackup(stored, head.last, { time: 2, ageMs: 2 });
+    const deleted = needed.filter((name) => !destination.objects.has(name));
+    expect(deleted, `seed ${seed}`).toEqual([]);
+  }
+});
+
+it("does not count objects after a head whose snapshot is ahead of its log", async () => {
+  const history = new History();
+  const { stored, destination } = history;
+  history.addLog();
+  history.addSnapshot(-3);
+  const { head } = history;
+  for (const name of destination.find("/parts/")) destination.objects.delete(name);
+  for (let count = 0; count < 5; count++) history.addLog();
+  history.addSnapshot();
+  history.addLog();
+  expect(await new HistoryObjects(destination, head).listWholeSnapshots()).toEqual([]);
+  expect(await isRestorable(stored, head)).toBe(false);
+});
