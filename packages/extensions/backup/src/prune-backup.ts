@@ -1,3 +1,4 @@
+import { createLink, type Link } from "./backup-head.js";
 import type { SnapshotObject, StoredObjects } from "./backup-objects.js";
 import { readOutline } from "./read-outline.js";
 
@@ -20,8 +21,12 @@ export async function pruneBackup(
   for await (const one of objects.scanSnapshots()) if (canBeBase(one)) candidate = one;
   if (candidate === undefined || !(await hasAny(listReplaced(objects, candidate)))) return;
 
-  const { snapshots, orphans } = await readOutline(objects, last);
-  const base = snapshots.findLast(canBeBase);
+  const { snapshots, log, orphans } = await readOutline(objects, last);
+  // In a copy of a live backup, a snapshot can have a rival that is named too. A restore accepts it
+  // only while its successor exists, which may be among the log objects that it replaces. Pruning
+  // therefore waits for the next snapshot.
+  const linked = [...snapshots, ...log];
+  const base = snapshots.findLast((one) => canBeBase(one) && !hasRival(one, linked));
   if (base === undefined) return;
   // Once its rival is gone, an object that the head never named would look like a linked one.
   for (const one of orphans)
@@ -29,6 +34,15 @@ export async function pruneBackup(
       "bytes" in one ? objects.getSnapshotName(one) : objects.getLogName(one),
     );
   for await (const name of listReplaced(objects, base)) await destination.delete(name);
+}
+
+/** Whether `objects` include or name another object with the same predecessor. */
+function hasRival({ id, previous }: Link, objects: readonly Link[]): boolean {
+  const isRival = (other: number): boolean =>
+    other !== id && other === createLink(previous, other).id;
+  return objects.some(
+    (one) => (one.previous === previous && one.id !== id) || isRival(one.previous),
+  );
 }
 
 /** Yields the names of the objects that no moment from `base` on needs. */

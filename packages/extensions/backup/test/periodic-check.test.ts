@@ -229,3 +229,23 @@ it("does not count objects after a head whose snapshot is ahead of its log", asy
   expect(await new HistoryObjects(destination, head).listWholeSnapshots()).toEqual([]);
   expect(await isRestorable(stored, head)).toBe(false);
 });
+
+it.for([false, true])("keeps the link to a snapshot with a rival (lost: %s)", async (isLost) => {
+  const history = new History();
+  const { stored, destination } = history;
+  history.addLog();
+  const copied = { head: history.head, index: history.index };
+  for (let count = 0; count < 6; count++) history.addLog();
+  if (isLost) destination.objects.delete(destination.find("/log/")[1] as string);
+  Object.assign(history, copied);
+  history.addSnapshot(-1);
+  history.addLog();
+  history.addLog();
+  await pruneBackup(stored, history.head.last, { time: 3, ageMs: 3 });
+  expect(await isRestorable(stored, history.head)).toBe(true);
+
+  history.addSnapshot();
+  await pruneBackup(stored, history.head.last, { time: 4, ageMs: 4 });
+  expect(destination.find("/snapshots/")).toHaveLength(1);
+  expect(await isRestorable(stored, history.head)).toBe(true);
+});
