@@ -110,7 +110,7 @@ export function withLoadCluster<Result>(
       const credentials = { ...issued, authorities };
       const network = {
         transport,
-        transportOptions: { udpPayloadBytes },
+        transportOptions: udpPayloadBytes === undefined ? {} : { udpPayloadBytes },
         credentials,
         listenAddress: `${host.ip}:${ports[at]}`,
       };
