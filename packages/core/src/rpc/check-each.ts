@@ -22,7 +22,13 @@ export function checkEach<Message>(
         }
       }
       return {
-        next: async () => Promise.resolve(source.next()).finally(checkOrEnd),
+        async next() {
+          try {
+            return await source.next();
+          } finally {
+            await checkOrEnd();
+          }
+        },
         return: async () => source.return?.() ?? { done: true, value: undefined },
       };
     },
