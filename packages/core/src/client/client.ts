@@ -308,7 +308,8 @@ class ClusterClient extends AdminBase implements Client {
     return {
       classify: (attempt) => {
         const failure = classifyAttempt(attempt);
-        if (failure.kind === "unavailable" && !attempt.isPinned) this.#tracker.onFailure();
+        if (failure.kind === "unavailable" && !attempt.isPinned)
+          this.#tracker.onFailure(isLeaving(attempt.error) ? attempt.address : null);
         return failure;
       },
       mapError: (error, method) => toClientError(error, method, this.#closing !== null),
@@ -382,6 +383,13 @@ function isApplicationError(error: unknown, method: string): boolean {
   if (isOwnMethod(method)) return false;
   if (!isRpcError(error)) return (error as Error | null)?.name !== "TimeoutError";
   return !isClusterError(error);
+}
+
+/** Whether a call failed because the member or its connection is closing. */
+function isLeaving(error: unknown): boolean {
+  if (!isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) return false;
+  const code = error.details?.code;
+  return code === undefined || code === "OCTOPII_CLOSED";
 }
 
 /** Returns `HALTED`, `IDENTITY_REJECTED` or `TOO_MANY_CLIENTS` if the member refuses every call. */

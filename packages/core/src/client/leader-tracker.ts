@@ -97,10 +97,15 @@ export class LeaderTracker {
       if (isBusy || member.address === address) void this.#ping(member);
   }
 
-  /** A call failed for a reason that another member may not have. */
-  onFailure(): void {
+  /**
+   * A call failed for a reason that another member may not have.
+   * @param leavingAddress - A member that is not polled, because it has stopped listening. The dial
+   *   would wait for a retransmission, and so would the calls that share it after a quick restart.
+   */
+  onFailure(leavingAddress: string | null): void {
     this.#checkAt = Math.min(this.#checkAt, this.#clock.now() + tickMs);
-    for (const member of this.#members) void this.#poll(member);
+    for (const member of this.#members)
+      if (member.address !== leavingAddress) void this.#poll(member);
   }
 
   /** Implements `ChannelPolicy.onSlow`. */
