@@ -57,19 +57,23 @@ describe("the documentation", { timeout }, () => {
     await expectOutput(example, "4");
   });
 
-  it("creates the node with custom RPC methods", async () => {
+  it("calls the service of core's reference", async () => {
     const options = JSON.stringify({
       id: 1,
-      cluster: "shop",
-      directory: "none",
-      members: [{ id: 1, address: "127.0.0.1:7001" }],
-      credentials: { certificate: "", privateKey: "", authorities: "" },
+      cluster: "development",
+      directory: "greeter-data",
+      members: [{ id: 1, address: `127.0.0.1:${await reservePort()}` }],
+      dev: true,
     });
-    const declaration = "export function greetingNode";
-    const example = loadExample("docs/reference/core.md", declaration, {
-      [declaration]: `console.log(greetingNode(${options}).id);\n${declaration}`,
+    const call = 'console.log(await node.service(greeter, 2).greet("Ada"));';
+    const example = loadExample("docs/reference/core.md", "const greeter", {
+      'declare const node: import("@octopii/core").Node;': [
+        'import { createNode, keyValueStore } from "@octopii/core";',
+        `const node = createNode(${options}, { stateMachine: keyValueStore() });`,
+      ].join("\n"),
+      [call]: `${call.replace("2", "1")}\nawait node.close();`,
     });
-    await expectOutput(example, "1");
+    await expectOutput(example, "Hello Ada, from node 1");
   });
 
   it("runs the RPC guide as two processes, and survives a server restart", async () => {
