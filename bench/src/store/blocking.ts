@@ -37,16 +37,19 @@ async function measureEngine(
   count: number,
 ): Promise<Record<string, Block>> {
   const [first, second] = (await planCluster(directory, 2)) as [Planned, Planned];
+  // A node that lists only itself creates a cluster, but must restart with a longer list to grow.
+  const alone = await startRowsNode({ ...first, members: first.members.slice(0, 1) }, engine);
+  await alone.queries.has(toKey(0), { timeoutMs });
+  await alone.close();
   // Without trailing entries, a new member can catch up only from the snapshot.
-  const alone = { ...first, members: first.members.slice(0, 1), trailingEntries: 0 };
-  const leader = await startRowsNode(alone, engine);
+  const leader = await startRowsNode({ ...first, trailingEntries: 0 }, engine);
   let learner: RowsNode | undefined;
   try {
     await fill(leader, count);
     const snapshot = await measureLongestBlock(() => leader.cluster.snapshot({ timeoutMs }));
     const join = first.members[0]?.address as string;
     const restore = await measureLongestBlock(async () => {
-      learner = await startRowsNode({ ...second, members: second.members.slice(1), join }, engine);
+      learner = await startRowsNode({ ...second, join }, engine);
       while (learner.cluster.status().appliedIndex < leader.cluster.status().commitIndex)
         await sleep(20);
       if (!(await learner.queries.has(toKey(count - 1), { timeoutMs })))
