@@ -27,6 +27,7 @@ export async function measureFailoverBurst(cluster: LoadCluster): Promise<Row[]>
     // The leader is paused first, so that it completes none of the commands.
     process.kill(leader.pid, "SIGSTOP");
     const burst = sendBurst(cluster, "across a failover");
+    // A paused process acknowledges nothing, so no event shows that the commands have arrived.
     await sleep(250);
     samples.push(await time(() => Promise.all([leader.kill(), burst])));
   }

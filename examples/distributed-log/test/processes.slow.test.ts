@@ -55,6 +55,7 @@ function startProducer(client: Client, name: string) {
       const { signal } = stopping;
       const position = await log.append({ partition, text }, { signal }).catch(() => null);
       if (position !== null) acknowledged.push(format(position, text));
+      // Limits the load on the nodes, which are real processes. It waits for no result.
       await sleep(100);
     }
   }

@@ -150,6 +150,8 @@ export class BatchClaims implements Feature {
     try {
       return await cluster.service(claimService, nodeId)["release-claim"](request, { timeoutMs });
     } catch {
+      // The batch may have crashed or hung that process, and would do the same to this one. Only
+      // an explicit release shows that it is harmless, so any failure keeps the claim.
       return false;
     }
   }
