@@ -59,12 +59,13 @@ export default defineConfig({
     // Test files share processes and loaded modules, because isolating them took a third of the run
     // time. Only an isolated file can mock modules.
     projects: [
-      createProject("fast", false, "*", "*.slow", "*.mocked", "*.root"),
+      createProject("fast", false, "*", "*.slow", "*.mocked", "*.root", "*.long"),
       createProject("fast-mocked", true, "*.mocked", "*.slow.mocked"),
       createProject("slow", false, "*.slow"),
       createProject("slow-mocked", true, "*.slow.mocked"),
       createProject("root", true, "*.root", "chaos.root"),
       createProject("chaos", true, "chaos.root"),
+      createProject("long", true, "*.long"),
     ],
   },
 });
