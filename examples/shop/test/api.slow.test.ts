@@ -104,8 +104,15 @@ test("checks passwords, keeps emails unique, and ends a live view with its sessi
 
 test("limits the requests of each tenant separately", async () => {
   const [busy, quiet] = [await signUp("busy"), await signUp("quiet")];
-  const flood = await Promise.all(Array.from({ length: 900 }, () => busy("GET", "/account")));
-  expect(new Set(flood.map(({ status }) => status))).toEqual(new Set([200, 429]));
+  // A node answers 503 to calls that it cannot finish in time, which a slow machine would do to
+  // hundreds of simultaneous requests. Small waves reach the rate limit without overloading it.
+  const statuses: number[] = [];
+  while (statuses.length < 1_500 && !statuses.includes(429)) {
+    const wave = await Promise.all(Array.from({ length: 30 }, () => busy("GET", "/account")));
+    statuses.push(...wave.map(({ status }) => status));
+  }
+  expect(new Set(statuses)).toEqual(new Set([200, 429]));
+  expect(statuses.indexOf(429)).toBeGreaterThanOrEqual(600);
   expect((await quiet("GET", "/account")).status).toBe(200);
 });
 
