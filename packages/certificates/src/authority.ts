@@ -38,10 +38,14 @@ const serialNumberBytes = 16;
 
 type Validity = Pick<CertificateRequest, "serialNumber" | "notBeforeMs" | "notAfterMs">;
 
+export function createSerialNumber({ random = systemRandom }: CertificateDependencies): Uint8Array {
+  return random.bytes(serialNumberBytes);
+}
+
 function createValidity(days: number, dependencies: CertificateDependencies): Validity {
   const now = (dependencies.clock ?? systemClock).wallTime();
   return {
-    serialNumber: (dependencies.random ?? systemRandom).bytes(serialNumberBytes),
+    serialNumber: createSerialNumber(dependencies),
     notBeforeMs: now - backdateMs,
     notAfterMs: now + days * dayMs,
   };

@@ -5,8 +5,10 @@ import {
   aString,
   checkArgument,
   checkOptions,
+  containsSecret,
   describeCause,
   integer,
+  misplacedSecretReason,
   optional,
   withMethods,
 } from "@octopii/common";
@@ -51,6 +53,7 @@ export async function readCertificateDirectory(
   checkArgument("readCertificateDirectory()", "directory", directory, aPath);
   checkOptions("readCertificateDirectory()", options, optionRules);
   const { fileSystem = nodeFileSystem, nodeId } = options;
+  rejectSecret(directory);
   const names = await fileSystem.readDirectory(directory).catch((cause: unknown) => {
     throw createLayoutError(directory, describeCause(cause), { cause });
   });
@@ -121,7 +124,21 @@ export async function readCertificateFiles(
   return credentials;
 }
 
-async function readText(fileSystem: FileSystem, path: string): Promise<string> {
+function rejectSecret(path: string): void {
+  if (!containsSecret(path)) return;
+  throw new CertificatesError(
+    "OCTOPII_CERTIFICATES_UNREADABLE",
+    `A path ${misplacedSecretReason}.`,
+  );
+}
+
+/** @param expected - Describes the file in an error. */
+export async function readText(
+  fileSystem: FileSystem,
+  path: string,
+  expected = "a PEM file",
+): Promise<string> {
+  rejectSecret(path);
   try {
     const file = await fileSystem.open(path, { mode: "read" });
     try {
@@ -135,7 +152,7 @@ async function readText(fileSystem: FileSystem, path: string): Promise<string> {
   } catch (cause) {
     throw new CertificatesError(
       "OCTOPII_CERTIFICATES_UNREADABLE",
-      `Failed to read ${path}: ${describeCause(cause)}. It must be a PEM file that this user can read.`,
+      `Failed to read ${path}: ${describeCause(cause)}. It must be ${expected} that this user can read.`,
       { cause },
     );
   }

@@ -19,4 +19,5 @@ export { loadDevCertificates } from "./io/certificate-files.js";
 export type { IssuedCertificate } from "./io/issue.js";
 export { nodeServerName } from "./names.js";
 export { watchCertificates, withCertificateReload } from "./reload-certificates.js";
+export { type ClusterSecret, createSecret, loadSecret } from "./secret.js";
 export { checkValidity } from "./validity.js";

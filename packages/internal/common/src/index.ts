@@ -98,6 +98,7 @@ export { PendingWork } from "./pending-work.js";
 export { RangeIndex } from "./range-index.js";
 export { RejectionLog } from "./rejection-log.js";
 export { runDetached } from "./run-detached.js";
+export { containsSecret, misplacedSecretReason, secretPrefix } from "./secret-prefix.js";
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { shareAcrossCopies } from "./share-across-copies.js";
