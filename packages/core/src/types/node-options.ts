@@ -151,6 +151,20 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
    */
   readonly listenAddress?: string;
   /**
+   * The cluster's secret, from `octopii certs secret`, in place of `certificates`. The node issues
+   * its own certificate from it in memory, which never expires. Anyone who has the secret can act
+   * as any member or as an admin.
+   */
+  readonly secret?: string | undefined;
+  /** The path of a file with the `secret`. The node reads it once, in `start()`. */
+  readonly secretFile?: string | undefined;
+  /**
+   * More DNS names and IP addresses for the certificate that the node issues from the secret. Only
+   * clients that verify the host need them, such as etcd's. The certificate always has the node's
+   * own host, `discovery.name` and the loopback names. Default: none.
+   */
+  readonly certificateHosts?: readonly string[];
+  /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key` (a Kubernetes TLS secret) or with
    * `authority.pem`, `node-ID.pem` and `node-ID.key`; or the paths of the three files. The node
    * reads them in `start()`, and loads renewed files within seconds.
@@ -158,7 +172,7 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   readonly certificates?: string | CertificateFiles;
   /**
    * This node's certificate and private key, and the certificate authorities it trusts, as PEM
-   * text. Set either this or `certificates`, unless `dev` is true or a transport is passed in.
+   * text. Set this, `certificates` or a secret, unless `dev` is true or a transport is passed in.
    */
   readonly credentials?: TlsCredentials;
   /**
@@ -223,12 +237,20 @@ export interface OwnConfig
   > {
   readonly certificates: string | CertificateFiles | null;
   readonly credentials: TlsCredentials | null;
+  readonly secret: string | null;
+  readonly secretFile: string | null;
   readonly maxDataBytes: number | null;
   /** Null for the default, which depends on the size of the file system. */
   readonly minFreeBytes: number | null;
 }
 
-type Nullable = "certificates" | "credentials" | "maxDataBytes" | "minFreeBytes";
+type Nullable =
+  | "secret"
+  | "secretFile"
+  | "certificates"
+  | "credentials"
+  | "maxDataBytes"
+  | "minFreeBytes";
 
 /** {@link NodeOptions} after validation, with defaults filled in. */
 export interface NodeConfig extends OwnConfig {

@@ -1,12 +1,13 @@
 import {
   checkValidity,
   loadDevCertificates,
+  loadSecret,
   readCertificate,
   readCertificateDirectory,
   readCertificateFiles,
 } from "@octopii/certificates";
-import { getErrorMessage } from "@octopii/common";
-import type { FileSystem, Timer } from "@octopii/interfaces";
+import { getErrorMessage, parseAddress } from "@octopii/common";
+import type { FileSystem, Timer, TlsCredentials } from "@octopii/interfaces";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
@@ -17,7 +18,7 @@ const minExpiryIntervalMs = 10_000;
 const checksPerLifetime = 16;
 
 /**
- * Returns `config` with the credentials that its `certificates` or `dev` option names, if any.
+ * Returns `config` with the credentials that its secret, `certificates` or `dev` gives, if any.
  * @throws {CoreError} `CONFIGURATION_INVALID` if the files cannot be read.
  */
 export async function loadCertificates(
@@ -37,12 +38,33 @@ export async function loadCertificates(
       credentials: await loadDevCertificates(directory).catch(fail),
     };
   }
+  if (config.secret !== null || config.secretFile !== null)
+    return { ...config, credentials: await issueOwnCredentials(config, fileSystem).catch(fail) };
   if (certificates === null) return config;
   const credentials = await (typeof certificates === "string"
     ? readCertificateDirectory(certificates, { nodeId, fileSystem })
     : readCertificateFiles(certificates, { fileSystem })
   ).catch(fail);
   return { ...config, credentials };
+}
+
+async function issueOwnCredentials(
+  config: NodeConfig,
+  fileSystem: FileSystem,
+): Promise<TlsCredentials> {
+  const secret = await loadSecret({
+    secret: config.secret ?? undefined,
+    secretFile: config.secretFile ?? undefined,
+    fileSystem,
+  });
+  if (secret.cluster !== config.cluster)
+    throw new Error(
+      `the secret is for cluster ${secret.cluster}, not ${config.cluster} (use the secret of this cluster)`,
+    );
+  const addresses = [config.address, config.discovery?.name ?? config.address];
+  const own = addresses.flatMap((address) => parseAddress(address, { minPort: 0 })?.host ?? []);
+  const hosts = [...own, ...config.certificateHosts, "localhost", "127.0.0.1", "::1"];
+  return secret.issueNodeCredentials({ nodeId: config.id, hosts });
 }
 
 /** Checks a certificate now and then periodically, and warns before and after it expires. */

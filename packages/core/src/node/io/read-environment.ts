@@ -1,4 +1,12 @@
-import { anObject, arrayOf, aString, checkOptions, withMethods } from "@octopii/common";
+import {
+  anObject,
+  arrayOf,
+  aString,
+  checkOptions,
+  containsSecret,
+  misplacedSecretReason,
+  withMethods,
+} from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { nodeOptionNames } from "../../options/resolve-options.js";
 import { configurationError } from "../../types/errors.js";
@@ -24,7 +32,7 @@ const foreignPattern =
 const unreadableNames = ["tuning", "leaseReads", "insecureKeyLogFile"];
 
 /** The options whose values stay text, even if they look like a number. */
-const textPattern = /(^|_)(CLUSTER|DIRECTORY|DESTINATION|CERTIFICATES|NAME)$/;
+const textPattern = /(^|_)(CLUSTER|DIRECTORY|DESTINATION|CERTIFICATES|SECRET|SECRET_FILE|NAME)$/;
 
 /**
  * Reads node options from environment variables. `maxEntryBytes` is `OCTOPII_MAX_ENTRY_BYTES`,
@@ -81,6 +89,9 @@ const toCamelCase = (path: string): string =>
   path.toLowerCase().replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
 
 function parseValue(path: string, text: string): unknown {
+  if (path !== "SECRET" && containsSecret(text))
+    throw configurationError([`${prefix}${path} ${misplacedSecretReason}`]);
+  if (path === "CERTIFICATE_HOSTS") return text.split(",").map((host) => host.trim());
   if (path === "MEMBERS") return text.split(",").map(parseMember);
   if ((path === "ID" || path === "MIN_FREE_BYTES") && !/^[1-9]\d*$/.test(text))
     throw configurationError([`${prefix}${path} must be a positive integer, not "${text}"`]);

@@ -40,7 +40,7 @@ function explainSingleNode(
   if (cluster !== singleNodeCluster && recorded.cluster !== singleNodeCluster) return;
   const remedy =
     cluster === singleNodeCluster
-      ? "A node with only a directory is a single node. To start the member, also set OCTOPII_ID, OCTOPII_CLUSTER, OCTOPII_MEMBERS and OCTOPII_CERTIFICATES."
+      ? "A node with only a directory is a single node. To start the member, also set OCTOPII_ID, OCTOPII_CLUSTER, OCTOPII_MEMBERS and OCTOPII_SECRET or OCTOPII_CERTIFICATES."
       : 'It holds the data of a single node, so keep it. To move the data to a cluster, take a backup of the single node, and call restoreNode() on every member with an empty directory; see "Grow from one node to three" in the operations guide.';
   throw new RaftServerError(
     "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",

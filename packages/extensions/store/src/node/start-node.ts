@@ -114,7 +114,7 @@ export async function startNode<D extends StoreDefinition>(
   return node;
 }
 
-/** Returns no credentials for a node that reads its `certificates` itself, or that needs none. */
+/** Returns no credentials for a node that has a secret or `certificates`, or that needs none. */
 async function getCredentials(
   options: StartOptions,
   run: RunCredentials | undefined,

@@ -43,11 +43,19 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
   const options = mergeOptions<Options>({ ...defaults, ...variables }, given);
   if (given.members !== undefined) return options;
   const { id, cluster, members, join, discovery, certificates, credentials, dev } = options;
+  const secret = options.secret ?? options.secretFile;
   // A node that was meant for a cluster must never start alone and accept writes.
   if (
-    [id, cluster, members, join, discovery, credentials, dev ? undefined : certificates].every(
-      (one) => one === undefined,
-    )
+    [
+      id,
+      cluster,
+      members,
+      join,
+      discovery,
+      secret,
+      credentials,
+      dev ? undefined : certificates,
+    ].every((one) => one === undefined)
   ) {
     return { ...localNode, ...options, directory: options.directory ?? getDefaultDirectory(name) };
   }
@@ -56,11 +64,14 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
     cluster,
     ...(discovery === undefined && { members }),
     directory: options.directory,
-    certificates: certificates ?? credentials ?? dev,
   };
   const problems = Object.entries(required).flatMap(([option, value]) =>
     value === undefined ? `set OCTOPII_${option.toUpperCase()} or the option ${option}` : [],
   );
+  if ((secret ?? certificates ?? credentials ?? dev) === undefined)
+    problems.push(
+      "set OCTOPII_CERTIFICATES or the option certificates, or else OCTOPII_SECRET or OCTOPII_SECRET_FILE",
+    );
   if (problems.length > 0) throw configurationError(problems);
   return options;
 }
