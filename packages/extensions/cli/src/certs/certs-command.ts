@@ -7,6 +7,7 @@ import {
   type IssuedCertificate,
   issueClientCertificate,
   issueNodeCertificate,
+  loadSecret,
   readCertificate,
 } from "@octopii/certificates";
 import { findPemCertificates } from "@octopii/common";
@@ -18,6 +19,7 @@ import { type CommandContext, type Io, usageError } from "../command/command.js"
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
+import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.js";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
@@ -25,9 +27,13 @@ import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
 import { addRevokeCommands } from "./revoke-command.js";
 import { validateKeyHolder } from "./rotation-proof.js";
+import { addSecretCommands } from "./secret-command.js";
+import { withUsageErrors } from "./with-usage-errors.js";
 
 const help = `
 Examples:
+  octopii certs secret --cluster shop --out shop.secret
+  octopii certs issue --secret-file shop.secret --client web --out web
   octopii certs init --cluster shop
   octopii certs issue --node 1 --out node-1
   octopii certs issue --nodes 5 --out tls
@@ -42,12 +48,14 @@ is in the last quarter of its lifetime (at most 30 days), (revoke) the change
 failed, or (rotate) the certificate is revoked or the cluster did not respond;
 2 invalid input.`;
 
+const defaultAuthority = "authority";
 const dayMs = 24 * 60 * 60 * 1000;
 const maxDays = 36_500;
 
 /** The options shared by the subcommands that write a certificate. */
 interface IssueOptions {
-  readonly authority: string;
+  readonly authority?: string;
+  readonly secretFile?: string;
   readonly days?: number;
   readonly host?: readonly string[];
   readonly json?: true;
@@ -70,18 +78,20 @@ export function addCertsCommand(program: Command, context: CommandContext): void
   const addSubcommand = (name: string, defaultDays: number | string): Command =>
     certs
       .command(name)
-      .option("--authority <dir>", "directory of the certificate authority", "authority")
+      .option("--authority <dir>", `directory of the CA (default: "${defaultAuthority}")`)
       .option(
         "--days <n>",
         `days of validity (default: ${defaultDays})`,
         integerParser(1, maxDays),
       );
+  addSecretCommands(certs, io);
   addSubcommand("init", 3650)
     .description("Create a cluster's certificate authority: authority.pem and authority.key")
     .requiredOption("--cluster <name>", "name of the cluster")
     .action((_options, command: Command) => init(command.optsWithGlobals(), io));
   addSubcommand("issue", 365)
     .description("Issue node-ID.pem and .key, or NAME.pem and .key, and copy authority.pem")
+    .addOption(createSecretOption().conflicts("authority"))
     .addOption(
       new Option("--node <id>", "issue for a node").argParser(parseNodeId).conflicts("client"),
     )
@@ -101,6 +111,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
   addSubcommand("rotate", "as many as before")
     .description("Replace a certificate in place; a running node loads it within seconds")
+    .addOption(createSecretOption().conflicts("authority"))
     .requiredOption("--config <file>", "node or client configuration that names the certificate")
     .addOption(createHostOption("the same as before"))
     .option("--addresses <list>", "the nodes (default: those in --config)", (list) =>
@@ -124,7 +135,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
 
 async function init(options: IssueOptions & { readonly cluster: string }, io: Io): Promise<void> {
   const { cluster } = options;
-  const paths = getKeyPairPaths(options.authority, "authority");
+  const paths = getKeyPairPaths(options.authority ?? defaultAuthority, "authority");
   rejectExisting(Object.values(paths));
   const authority = await withUsageErrors(() =>
     createAuthority({ cluster, ...toValidity(options) }),
@@ -147,7 +158,7 @@ async function issue(
   const { node = null, nodes, client, role = null, out } = options;
   if ((node ?? nodes ?? client) === undefined)
     throw usageError("either --node <id> or --client <name> is required");
-  const authority = readAuthority(options);
+  const { authority, authorities } = await loadSigner(options, io);
   const cluster = readCertificate(authority.certificate).cluster ?? "";
   const nodeIds = nodes === undefined ? [node] : Array.from({ length: nodes }, (_, i) => i + 1);
   const all: { issued: IssuedCertificate; paths: KeyPairPaths }[] = [];
@@ -166,7 +177,7 @@ async function issue(
   // With authority.pem, the directory can be used as the option `certificates`. An existing file is
   // kept, because it may list several authorities.
   const copy = join(out, "authority.pem");
-  if (!existsSync(copy)) writeFileAtomic(copy, authority.certificate, 0o644, "directory");
+  if (!existsSync(copy)) writeFileAtomic(copy, authorities, 0o644, "directory");
 }
 
 async function rotate(
@@ -178,13 +189,17 @@ async function rotate(
     "addresses",
     "connectTimeoutMs",
   ]);
+  if (hasSecret(file))
+    throw inputError(
+      `${file.path} has a secret, so it has no certificate to renew. To replace the secret, see "octopii certs secret --help".`,
+    );
   const { authorities, ...paths } = findCertificateFiles(file);
   if (paths.certificate !== "" && paths.certificate === paths.privateKey)
     file.problems.push("certificate and privateKey must be separate files to be rotated");
   file.check();
   const oldText = readText(paths.certificate);
   const old = readCertificate(oldText);
-  const authority = readAuthority(options);
+  const { authority } = await loadSigner(options, io);
   assertTrusted(authority, authorities);
   const { cluster, name, nodeId, role, serialNumber } = old;
   if (cluster === null || name === null) {
@@ -286,12 +301,30 @@ function readText(path: string): string {
   return text;
 }
 
+/** Returns the authority that signs, and the authorities that the new certificate's holder trusts. */
+async function loadSigner(
+  options: IssueOptions,
+  { env }: Io,
+): Promise<{ authority: IssuedCertificate; authorities: string }> {
+  const source = findSecretSource(options.secretFile, env);
+  if (source === undefined || options.authority !== undefined) {
+    const authority = readAuthority(options);
+    return { authority, authorities: authority.certificate };
+  }
+  if (options.secretFile === undefined && existsSync(join(defaultAuthority, "authority.key")))
+    throw usageError(
+      `both ./${defaultAuthority} and the secret in the variables could sign. Pass --authority or --secret-file`,
+    );
+  const secret = await loadSecret(source);
+  return { authority: secret.getAuthority(), authorities: secret.authorities };
+}
+
 function readAuthority(options: IssueOptions): IssuedCertificate {
-  const paths = getKeyPairPaths(options.authority, "authority");
+  const paths = getKeyPairPaths(options.authority ?? defaultAuthority, "authority");
   for (const path of Object.values(paths)) {
     if (existsSync(path)) continue;
     throw inputError(
-      `No certificate authority in ${dirname(path)}: ${path} is missing. Run "octopii certs init", or pass --authority.`,
+      `No certificate authority in ${dirname(path)}: ${path} is missing. Run "octopii certs init", or pass --authority or --secret-file.`,
     );
   }
   return {
@@ -333,15 +366,5 @@ function writeNew(
     if (!["EEXIST", "ENOTDIR"].includes(code)) throw error;
     const message = `${dirname(paths.certificate)} is not a directory. Pass the path of a directory.`;
     throw inputError(message, { cause: error });
-  }
-}
-
-/** Converts the `RangeError` for an invalid cluster or client name into a usage error. */
-async function withUsageErrors<T>(create: () => Promise<T>): Promise<T> {
-  try {
-    return await create();
-  } catch (error) {
-    if (error instanceof RangeError) throw usageError(error.message);
-    throw error;
   }
 }

@@ -2,7 +2,7 @@ import { type IssuedCertificate, issueClientCertificate } from "@octopii/certifi
 import { getErrorMessage } from "@octopii/common";
 import { runRead } from "../client/requests.js";
 import { usageError } from "../command/command.js";
-import { connect } from "../config/client-config.js";
+import { connect, findAddresses } from "../config/client-config.js";
 import type { ConfigFile } from "../config/config-file.js";
 import { readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
@@ -48,16 +48,4 @@ export async function checkRevocation(
   }
   const message = `Certificate ${serialNumber} is revoked, so it was not renewed. If its holder is trusted again, use "octopii certs issue".`;
   throw new CliError("OCTOPII_CLI_FAILED", message);
-}
-
-/** Returns the addresses of the nodes in a client's or a node's configuration. */
-function findAddresses(file: ConfigFile): string[] {
-  const members = [file.get("members")].flat().map((member) => Object(member).address);
-  const all = [
-    file.get("addresses"),
-    file.get("join"),
-    Object(file.get("discovery")).name,
-    members,
-  ];
-  return all.flat().filter((address) => typeof address === "string");
 }

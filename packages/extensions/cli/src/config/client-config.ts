@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import {
   type CertificateFiles,
   identifyForCluster,
@@ -27,7 +27,19 @@ import { usageError } from "../command/command.js";
 import { readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
 import { findProjectNode } from "./find-project-node.js";
-import { createTransportOption, type TransportChoice } from "./select-transport.js";
+import { nodeConfigFields, openWithVariables } from "./node-config.js";
+import {
+  createSecretOption,
+  findSecretSource,
+  hasSecret,
+  issueAdminCredentials,
+  loadConfiguredSecret,
+} from "./secret-config.js";
+import {
+  createTransportOption,
+  selectTransport,
+  type TransportChoice,
+} from "./select-transport.js";
 import {
   createConfiguredTransport,
   readTransportConfig,
@@ -60,6 +72,7 @@ export function addClientOptions(command: Command): Command {
     .default(defaultClientConfigPath);
   return command
     .addOption(config)
+    .addOption(createSecretOption().conflicts(["directory", "dev", "certificates"]))
     .addOption(createTransportOption())
     .option("--directory <dir>", "the data directory of a single node of startNode()", parsePath)
     .option("--dev", "with --addresses, use the development certificates")
@@ -71,6 +84,7 @@ export function addClientOptions(command: Command): Command {
 
 interface ClientFlags {
   readonly config: string;
+  readonly secretFile?: string;
   readonly transport?: TransportChoice;
   readonly directory?: string;
   readonly dev?: true;
@@ -80,7 +94,8 @@ interface ClientFlags {
 
 /**
  * Returns the configuration that the options of {@link addClientOptions} select. They mean the same
- * as the options of the store's `connect()`. The default is the project in the working directory.
+ * as the options of the store's `connect()`. The default is the cluster of the secret in the
+ * variables, or else the project in the working directory.
  */
 export async function loadClientConfig(command: Command): Promise<ClientConfig> {
   const flags = command.optsWithGlobals<ClientFlags>();
@@ -90,6 +105,10 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
     throw usageError("--config cannot be combined with --dev, --certificates or --directory");
   if (directory && (addresses || certificates))
     throw usageError("--directory cannot be combined with --addresses or --certificates");
+  if (!dev && !directory && !certificates) {
+    const file = openSecretConfig(source === "default" ? undefined : config, flags.secretFile);
+    if (file !== undefined) return readSecretConfig(file, flags);
+  }
   if (certificates === undefined && !(dev && addresses)) {
     const isLocal = dev || source === "default";
     const found = directory ?? (isLocal && !addresses ? await findProjectNode() : undefined);
@@ -108,6 +127,46 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
   return { cluster, addresses, ...identity, ...(transport && { transport }) };
 }
 
+/** The options that the variables of an application's member may also set. */
+const storeFields = ["timers", "worker"];
+
+/**
+ * Opens the configuration from which a command runs with the secret. Returns undefined if it has
+ * no secret, or if it is a client's own: a secret in the variables never raises that client's role.
+ * @param path - The value of `--config`, a client's or a member's. Default: the member's variables.
+ * @param secretFile - The value of `--secret-file`.
+ */
+export function openSecretConfig(
+  path: string | undefined,
+  secretFile?: string,
+): ConfigFile | undefined {
+  const isGiven = findSecretSource(secretFile, process.env) !== undefined;
+  const selected = path ?? (process.env.OCTOPII_CONFIG?.trim() || undefined);
+  if (selected === undefined)
+    return isGiven ? openWithVariables(undefined, storeFields) : undefined;
+  if (!existsSync(selected) && !isGiven) return undefined;
+  const known = [...nodeConfigFields, "addresses", "connectTimeoutMs"];
+  const file = new ConfigFile(selected, known);
+  if (path !== undefined && (hasSecret(file) || secretFile !== undefined)) return file;
+  const hasCertificate = (file.get("certificates") ?? file.get("certificate")) !== undefined;
+  const usesSecret = hasSecret(file) || secretFile !== undefined || (isGiven && !hasCertificate);
+  return usesSecret ? openWithVariables(selected, storeFields) : undefined;
+}
+
+async function readSecretConfig(file: ConfigFile, flags: ClientFlags): Promise<ClientConfig> {
+  const { secretFile, addresses = findAddresses(file) } = flags;
+  if (addresses.length === 0)
+    throw usageError("The secret names no node. Pass --addresses, or set OCTOPII_MEMBERS");
+  const choice = flags.transport ?? selectTransport(file, process.env.OCTOPII_TRANSPORT?.trim());
+  const settings = { ...(await readTransportConfig(file, choice)), ...readConnectTimeout(file) };
+  const secret = await loadConfiguredSecret(
+    file,
+    secretFile === undefined ? undefined : { secretFile },
+  );
+  const credentials = await issueAdminCredentials(secret);
+  return { cluster: secret.cluster, addresses, credentials, ...settings };
+}
+
 async function readDirectoryConfig(directory: string): Promise<ClientConfig> {
   const { isSingleNode, credentials } = await readOwnerFile(directory).catch((error: unknown) => {
     throw usageError(
@@ -117,10 +176,22 @@ async function readDirectoryConfig(directory: string): Promise<ClientConfig> {
   // Commands also dial the other members, which do not accept these credentials.
   if (!isSingleNode)
     throw usageError(
-      `The node of ${directory} is a member of a cluster. Pass --config, or --addresses and --certificates`,
+      `The node of ${directory} is a member of a cluster. Pass --config, or --addresses and --certificates, or set its variables with the secret`,
     );
   const cluster = readCertificate(credentials.certificate).cluster as string;
   return { cluster, addresses: ["data-directory:1"], credentials, directory };
+}
+
+/** Returns the addresses of the nodes in a client's or a node's configuration. */
+export function findAddresses(file: ConfigFile): string[] {
+  const members = [file.get("members")].flat().map((member) => Object(member).address);
+  const all = [
+    file.get("addresses"),
+    file.get("join"),
+    Object(file.get("discovery")).name,
+    members,
+  ];
+  return all.flat().filter((address) => typeof address === "string");
 }
 
 function findFiles(directory: string): CertificateFiles {
@@ -173,18 +244,20 @@ export async function readClientConfig(
       `addresses must be a list of host:port, but it is ${formatValue(addresses)}`,
     );
   const transport = await readTransportConfig(file, override);
-  const connectTimeoutMs = file.get("connectTimeoutMs");
-  if (
-    connectTimeoutMs !== undefined &&
-    !(Number.isSafeInteger(connectTimeoutMs) && (connectTimeoutMs as number) > 0)
-  ) {
-    file.problems.push(
-      `connectTimeoutMs must be a positive integer, but it is ${formatValue(connectTimeoutMs)}`,
-    );
-  }
+  const timeout = readConnectTimeout(file);
   const identity = readCredentials(file);
   file.check();
-  return { cluster, addresses, ...identity, connectTimeoutMs, ...transport } as ClientConfig;
+  return { cluster, addresses, ...identity, ...timeout, ...transport } as ClientConfig;
+}
+
+function readConnectTimeout(file: ConfigFile): Pick<ClientConfig, "connectTimeoutMs"> {
+  const value = file.get("connectTimeoutMs");
+  if (value === undefined) return {};
+  if (!Number.isSafeInteger(value) || (value as number) <= 0)
+    file.problems.push(
+      `connectTimeoutMs must be a positive integer, but it is ${formatValue(value)}`,
+    );
+  return { connectTimeoutMs: value as number };
 }
 
 /**

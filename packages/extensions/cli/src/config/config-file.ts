@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { mergeOptions } from "@octopii/common";
+import { containsSecret, mergeOptions, misplacedSecretReason } from "@octopii/common";
 import { suggest } from "../command/suggest.js";
 import { type CliError, inputError, oneLine } from "../errors.js";
 
@@ -32,6 +32,8 @@ export class ConfigFile {
     this.path = path ?? "in the OCTOPII_* variables (no --config was given)";
     this.#fields = mergeOptions(defaults, path === undefined ? {} : readObject(path, remedies));
     for (const name of this.names) {
+      if (name !== "secret" && containsSecret(JSON.stringify(this.get(name))))
+        throw createConfigError(this.path, [`${name} ${misplacedSecretReason}`]);
       if (known !== null && !known.includes(name))
         this.problems.push(`unknown option "${name}"${suggest(name, known)}`);
     }

@@ -15,9 +15,17 @@ import { validateDirectoryOwner } from "../files/ownership.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError } from "./config-file.js";
 import { etcdFields } from "./etcd-settings.js";
+import { hasSecret, readSecretSource } from "./secret-config.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
-const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
+const paths = [
+  "directory",
+  "secretFile",
+  "certificates",
+  "certificate",
+  "privateKey",
+  "authorities",
+];
 /** The identity that a store gives a node that has only a directory. */
 const singleNode = {
   id: 1,
@@ -42,7 +50,7 @@ export function readNodeConfig(path: string | undefined, transport?: TransportCh
 }
 
 /** The options that make a node the member of a cluster. */
-const memberFields = ["id", "cluster", "members", "join", "discovery", ...paths.slice(1)];
+const memberFields = ["id", "cluster", "members", "join", "discovery", "secret", ...paths.slice(1)];
 
 /**
  * Like {@link readNodeConfig}, for a command that works on the files of a stopped node. As in a
@@ -78,7 +86,7 @@ export function readNodeOptions(
       (plain.transport && selectTransport(file, process.env.OCTOPII_TRANSPORT?.trim())),
     directory: file.filePath("directory"),
     backup: resolveDirectory(dirname(file.path), plain.backup),
-    ...(isSingle ? singleNode : { certificates: readCertificatesOption(file) }),
+    ...(isSingle ? singleNode : readIdentity(file)),
   } as unknown as NodeOptions;
   // A single node issues its own certificates when it starts.
   const validated = isSingle ? { ...options, dev: true } : options;
@@ -87,10 +95,27 @@ export function readNodeOptions(
   return options;
 }
 
+function readIdentity(file: ConfigFile): Partial<NodeOptions> {
+  return hasSecret(file) ? readSecretSource(file) : { certificates: readCertificatesOption(file) };
+}
+
 export function openNodeConfig(path: string | undefined): ConfigFile {
-  const defaults: Record<string, unknown> = readEnvironment({ names: [...paths, ...etcdFields] });
-  if (path === undefined && Object.keys(defaults).length === 0)
+  const file = openWithVariables(path);
+  if (path === undefined && file.names.every((name) => file.get(name) === undefined))
     throw usageError("pass --config <file>, or set the OCTOPII_* variables");
+  return file;
+}
+
+/**
+ * Opens a configuration whose missing fields come from the `OCTOPII_*` variables.
+ * @param extraNames - More options to accept without a warning.
+ */
+export function openWithVariables(
+  path: string | undefined,
+  extraNames: readonly string[] = [],
+): ConfigFile {
+  const names = [...paths, ...etcdFields, ...extraNames];
+  const defaults: Record<string, unknown> = readEnvironment({ names });
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
   defaults.backup &&= resolveDirectory(".", defaults.backup);
