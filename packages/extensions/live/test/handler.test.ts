@@ -47,6 +47,18 @@ it("shortens the message of a validator", async () => {
   expect(await response.text()).toMatch(/"x{2048}"/);
 });
 
+it.each([
+  ["arrays", `["Array"${",0".repeat(8_000)}]`],
+  ["nested arrays", `["Set",["Array"${",0".repeat(8_000)}]]`],
+])("limits the values that one request passes to validators in %s", async (_, items) => {
+  const { handler, authorize } = createServer();
+  authorize.mockRejectedValue(new TRPCError({ code: "BAD_REQUEST" }));
+  const queries = Array.from({ length: 60 }, (_, id) => ["value", `{"id":${id},"items":${items}}`]);
+  const text = await (await handler(post(queries))).text();
+  expect(authorize).toHaveBeenCalledTimes(2);
+  expect(text).toMatch(/"from":2,.*TOO_MANY_REQUESTS.*20000 values/);
+});
+
 it("calls no mutation", async () => {
   const response = await createServer().handler(post([["write", "0"]]));
   expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":true/);

@@ -24,7 +24,7 @@ import { Callers } from "./io/callers.js";
 import { EventStream } from "./io/event-stream.js";
 import { isProduction, printError } from "./io/process.js";
 import { type GroupContext, QueryGroup } from "./io/query-group.js";
-import { type Call, type RequestedQueries, readQueries } from "./read-queries.js";
+import { type Call, countCallsWithin, type RequestedQueries, readQueries } from "./read-queries.js";
 import { toBudgetFailure, toFailure } from "./to-failure.js";
 
 /** Options of {@link createLiveHandler}. */
@@ -55,6 +55,8 @@ export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {
 
 /** Limits `createContext`, `identify` and the procedures together. A page waits for them. */
 const maxSetupMs = 10_000;
+/** The average number of values in an input that a request with `maxQueries` queries may have. */
+const valuesPerQuery = 20;
 
 const anIdentifier = rule(
   "a function in production, such as (context) => context.userId",
@@ -88,6 +90,10 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
   const tooMany = toBudgetFailure(
     `The live queries of this caller would exceed maxQueries (${maxQueries}). Close some.`,
   );
+  const maxValues = valuesPerQuery * Math.max(maxQueries, 1_000);
+  const tooLarge = toBudgetFailure(
+    `The inputs of these live queries exceed ${maxValues} values. Close some, or raise maxQueries.`,
+  );
 
   async function serve(request: Request, body: RequestedQueries, stream: EventStream) {
     if (stream.hasEnded) return;
@@ -99,9 +105,11 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
     const name = await orAborted(Promise.resolve(identify(ctx)), timeout);
     checkArgument(caller, "the result of identify()", name, aName);
     if (stream.hasEnded) return;
-    const { count, memory } = callers.admit(name, stream, calls.length, connectionId);
+    const wanted = countCallsWithin(calls, maxValues);
+    const { count, memory } = callers.admit(name, stream, wanted, connectionId);
     const [refused] = calls.splice(count);
-    if (refused) void stream.send([{ from: refused.index, failure: tooMany }]);
+    const failure = count < wanted ? tooMany : tooLarge;
+    if (refused) void stream.send([{ from: refused.index, failure }]);
     await forward(router, ctx, calls, { stream, memory, onError }, timeout);
   }
 

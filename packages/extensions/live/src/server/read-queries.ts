@@ -7,6 +7,8 @@ export interface Call {
   readonly path: string;
   /** It stays encoded while the stream lasts, because its value can be larger. */
   readonly input: string;
+  /** The number of values in the input, at any depth. */
+  readonly valueCount: number;
   /** The hash of the result that the browser has. */
   readonly hash: string | undefined;
 }
@@ -48,11 +50,35 @@ export async function readQueries(request: Request, maxQueries: number): Promise
     if (input.length > maxInputLength)
       throw new Error(`an input exceeds ${maxInputLength} characters`);
     const key = JSON.stringify([path, input]);
-    if (!distinct.has(key)) distinct.set(key, { index, path, input, hash });
+    if (distinct.has(key)) continue;
+    // This also rejects a malformed input, which must not reach `onError`.
+    const valueCount = countValues(decodeInput(input));
+    distinct.set(key, { index, path, input, valueCount, hash });
     if (distinct.size > maxQueries) break;
   }
-  const calls = [...distinct.values()];
-  // A malformed input is the browser's error, and must not reach `onError`.
-  for (const { input } of calls) decodeInput(input);
-  return { connectionId, calls };
+  return { connectionId, calls: [...distinct.values()] };
+}
+
+function countValues(value: unknown): number {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return 1;
+  const items = value instanceof Map || value instanceof Set ? value : Object.values(value);
+  let count = 1;
+  for (const item of items) count += countValues(item);
+  return count;
+}
+
+/**
+ * Returns how many of the first calls have at most `maxValues` values in their inputs together.
+ *
+ * A validator creates an error for each invalid value, and a request has room for half a million
+ * values. Their errors would block the process for over a second and take hundreds of megabytes,
+ * so the later calls must not reach their procedures.
+ */
+export function countCallsWithin(calls: readonly Call[], maxValues: number): number {
+  let total = 0;
+  for (const [position, { valueCount }] of calls.entries()) {
+    total += valueCount;
+    if (total > maxValues) return position;
+  }
+  return calls.length;
 }
