@@ -1,33 +1,14 @@
 /** Claims about code blocks that one run of `pnpm docs:check` cannot show. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
 import { reservePort } from "../../suite/reserve-ports.js";
-import { parseCodeBlocks } from "../code-blocks.js";
-import { compileExample, type Example, writeExamples } from "../example.js";
+import { compileExample, type Example } from "../example.js";
 import { runExample } from "../run-example.js";
+import { loadExample } from "./load-example.js";
 
 const timeout = 120_000;
-
-/** Returns the first TypeScript block that contains `marker`, after edits to the page's text. */
-function loadExample(page: string, marker: string, edits: Record<string, string> = {}): Example {
-  let text = readFileSync(join(repositoryRoot, page), "utf8");
-  for (const [from, to] of Object.entries(edits)) {
-    expect(text).toContain(from);
-    text = text.replaceAll(from, to);
-  }
-  const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  const examples = writeExamples(root, [parseCodeBlocks(page, text)]);
-  const example = examples.find(({ block }) => block.code.includes(marker));
-  if (example === undefined) throw new Error(`No TypeScript block in ${page} contains ${marker}.`);
-  return example;
-}
 
 const expectOutput = async (example: Example, expectedOutput: string) =>
   expect(await runExample({ ...example, expectedOutput }, timeout)).toBeNull();

@@ -1,0 +1,154 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { connect, startNode } from "../../../packages/extensions/store/src/index.js";
+import { reservePort } from "../../suite/reserve-ports.js";
+import { compileExample } from "../example.js";
+import { runExample } from "../run-example.js";
+import { loadExample } from "./load-example.js";
+
+const page = "docs/scaling.md";
+const outage = { code: expect.stringMatching(/^OCTOPII_(UNAVAILABLE|TIMEOUT)$/) };
+
+/** Loads the page's code, and starts one node for each of its releases. */
+async function deploy() {
+  const example = loadExample(page, "// router.ts");
+  const { createRouter } = await import(compileExample(example));
+  const { directory } = await import(join(example.directory, "directory.js"));
+  const { shop } = await import(join(example.directory, "shop.js"));
+  const identity = { dev: true, certificates: join(example.directory, "certificates") };
+
+  async function install(name: string) {
+    const listenAddress = `127.0.0.1:${await reservePort()}`;
+    const options = { ...identity, listenAddress, directory: join(example.directory, name) };
+    const start = () => startNode(name === "directory" ? directory : shop, options);
+    let node = await start();
+    onTestFinished(() => node.close());
+    const client = { ...identity, addresses: [listenAddress], requestTimeoutMs: 600_000 };
+    return {
+      client,
+      /** @param timeoutMs - How long the calls of later routers wait for the stopped node. */
+      async stop(timeoutMs: number) {
+        client.requestTimeoutMs = timeoutMs;
+        await node.close();
+      },
+      /** Has the effect of restoring a backup that precedes all tenants. */
+      async wipe() {
+        await node.close();
+        rmSync(options.directory, { recursive: true });
+        node = await start();
+      },
+    };
+  }
+  const releases = {
+    directory: await install("directory"),
+    "shop-a": await install("shop-a"),
+    "shop-b": await install("shop-b"),
+  };
+  type Name = keyof typeof releases;
+
+  function open(name: Name) {
+    const client = connect({ ...releases[name].client });
+    onTestFinished(() => client.close());
+    return client;
+  }
+
+  function startRouter(openCluster: string, names: Name[] = ["shop-a", "shop-b"]) {
+    const clusters = new Map(names.map((name) => [name, open(name)]));
+    const router = createRouter({ directory: open("directory"), clusters, openCluster });
+    const getName = (client: unknown) => names.find((name) => clusters.get(name) === client);
+    return {
+      assign: router.assign,
+      locate: async (tenant: string) => getName(await router.find(tenant)),
+      order: async (tenant: string) => (await router.find(tenant)).commands.order(tenant),
+      async signUp(tenant: string, owner = "ada") {
+        const cluster = await router.assign(tenant);
+        await cluster.commands.createTenant({ tenant, owner });
+        return getName(cluster);
+      },
+    };
+  }
+  return { releases, startRouter };
+}
+
+describe("the guide to several clusters", () => {
+  it("sends only new tenants to a new cluster", async () => {
+    const { startRouter } = await deploy();
+    const old = startRouter("shop-a", ["shop-a"]);
+    await old.signUp("acme");
+    await old.order("acme");
+    await old.assign("interrupted");
+    const router = startRouter("shop-b");
+    expect(await router.signUp("acme")).toBe("shop-a");
+    expect(await router.order("acme")).toBe(2);
+    expect(await router.signUp("interrupted")).toBe("shop-a");
+    expect(await router.signUp("new")).toBe("shop-b");
+    await expect(old.signUp("new")).rejects.toThrow("Add shop-b");
+    expect(() => startRouter("shop-v")).toThrow("Add shop-v");
+  });
+
+  it("creates a tenant once if two routers propose different clusters at once", async () => {
+    const { startRouter } = await deploy();
+    const [first, second] = [startRouter("shop-a"), startRouter("shop-b")];
+    const [one, other] = await Promise.all([first.assign("acme"), second.assign("acme")]);
+    await one.commands.createTenant({ tenant: "acme", owner: "ada" });
+    const late = other.commands.createTenant({ tenant: "acme", owner: "bob" });
+    await expect(late).rejects.toMatchObject({ code: "NAME_TAKEN" });
+  });
+
+  it("serves known tenants from a new router while other stores are down", async () => {
+    const { releases, startRouter } = await deploy();
+    await startRouter("shop-b").signUp("acme");
+    await releases.directory.stop(100);
+    expect(await startRouter("shop-b").order("acme")).toBe(1);
+    await expect(startRouter("shop-b").signUp("new")).rejects.toMatchObject(outage);
+    // This exceeds the test's timeout, so the router must not wait for the stopped cluster.
+    await releases["shop-a"].stop(600_000);
+    expect(await startRouter("shop-b").order("acme")).toBe(2);
+  });
+
+  it("never reassigns a tenant that the directory has lost", async () => {
+    const { releases, startRouter } = await deploy();
+    await startRouter("shop-a").signUp("acme");
+    await releases.directory.wipe();
+    expect(await startRouter("shop-b").signUp("acme")).toBe("shop-a");
+    expect(await startRouter("shop-b").signUp("new")).toBe("shop-b");
+    await releases["shop-a"].stop(100);
+    await expect(startRouter("shop-b").signUp("acme")).rejects.toMatchObject(outage);
+  });
+
+  it("keeps the assignment of a tenant that its cluster has lost", async () => {
+    const { releases, startRouter } = await deploy();
+    await startRouter("shop-a").signUp("acme");
+    await releases["shop-a"].wipe();
+    const router = startRouter("shop-b");
+    expect(await router.locate("acme")).toBeUndefined();
+    const cluster = await router.assign("acme");
+    await expect(cluster.commands.order("acme")).rejects.toMatchObject({ code: "UNKNOWN_TENANT" });
+    await startRouter("shop-b").signUp("acme");
+    expect(await router.locate("acme")).toBe("shop-a");
+  });
+
+  it("caches only the recently used tenants, and queries no invalid name", async () => {
+    const { createRouter } = await import(compileExample(loadExample(page, "// router.ts")));
+    const hasTenant = vi.fn((tenant: string) => tenant !== "x");
+    const clusters = new Map([["shop-a", { queries: { hasTenant } }]]);
+    const router = createRouter({ clusters, openCluster: "shop-a", maxCachedTenants: 2 });
+    for (const tenant of [..."abxxacab", "", "y".repeat(64)]) await router.find(tenant);
+    expect(hasTenant.mock.calls.join("")).toBe("abxxcb");
+  });
+
+  it("runs the web server's module in its own process", async () => {
+    const { releases, startRouter } = await deploy();
+    const lastLine = "  return cluster?.commands.order(tenant);\n}";
+    const example = loadExample(page, "// tenants.ts", {
+      "`,\n});\n\nconst releases": `\`, ...${JSON.stringify(releases)}[release].client });\nconst releases`,
+      [lastLine]: `${lastLine}
+        await signUp("acme", "ada");
+        const results = [await order("acme"), await order("unknown")];
+        process.stdout.write(JSON.stringify(results), () => process.exit());`,
+    });
+    expect(await runExample({ ...example, expectedOutput: "[1,null]" }, 100_000)).toBeNull();
+    expect(await startRouter("shop-a").locate("acme")).toBe("shop-b");
+  });
+});
