@@ -129,6 +129,19 @@ describe("the guide to several clusters", () => {
     expect(await router.locate("acme")).toBe("shop-a");
   });
 
+  it("ignores its cache when it assigns a tenant that all stores have lost", async () => {
+    const { createRouter } = await import(compileExample(loadExample(page, "// router.ts")));
+    const restored = { queries: { hasTenant: vi.fn().mockReturnValueOnce(true) } };
+    const open = { queries: { hasTenant: () => false } };
+    const router = createRouter({
+      directory: { commands: { assign: () => "open" } },
+      clusters: new Map(Object.entries({ restored, open })),
+      openCluster: "open",
+    });
+    expect(await router.find("acme")).toBe(restored);
+    expect(await router.assign("acme")).toBe(open);
+  });
+
   it("caches only the recently used tenants, and queries no invalid name", async () => {
     const { createRouter } = await import(compileExample(loadExample(page, "// router.ts")));
     const hasTenant = vi.fn((tenant: string) => tenant !== "x");
