@@ -49,6 +49,7 @@ it("shortens the message of a validator", async () => {
 
 it.each([
   ["arrays", `["Array"${",0".repeat(8_000)}]`],
+  ["bytes", `["Uint8Array"${",0".repeat(8_000)}]`],
   ["nested arrays", `["Set",["Array"${",0".repeat(8_000)}]]`],
 ])("limits the values that one request passes to validators in %s", async (_, items) => {
   const { handler, authorize } = createServer();

@@ -60,7 +60,9 @@ export async function readQueries(request: Request, maxQueries: number): Promise
 }
 
 function countValues(value: unknown): number {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return 1;
+  if (typeof value !== "object" || value === null) return 1;
+  // A validator of objects can treat each byte as a property.
+  if (value instanceof Uint8Array) return 1 + value.length;
   const items = value instanceof Map || value instanceof Set ? value : Object.values(value);
   let count = 1;
   for (const item of items) count += countValues(item);
