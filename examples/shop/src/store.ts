@@ -184,6 +184,7 @@ const store = defineStore({
       input: order,
       maxAttempts: 5, // A dead letter after about 15 seconds. A real service would try for longer.
       timeoutMs: 10_000,
+      alarmOnFailure: false, // Only the tenant can fix its URL, and its page shows the failure.
       async run({ webhookJob: _, ...order }, { id, queries, signal }) {
         const webhook = await queries.webhook(order.tenant);
         // A job runs at least once, so the receiver must ignore an `id` that it has seen.

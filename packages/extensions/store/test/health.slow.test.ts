@@ -36,12 +36,11 @@ function defineMail() {
     commands: {
       remind: ({ schedule }, key: string) => schedule({ key, afterMs: 0 }, "send"),
       send,
-      record: () => undefined,
     },
     jobs: {
       mail: send,
       once: { run: send, maxAttempts: 1 },
-      webhook: { run: send, maxAttempts: 1, onDeadLetter: "record" },
+      webhook: { run: send, maxAttempts: 5, alarmOnFailure: false },
     },
   });
   return { provider, definition };
@@ -125,23 +124,14 @@ describe("jobsFailing", () => {
     expect([await runFor(25_000), countRaised()]).toEqual([[], 1]);
   });
 
-  it("reports a type with onDeadLetter only while none of its jobs succeeds", async () => {
+  it("ignores a type with alarmOnFailure: false, although none of its jobs succeeds", async () => {
     const { provider, definition } = defineMail();
     const { run, leader, runFor, countRaised } = await start(definition);
-    const deliver = async (count: number, failures: number): Promise<void> => {
-      provider.failuresLeft = failures;
-      for (let i = 0; i < count; i++) await run(leader().jobs.enqueue("webhook", undefined));
-      await runFor(20_000);
-    };
-    for (let i = 0; i < 4; i++) {
-      await deliver(5, 5);
-      await deliver(1, 0);
-    }
+    provider.failuresLeft = Infinity;
+    const id = await run(leader().jobs.enqueue("webhook", undefined));
+    await runFor(2 * minuteMs);
+    expect(await run(leader().jobs.get(id))).toMatchObject({ state: "failed" });
     expect(countRaised()).toBe(0);
-    await deliver(1, 1);
-    expect(await runFor(minuteMs)).toEqual(failing("webhook"));
-    await deliver(1, 0);
-    expect(await runFor(0)).toEqual([]);
   });
 
   it("ignores one failure, a short outage, and a minority of failures, if retried", async () => {

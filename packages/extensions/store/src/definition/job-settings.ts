@@ -3,6 +3,7 @@ import {
   anything,
   aString,
   between,
+  boolean,
   integer,
   maxTimerMs,
   positive,
@@ -15,9 +16,11 @@ import type { JobDefinition, JobSettings } from "./jobs.js";
 export const maxRetryDelayMs = 3_600_000;
 export const yearMs: number = 366 * 24 * 3_600_000;
 
+type OptionalSetting = "rateLimit" | "onDeadLetter" | "alarmOnFailure";
+
 /** The settings of a job type, with their defaults. */
-export type JobPolicy = Required<Omit<JobSettings, "rateLimit" | "onDeadLetter">> &
-  Pick<JobSettings, "rateLimit" | "onDeadLetter">;
+export type JobPolicy = Required<Omit<JobSettings, OptionalSetting>> &
+  Pick<JobSettings, OptionalSetting>;
 
 export const defaultPolicy: JobPolicy = {
   maxAttempts: 10,
@@ -47,6 +50,7 @@ export const jobRules: Readonly<Record<keyof JobSettings | "input" | "run", Rule
   deadLetterRetentionMs: between(0, 100 * yearMs),
   maxRetryAfterMs: between(0, yearMs),
   onDeadLetter: aString,
+  alarmOnFailure: boolean,
 };
 
 export function getPolicy(job: JobDefinition): JobPolicy {

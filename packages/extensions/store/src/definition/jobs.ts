@@ -48,6 +48,11 @@ export interface JobSettings {
    * retried as a timer. A cancelled job is not a dead letter. Default: none.
    */
   readonly onDeadLetter?: string;
+  /**
+   * Whether failed attempts and dead letters raise the alarm `jobsFailing`. Turn it off for
+   * failures that an operator cannot fix, such as those of customers' webhooks. Default: true.
+   */
+  readonly alarmOnFailure?: boolean;
 }
 
 /** The input of the command that a job type names as `onDeadLetter`. */

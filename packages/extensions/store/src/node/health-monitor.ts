@@ -116,15 +116,13 @@ export class HealthMonitor {
         type: "jobsFailing",
         message: `Jobs of type ${name} are failing. Find the error with "octopii jobs list", fix its cause, and retry or delete the dead letters.`,
       } as const;
-      // A type with this command expects some jobs to fail, such as one customer's webhooks.
-      const policy = this.#parts.releaseGate.manifest.jobs.get(name)?.policy;
-      if (policy?.onDeadLetter === undefined) {
+      if (this.#parts.releaseGate.manifest.jobs.get(name)?.policy.alarmOnFailure !== false) {
         if (failures >= minFailures) yield failing;
         if (counts.failed > 0) yield { ...failing, endsAt: deadLetterAt + newDeadLetterMs };
+        // A type that runs rarely would take days to reach `minFailures`.
+        if (hasFailedLast && counts.failed > 0)
+          yield { ...failing, delayMs: overdueMs, progress: attempts.ended - attempts.failed };
       }
-      // A type that runs rarely would take days to reach `minFailures`, so one dead letter counts.
-      if (failures >= minFailures || (hasFailedLast && counts.failed > 0))
-        yield { ...failing, delayMs: overdueMs, progress: attempts.ended - attempts.failed };
       const message = `Jobs of type ${name} are overdue. Start a worker for the type, raise its concurrency, or pause it.`;
       const overdue = { type: "jobsOverdue", message, delayMs: overdueMs } as const;
       if (isClaimable && counts.active === 0) yield { ...overdue, progress: attempts.ended };
