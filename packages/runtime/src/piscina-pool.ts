@@ -49,9 +49,11 @@ export async function createPiscinaPool(
     const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Run "pnpm add piscina".`;
     throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { cause });
   });
+  const { workerUrl } = await import("./worker-url.js");
   // `WorkerRuns` does the queueing. In piscina's queue, a call behind an aborted one would stall
   // until the next call.
   const pool = new Piscina({
+    filename: workerUrl,
     minThreads: 0,
     maxThreads: workers,
     maxQueue: workers,
@@ -81,13 +83,12 @@ async function callWorker(
   pool: PiscinaPool,
   { module, name, input, transfer, signal }: WorkerCall,
 ): Promise<CallOutcome> {
-  const filename = new URL("./piscina-worker.js", import.meta.url).href;
   // Piscina's errors have no code. The thread sets this flag just before it sends the outcome.
   const hasReturned = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   try {
     return await pool.run(
       { module, name, input, hasReturned },
-      { filename, signal, transferList: [...transfer] as never },
+      { signal, transferList: [...transfer] as never },
     );
   } catch (error) {
     if (signal.aborted) throw error;

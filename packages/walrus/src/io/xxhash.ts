@@ -1,6 +1,4 @@
 import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
 import openPublicXxhash from "xxhash-wasm";
 
 /** xxHash64 over a memory that the caller fills. Addresses are offsets into that memory. */
@@ -51,8 +49,8 @@ export async function openXxhash(memoryBytes: number): Promise<Xxhash> {
 
 async function readWasmFile(): Promise<Uint8Array | null> {
   try {
-    const main = createRequire(import.meta.url).resolve("xxhash-wasm");
-    return await readFile(join(dirname(main), "..", "workerd", "xxhash.wasm"));
+    const { findWasmFile } = await import("./find-wasm-file.js");
+    return await readFile(findWasmFile());
   } catch {
     return null;
   }

@@ -10,7 +10,9 @@ export async function loadTesting(): Promise<typeof Testing> {
   try {
     return await import("@octopii/testing");
   } catch (cause) {
-    if (getErrorCode(cause) !== "ERR_MODULE_NOT_FOUND") throw cause;
+    // The second code is that of `require()`, to which Jest compiles the import for CommonJS.
+    const code = getErrorCode(cause);
+    if (code !== "ERR_MODULE_NOT_FOUND" && code !== "MODULE_NOT_FOUND") throw cause;
     const message = `testStore() needs the package @octopii/testing. Run "npm install --save-dev @octopii/testing".`;
     throw new TestingError("OCTOPII_TESTING_STATE", message, { cause });
   }
