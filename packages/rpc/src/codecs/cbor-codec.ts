@@ -42,6 +42,11 @@ export interface CborCodecOptions<T> {
    */
   readonly trusted?: boolean;
   /**
+   * Makes `encode` accept an instance of a class without methods or accessors, such as a DTO. It is
+   * decoded as a plain object. Default: false.
+   */
+  readonly dataClasses?: boolean;
+  /**
    * Replaces the keys of a message that is an object with a number (the shared structures of
    * cbor-x). Nested objects keep their keys. The result is not standard CBOR, and decoding it needs
    * the same list or a longer one. Default: none.
@@ -129,8 +134,9 @@ export function encodeCbor(
   maxDepth: number,
   maxItems: number = defaultMaxItems,
   structures?: CborStructures,
+  dataClasses = false,
 ): Uint8Array {
-  const encoded = cbor.encode(toEncodable(value, maxDepth, structures?.select));
+  const encoded = cbor.encode(toEncodable(value, maxDepth, structures?.select, dataClasses));
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
   const problem =
     encoded.length > maxItems
@@ -192,10 +198,11 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
     maxDepth: integer(1, 512),
     maxItems: integer(1),
     trusted: boolean,
+    dataClasses: boolean,
     structures: anObject,
   });
   const { check, maxDepth = defaultCborDepth, maxItems = defaultMaxItems } = options;
-  const { trusted = false, structures } = options;
+  const { trusted = false, dataClasses = false, structures } = options;
   const decoder = structures === undefined ? cbor : createDecoder(structures);
   const validate = (bytes: Uint8Array): void => {
     checkArgument("decode()", "bytes", bytes, aUint8Array);
@@ -204,7 +211,7 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
 
   return Object.freeze({
     validate,
-    encode: markAllocating((value: T) => encodeCbor(value, maxDepth, maxItems, structures)),
+    encode: markAllocating((value: T) => encodeCbor(value, maxDepth, maxItems, structures, dataClasses)),
     decode: (bytes: Uint8Array) => {
       if (!trusted) validate(bytes);
       const value = decodeValid(bytes, decoder);

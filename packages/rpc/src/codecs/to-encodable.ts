@@ -65,8 +65,8 @@ const isMapKey = (key: string): boolean => isText(key) && key !== "__proto__";
  * @param maxDepth - The nesting limit for arrays, maps and tags, counted as the decoder counts it.
  * @throws {TypeError} with the path of the first unsupported value and a remedy.
  */
-export function toEncodable(value: unknown, maxDepth: number, select?: SelectStructure): unknown {
-  return new Converter(maxDepth, select).convert(value, 0);
+export function toEncodable(value: unknown, maxDepth: number, select?: SelectStructure, dataClasses = false): unknown {
+  return new Converter(maxDepth, select, dataClasses).convert(value, 0);
 }
 
 type SelectStructure = (keys: readonly string[]) => number;
@@ -74,12 +74,14 @@ type SelectStructure = (keys: readonly string[]) => number;
 class Converter {
   readonly #maxDepth: number;
   readonly #select: SelectStructure | undefined;
+  readonly #dataClasses: boolean;
   /** The containers around the current value, outermost first, and its key in each of them. */
   readonly #ancestors: object[] = [];
   readonly #path: (string | number)[] = [];
 
-  constructor(maxDepth: number, select: SelectStructure | undefined) {
+  constructor(maxDepth: number, select: SelectStructure | undefined, dataClasses: boolean) {
     this.#select = select;
+    this.#dataClasses = dataClasses;
     this.#maxDepth = maxDepth;
   }
 
@@ -133,6 +135,8 @@ class Converter {
     if (name === "Set" && types.isSet(value))
       return new Set(Array.from(value, (item, at) => this.#convertChild(at, item, depth + 2)));
     if (name === "Map" && types.isMap(value)) return this.#convertMap(value, depth + 2);
+    if (this.#dataClasses && isDataClass(prototype))
+      return this.#convertRecord(value as Record<string, unknown>, depth);
     this.#reject(
       name === "Object" ? "inherited properties" : `an instance of ${name || "an anonymous class"}`,
       "Convert it to a plain object, an array, a string or a Uint8Array.",
@@ -197,6 +201,17 @@ class Converter {
     const path = this.#path.map(formatKey).join("");
     throw new TypeError(`The CBOR codec does not support ${kind} at value${path}. ${remedy}`);
   }
+}
+
+/**
+ * Whether a class and its base classes have only fields. A method or an accessor would be missing
+ * from a copy, and may expose data that is in no property, as those of `URL` do.
+ */
+function isDataClass(prototype: object): boolean {
+  const parent = Object.getPrototypeOf(prototype) as object | null;
+  if (parent === null) return true;
+  const keys = Reflect.ownKeys(prototype);
+  return keys.length === 1 && keys[0] === "constructor" && isDataClass(parent);
 }
 
 function formatKey(key: string | number): string {

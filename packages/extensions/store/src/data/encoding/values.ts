@@ -5,6 +5,7 @@ import { StoreError } from "../../definition/errors.js";
 /** The limits bound the stack and the memory that decoding one value needs. */
 export const valueLimits = { maxDepth: 256, maxItems: 1_000_000 } as const;
 const plainCodec: Codec<unknown> = cborCodec(valueLimits);
+const inputCodec: Codec<unknown> = cborCodec({ ...valueLimits, dataClasses: true });
 const trustedCodec: Codec<unknown> = cborCodec({ trusted: true });
 
 /**
@@ -24,6 +25,9 @@ export function encodeValue(
     throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message, { cause });
   }
 }
+
+/** Like {@link encodeValue}, but also accepts the DTOs that a framework builds from a request. */
+export const encodeInput = (input: unknown): Uint8Array => encodeValue(input, "The input", inputCodec);
 
 /** Validates and decodes a value. The result shares no memory with `bytes`. */
 export const decodeValue = (bytes: Uint8Array): unknown => plainCodec.decode(bytes);

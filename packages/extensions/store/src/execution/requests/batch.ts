@@ -1,4 +1,4 @@
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { decodeValue, encodeInput, encodeValue } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
 import { reservedLane } from "../executor/transaction.js";
 
@@ -107,6 +107,10 @@ export function pack(value: unknown, subject: string): Packed {
   if (value === undefined || value === null || typeof value === "boolean") return value;
   return typeof value === "number" && !Object.is(value, -0) ? value : encodeValue(value, subject);
 }
+
+/** @throws {StoreError} `INVALID_VALUE`. */
+export const packInput = (input: unknown): Packed =>
+  typeof input === "object" && input !== null ? encodeInput(input) : pack(input, "The input");
 
 /** @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`. */
 export function packResult(query: string, value: unknown, maxEntryBytes: number): Packed {

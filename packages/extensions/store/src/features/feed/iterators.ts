@@ -12,7 +12,7 @@ import {
   text,
 } from "@octopii/common";
 import { decodeKey, encodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.js";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { decodeValue, encodeInput } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { Key } from "../../definition/table.js";
@@ -73,7 +73,7 @@ export function subscribe(
   options: LiveOptions = {},
 ): AsyncGenerator<LiveResult> {
   checkOptions(`live.${name}()`, options, { signal: aSignal });
-  const input = encodeValue(value, "The input").slice();
+  const input = encodeInput(value).slice();
   if (input.length > maxLiveInputBytes) {
     const message = `The input of the live query ${name} is ${input.length} bytes, which exceeds ${maxLiveInputBytes}. Store it in a row, and pass that row's key.`;
     throw new StoreError("OCTOPII_TOO_LARGE", message);

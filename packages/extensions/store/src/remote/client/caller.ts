@@ -30,7 +30,7 @@ import {
   isJobCall,
   maxIdempotencyKeyChars,
   type Packed,
-  pack,
+  packInput,
   pollCommand,
   type StatePosition,
   safeBatchBytes,
@@ -288,7 +288,7 @@ export class Caller {
   }
 
   #pack(name: string, input: unknown): Packed {
-    const packed = pack(input, "The input");
+    const packed = packInput(input);
     if (getSize(packed) <= this.#maxInputBytes) return packed;
     throw createInputTooLargeError([name, packed], this.#maxInputBytes);
   }

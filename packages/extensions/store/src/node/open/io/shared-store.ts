@@ -12,7 +12,7 @@ import type { Logger } from "@octopii/interfaces";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { StoreError } from "../../../definition/errors.js";
 import type { Store } from "../../../definition/store.js";
-import { pack, unpack } from "../../../execution/requests/batch.js";
+import { packInput, unpack } from "../../../execution/requests/batch.js";
 import { FeedClient } from "../../../features/feed/feed-client.js";
 import { subscribe, watch } from "../../../features/feed/iterators.js";
 import { JobService } from "../../../features/jobs/job-client.js";
@@ -189,7 +189,7 @@ export class SharedStore {
     const { isReady, ready, options } = this.#getCandidate();
     // A running node encodes the input at once, so a loop may change it for the next call. During a
     // start, all of that loop's calls would send its last value, so each waits with its own copy.
-    const own = isReady ? input : unpack(pack(input, "The input"));
+    const own = isReady ? input : unpack(packInput(input));
     // Replaying a long log must not use up the call's timeout.
     if (!isReady) await ready;
     if (this.#candidate?.state === "failed") throw this.#candidate.lastError;
