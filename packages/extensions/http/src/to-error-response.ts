@@ -23,7 +23,8 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  * - Invalid input or JSON has 400 or 413, with a `message`.
  * - A call that may succeed later has 503, or 507 if the store is full. Unless its `outcome` is
  *   `failed`, a command may have been applied, so repeat it with the same idempotency key.
- * - An error with its own `getResponse()`, such as Hono's `HTTPException`, has that response.
+ * - An HTTP exception of Hono or NestJS has its own response. A client error of Fastify or of
+ *   `http-errors`, which Express uses, keeps its status and `message`.
  * - Any other error has 500, and is printed to stderr.
  *
  * Two codes occur only in these responses:
@@ -36,8 +37,9 @@ export function toErrorResponse(
   error: unknown,
   rejectionStatuses: Readonly<Record<string, number>> = {},
 ): Response {
-  const { name, code, data, outcome, message, stack, getResponse } = Object(error);
-  if (typeof getResponse === "function") return getResponse.call(error);
+  const { name, code, data, outcome, message, stack } = Object(error);
+  const own = findOwnResponse(error);
+  if (own !== undefined) return own;
   if (name === "StoreRejection") {
     const status = (Object.hasOwn(rejectionStatuses, code) && rejectionStatuses[code]) || 409;
     const seconds = Math.ceil(data?.retryAfterMs / 1_000);
@@ -47,12 +49,31 @@ export function toErrorResponse(
     return Response.json({ code, data: shown }, { status, headers });
   }
   // The message quotes the parsed text, which need not be the request's.
-  if (error instanceof SyntaxError)
+  if (name === "SyntaxError")
     return Response.json({ code: "INVALID_JSON", message: "Invalid JSON." }, { status: 400 });
-  const status = errorStatuses.get(code);
+  const status = errorStatuses.get(code) ?? findClientErrorStatus(error);
   // The message of a server's error can name hosts and paths.
   if (status !== undefined)
     return Response.json({ code, outcome, ...(status < 500 && { message }) }, { status });
   printToStderr(`Request failed: ${stack ?? String(error)}`);
   return Response.json({ code: "INTERNAL_ERROR", outcome }, { status: 500 });
+}
+
+function findOwnResponse(error: unknown): Response | undefined {
+  const exception = Object(error);
+  if (typeof exception.getResponse !== "function") return undefined;
+  if (typeof exception.getStatus !== "function") return exception.getResponse();
+  // In NestJS, `getResponse()` returns only the body or the message.
+  const content = exception.getResponse();
+  const status = exception.getStatus();
+  if ([204, 205, 304].includes(status)) return new Response(null, { status });
+  const body = typeof content === "string" ? { statusCode: status, message: content } : content;
+  return Response.json(body, { status });
+}
+
+/** A `statusCode` alone is not enough, because the error of an outgoing request can have one. */
+function findClientErrorStatus(error: unknown): number | undefined {
+  const { code, expose, statusCode } = Object(error);
+  const isForClient = expose === true || (typeof code === "string" && code.startsWith("FST_"));
+  return isForClient && statusCode >= 400 && statusCode < 500 ? statusCode : undefined;
 }

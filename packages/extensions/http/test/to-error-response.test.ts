@@ -1,3 +1,4 @@
+import { runInNewContext } from "node:vm";
 import { StoreError, StoreRejection } from "@octopii/store";
 import { HTTPException } from "hono/http-exception";
 import { describe, expect, it } from "vitest";
@@ -24,6 +25,12 @@ describe("toErrorResponse", () => {
       503,
       { code: "OCTOPII_TIMEOUT", outcome: "unknown" },
     ],
+    [runInNewContext("new SyntaxError()"), 400, { code: "INVALID_JSON", message: "Invalid JSON." }],
+    [{ getStatus: () => 403, getResponse: () => ({ error: "No." }) }, 403, { error: "No." }],
+    [{ getStatus: () => 429, getResponse: () => "No." }, 429, { statusCode: 429, message: "No." }],
+    [{ code: "FST_ERR_VALIDATION", statusCode: 400 }, 400, { code: "FST_ERR_VALIDATION" }],
+    [{ expose: true, statusCode: 413, message: "Too large." }, 413, { message: "Too large." }],
+    [{ statusCode: 401, message: "The provider refused our key." }, 500, { code: "INTERNAL_ERROR" }],
     [new Error("a secret"), 500, { code: "INTERNAL_ERROR" }],
   ])("converts %s", async (error, status, body) => {
     const response = toErrorResponse(error, { NOT_FOUND: 404 });
