@@ -45,7 +45,7 @@ function selectDefinition(exports: object, { module, exportName }: CheckRequest)
   if (definition !== undefined && definitions.size === 1) return definition;
   throw new Error(
     found.length === 0
-      ? `${module} exports no result of defineStore(). Name the module that defines the store.`
+      ? `${module} exports no result of defineStore(). Name the module that defines the store. If a function defines it, also export a result of that function.`
       : `Pass --export with one of the stores of ${module}: ${found.map(([name]) => name).join(", ")}.`,
   );
 }
