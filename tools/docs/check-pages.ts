@@ -47,6 +47,7 @@ export async function checkPages(
     return {
       checked: pages
         .flat()
+        .filter(({ flags }) => !flags.includes("installed"))
         .filter(({ language }) => language === "ts" || language in syntaxCheckers),
       problems: problems.sort(
         (a, b) => a.block.page.localeCompare(b.block.page) || a.line - b.line,
@@ -70,8 +71,8 @@ function checkFences(blocks: readonly CodeBlock[]): Problem[] {
   return blocks.flatMap((block, index) => {
     const report = (message: string) => [{ block, line: block.line, message }];
     const info = [block.language, ...block.flags].join(" ");
-    if (block.flags.length > 0 && info !== "ts run" && info !== "text output")
-      return report(`Unknown fence "${info}". Use "ts run", "text output" or a language alone.`);
+    if (block.flags.length > 0 && !["ts run", "ts installed", "text output"].includes(info))
+      return report(`Unknown fence "${info}". Use "ts run", "ts installed", "text output" or a language alone.`);
     if (info === "text output" && !blocks[index - 1]?.flags.includes("run"))
       return report('A "text output" block must follow a "ts run" block. Otherwise use "text".');
     try {

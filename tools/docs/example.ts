@@ -33,7 +33,7 @@ export function writeExamples(
       if (name !== undefined) named.set(name, source);
     for (const [index, block] of blocks.entries()) {
       if (block.name !== undefined) named.set(block.name, block.source);
-      if (block.language !== "ts") continue;
+      if (block.language !== "ts" || block.flags.includes("installed")) continue;
       const directory = join(root, String(examples.length));
       const file = block.name ?? "unnamed-block.ts";
       const files = new Map(named).set(file, block.source);

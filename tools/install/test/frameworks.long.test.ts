@@ -1,0 +1,157 @@
+// Runs the guides' code for NestJS, Jest and Fastify in projects that install the packed packages.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { type CodeBlock, parseCodeBlocks } from "../../docs/code-blocks.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { createToolEnvironment, describeFailure, run } from "../../shared/run.js";
+import { readJson } from "../../shared/workspace.js";
+import { reservePorts } from "../../suite/reserve-ports.js";
+import { selectPackages, vendorPackages } from "../vendor-packages.js";
+import { editFile } from "./nextjs-probe.js";
+
+const timeout = 600_000;
+const env = { NODE_ENV: undefined, NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
+const root = mkdtempSync(join(tmpdir(), "octopii-frameworks-"));
+const registry = await runIn(root, "npm view fastify version --fetch-retries=0");
+const isOffline = registry.code !== 0;
+
+beforeEach(({ skip }) => skip(isOffline, "The npm registry is unreachable."));
+afterAll(() => rmSync(root, { recursive: true, force: true }), timeout);
+
+function runIn(cwd: string, line: string, added = {}) {
+  const [command = "", ...args] = line.split(" ");
+  return run(command, args, { cwd, env: { ...env, ...added }, timeoutMs: timeout, output: "capture" });
+}
+
+async function runToEnd(cwd: string, line: string, added = {}): Promise<string> {
+  const result = await runIn(cwd, line, added);
+  expect(describeFailure(result), result.output).toBeNull();
+  return result.output;
+}
+
+function readGuide(name: string): CodeBlock[] {
+  return parseCodeBlocks(name, readFileSync(join(repositoryRoot, "docs/guides", name), "utf8"));
+}
+
+/** Writes the files of a guide, and installs our packages and the third-party `others`. */
+async function install(project: string, guide: string, dependencies: string[], others: string) {
+  for (const { name, code } of readGuide(guide)) {
+    if (name === undefined) continue;
+    mkdirSync(dirname(join(project, name)), { recursive: true });
+    writeFileSync(join(project, name), code);
+  }
+  vendorPackages(project, selectPackages(project, { dependencies }));
+  await runToEnd(project, `pnpm add --ignore-scripts --prefer-offline ${others}`);
+}
+
+async function startServer(project: string, script: string) {
+  const [port] = await reservePorts(1);
+  const url = `http://127.0.0.1:${port}`;
+  const variables = { NODE_ENV: "production", OCTOPII_DIRECTORY: join(project, "data") };
+  const child = spawn(process.execPath, [script], {
+    cwd: project,
+    env: { ...createToolEnvironment(), ...variables, HOST: "127.0.0.1", PORT: String(port) },
+  });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  const closed = once(child, "close");
+  const output = { stdout: "", stderr: "" };
+  for (const name of ["stdout", "stderr"] as const)
+    child[name].on("data", (chunk) => {
+      output[name] += chunk;
+      console.log(String(chunk).trimEnd());
+    });
+  await vi.waitFor(async () => (await fetch(url)).text(), { timeout: 60_000, interval: 200 });
+  const headers = { "content-type": "application/json" };
+  return {
+    output,
+    variables,
+    get: (path: string) => fetch(url + path),
+    post: (path: string, body: string) => fetch(url + path, { method: "POST", headers, body }),
+    async stop() {
+      child.kill("SIGTERM");
+      await closed;
+      // A process that exits with an open node prints a warning.
+      expect(output.stderr).toBe("");
+    },
+  };
+}
+
+describe("NestJS", { timeout }, () => {
+  const project = join(root, "nest");
+
+  beforeAll(async () => {
+    if (isOffline) return;
+    await runToEnd(root, "pnpm dlx @nestjs/cli@11 new nest --skip-install --skip-git -p pnpm");
+    const block = readGuide("testing.md").find(({ language }) => language === "json");
+    const settings = JSON.parse(block?.code ?? "");
+    const manifest = readJson<{ jest: object; devDependencies: object }>(join(project, "package.json"));
+    const tools = Object.entries(manifest.devDependencies);
+    manifest.devDependencies = Object.fromEntries(tools.filter(([name]) => !/eslint|prettier/.test(name)));
+    Object.assign(manifest.jest, settings);
+    writeFileSync(join(project, "package.json"), JSON.stringify(manifest));
+    const e2e = join(project, "test/jest-e2e.json");
+    writeFileSync(e2e, JSON.stringify({ ...readJson<object>(e2e), ...settings }));
+    const names = ["store", "http", "live", "coordination", "testing"];
+    const loads = names.map((name) => `it("loads ${name}", () => void require("@octopii/${name}"));`);
+    writeFileSync(join(project, "src/load.spec.ts"), loads.join("\n"));
+    await install(project, "nestjs.md", [...names, "cli"], "class-validator class-transformer");
+  }, timeout);
+
+  it.for([20, 22])("passes the guide's Jest tests on Node.js %i", async (major, { skip }) => {
+    skip(process.platform !== "linux", "The test installs Node.js for Linux.");
+    const node = `pnpm dlx node-linux-${process.arch}@${major}`;
+    expect(await runToEnd(project, `${node} --version`)).toContain(`v${major}.`);
+    const jest = `${node} node_modules/jest/bin/jest.js -i --testTimeout=120000 --cacheDirectory=../cache`;
+    expect(await runToEnd(project, jest)).toContain("7 passed");
+    expect(await runToEnd(project, `${jest} --config test/jest-e2e.json`)).toContain("2 passed");
+  });
+
+  it("stores nested DTOs, checks a deploy, and finishes a job before its service ends", async () => {
+    const slowService = `onModuleDestroy() { console.log("Mail closed"); }
+      async send(email: string) {
+        console.log("Mail started");
+        await new Promise((resolve) => process.once("SIGTERM", () => setTimeout(resolve, 300)));`;
+    editFile(join(project, "src/mail.module.ts"), "async send(email: string) {", slowService);
+    await runToEnd(project, "npm run build");
+    const order = { id: "1", email: "ada@example.com", lines: [{ sku: "tea", quantity: 2 }] };
+    const first = await startServer(project, "dist/main.js");
+    expect((await first.post("/orders", JSON.stringify(order))).status).toBe(201);
+    expect((await first.post("/orders", "{")).status).toBe(400);
+    expect((await first.post("/orders", " ".repeat(110_000))).status).toBe(413);
+    await expect.poll(() => first.output.stdout).toContain("Mail started");
+    await first.stop();
+    expect(first.output.stdout).toContain("Mail to ada@example.com\nMail closed");
+
+    const second = await startServer(project, "dist/main.js");
+    expect(await (await second.get("/orders/1")).json()).toEqual(order);
+    const check = "npx octopii schema check dist/shop.js";
+    expect(await runToEnd(project, check, second.variables)).toMatch(/orders +1 .*Safe to/s);
+    await second.stop();
+    expect(second.output.stdout).not.toContain("Mail started");
+  });
+});
+
+it("serves Fastify's routes, and stops with a live query open", { timeout }, async () => {
+  const project = join(root, "fastify");
+  await install(project, "frameworks.md", ["store", "http"], "fastify@5 typescript@5 @types/node@20");
+  await runToEnd(project, "npx tsc --strict --skipLibCheck --module nodenext server.ts");
+  const server = await startServer(project, "server.js");
+  const live = await server.get("/stock/tea/live");
+  let events = "";
+  const sink = new WritableStream({
+    write(chunk) {
+      events += Buffer.from(chunk);
+    },
+  });
+  const ended = live.body?.pipeTo(sink);
+  expect((await server.post("/stock/tea", "{}")).status).toBe(204);
+  expect((await server.post("/stock/tea", "{")).status).toBe(400);
+  expect(await (await server.get("/stock/tea")).json()).toBe(10);
+  await expect.poll(() => events).toContain("data: 10");
+  await Promise.all([server.stop(), ended]);
+});
