@@ -293,7 +293,7 @@ class RevocationGate {
       if (!this.#hasLoggedOwn)
         this.#logger.error(
           { peer: connection.peer.name, reason },
-          "This node's certificate is revoked; give it a new one",
+          "This node's certificate is revoked; give it a new one, or restart it if it has the secret",
         );
       this.#hasLoggedOwn = true;
     });

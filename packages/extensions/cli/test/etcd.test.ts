@@ -18,7 +18,8 @@ it("reads the etcd settings from variables", () => {
 
 it("reports each invalid etcd field of a configuration", () => {
   const fields = { advertiseClientUrls: ["https://0.0.0.0:2379"], etcdMaxTxnKeys: 0 };
-  const file = new ConfigFile(undefined, null, {}, fields);
+  const file = new ConfigFile(undefined, null);
+  file.addDefaults(fields);
   readEtcdSettings(file);
   expect(file.problems).toEqual([
     expect.stringContaining("advertiseClientUrls must be URLs that clients can dial"),

@@ -18,7 +18,7 @@ import { integerParser, parseNodeAddress, parseNodeId } from "../command/argumen
 import { type CommandContext, type Io, usageError } from "../command/command.js";
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
-import { nodeConfigFields } from "../config/node-config.js";
+import { anyConfigFields } from "../config/client-config.js";
 import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.js";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
 import { inputError } from "../errors.js";
@@ -41,7 +41,8 @@ Examples:
 
 Anyone who has authority.key can join the cluster, so keep it off the nodes.
 Only rotate overwrites files, and keeps their owner and mode. When root runs a
-command, new files except authority.key belong to the owner of their directory.
+command, new files except authority.key and a secret belong to the owner of
+their directory.
 
 Exit codes: 0 success; 1 (show) a certificate has expired, is not yet valid, or
 is in the last quarter of its lifetime (at most 30 days), (revoke) the change
@@ -184,11 +185,7 @@ async function rotate(
   options: IssueOptions & RevocationFlags & { readonly config: string; readonly offline?: true },
   io: Io,
 ): Promise<void> {
-  const file = new ConfigFile(options.config, [
-    ...nodeConfigFields,
-    "addresses",
-    "connectTimeoutMs",
-  ]);
+  const file = new ConfigFile(options.config, anyConfigFields);
   if (hasSecret(file))
     throw inputError(
       `${file.path} has a secret, so it has no certificate to renew. To replace the secret, see "octopii certs secret --help".`,
@@ -301,7 +298,7 @@ function readText(path: string): string {
   return text;
 }
 
-/** Returns the authority that signs, and the authorities that the new certificate's holder trusts. */
+/** Returns the authority that signs, and those that the new certificate's holder must trust. */
 async function loadSigner(
   options: IssueOptions,
   { env }: Io,

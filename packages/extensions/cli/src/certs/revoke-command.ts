@@ -4,6 +4,7 @@ import { addClusterOptions, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs, runChange, runRead } from "../client/requests.js";
 import { type Io, usageError } from "../command/command.js";
 import { readIfExists } from "../files/files.js";
+import { warnOfSecret } from "./warn-of-secret.js";
 
 const help = `
 Examples:
@@ -15,6 +16,8 @@ cluster rejects one for the caller's own certificate, or one that would leave it
 without a quorum. "octopii certs show" and the audit log print serial numbers.
 Prefer the file: the cluster has no list of issued certificates, so it cannot
 detect a mistyped serial number.
+
+A revocation does not exclude anyone who has the cluster's secret.
 
 Exit codes: 0 success; 1 rejected, no quorum, or unknown outcome; 2 invalid
 input.`;
@@ -40,6 +43,7 @@ export function addRevokeCommands(certs: Command, io: Io): void {
         timeoutMs,
       });
       if (holder === null) io.stderr.write(unverifiedWarning);
+      warnOfSecret({ config, io });
       const text =
         holder === null
           ? `Serial number ${serialNumber} was revoked.`

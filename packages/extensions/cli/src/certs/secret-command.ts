@@ -2,14 +2,12 @@ import { closeSync, fsyncSync, openSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { createSecret, loadSecret } from "@octopii/certificates";
 import { containsSecret, getErrorCode } from "@octopii/common";
-import { systemClock } from "@octopii/system";
 import { type Command, Option } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
 import { createSecretOption, findSecretSource } from "../config/secret-config.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists } from "../files/files.js";
-import { giveToDirectoryOwner } from "../files/ownership.js";
 import { withUsageErrors } from "./with-usage-errors.js";
 
 const help = `
@@ -17,8 +15,8 @@ Examples:
   octopii certs secret --cluster shop --out shop.secret
   octopii certs secret --from old.secret --trust new.secret
 
-Give every node the same secret, as OCTOPII_SECRET or OCTOPII_SECRET_FILE. Anyone
-who has it can act as any member or as an admin. It never expires.
+Give every node the same secret, as OCTOPII_SECRET or OCTOPII_SECRET_FILE.
+Anyone who has it can act as any member or as an admin. It never expires.
 
 To rotate it, restart the nodes one at a time with each of these in turn: the old
 secret that trusts the new one, the new one that trusts the old, and the new one.
@@ -75,10 +73,9 @@ async function buildSecret({ cluster, from, trust }: SecretFlags): Promise<strin
   return secret.exportTrusting(other.getAuthority().certificate);
 }
 
-/** Creates the file exclusively, because it may hold the only copy of a running cluster's secret. */
+/** Never replaces a file, which may hold the only copy of a running cluster's secret. */
 function writeSecret(path: string, secret: string): void {
-  const startedAt = systemClock.wallTime();
-  makePrivateDirectory(dirname(path), (created) => giveToDirectoryOwner(created, startedAt));
+  makePrivateDirectory(dirname(path));
   let descriptor: number;
   try {
     descriptor = openSync(path, "wx", 0o600);

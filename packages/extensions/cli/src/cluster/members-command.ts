@@ -7,6 +7,7 @@ import {
   type NodeStatus,
 } from "@octopii/core";
 import type { Command } from "commander";
+import { warnOfSecret } from "../certs/warn-of-secret.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.js";
@@ -42,6 +43,7 @@ interface MembershipChange {
    */
   readonly resume: (call: ClusterCall, options: Limits) => Promise<void>;
   readonly waitsForCatchUp?: true;
+  readonly removesMember?: true;
 }
 
 const requireMember =
@@ -109,6 +111,7 @@ const demote = (id: number): MembershipChange => ({
 
 const replace = (oldId: number, id: number, address: string): MembershipChange => ({
   what: `node ${id} replaced node ${oldId}`,
+  removesMember: true,
   findProblem: (status) =>
     requireMember(oldId)(status) ??
     (isVoter(status, id)
@@ -131,6 +134,7 @@ const replace = (oldId: number, id: number, address: string): MembershipChange =
 
 const remove = (id: number): MembershipChange => ({
   what: `node ${id} was removed`,
+  removesMember: true,
   findProblem: requireMember(id),
   apply: (client, options) => client.remove(id, options),
   resume: ({ client }, options) => client.remove(id, options),
@@ -176,7 +180,7 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
 }
 
 async function applyChange(
-  { what, findProblem, apply, resume, waitsForCatchUp }: MembershipChange,
+  { what, findProblem, apply, resume, waitsForCatchUp, removesMember }: MembershipChange,
   call: ClusterCall,
 ): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
@@ -189,6 +193,7 @@ async function applyChange(
     waitsForCatchUp,
     timeoutMs,
   });
+  if (removesMember) warnOfSecret(call);
   io.stdout.write(
     json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`,
   );

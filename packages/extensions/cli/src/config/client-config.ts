@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import {
   type CertificateFiles,
   identifyForCluster,
@@ -27,7 +27,7 @@ import { usageError } from "../command/command.js";
 import { readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
 import { findProjectNode } from "./find-project-node.js";
-import { nodeConfigFields, openWithVariables } from "./node-config.js";
+import { nodeConfigFields, readNodeVariables } from "./node-config.js";
 import {
   createSecretOption,
   findSecretSource,
@@ -82,6 +82,8 @@ export function addClientOptions(command: Command): Command {
     .option("--certificates <dir>", "with --addresses, replaces --config", parsePath);
 }
 
+const flagAdvice = ". For an application, pass --directory, or --addresses and --certificates";
+
 interface ClientFlags {
   readonly config: string;
   readonly secretFile?: string;
@@ -106,14 +108,16 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
   if (directory && (addresses || certificates))
     throw usageError("--directory cannot be combined with --addresses or --certificates");
   if (!dev && !directory && !certificates) {
-    const file = openSecretConfig(source === "default" ? undefined : config, flags.secretFile);
-    if (file !== undefined) return readSecretConfig(file, flags);
+    const named = source === "default" ? undefined : openClientConfig(config, null, flagAdvice);
+    const withSecret = selectSecretConfig(named, flags.secretFile);
+    if (withSecret) return readSecretConfig(withSecret, flags);
+    if (named)
+      return { ...(await readClientFields(named, transport)), ...(addresses && { addresses }) };
   }
   if (certificates === undefined && !(dev && addresses)) {
-    const isLocal = dev || source === "default";
-    const found = directory ?? (isLocal && !addresses ? await findProjectNode() : undefined);
+    const found = directory ?? (addresses ? undefined : await findProjectNode());
     if (found) return readDirectoryConfig(found);
-    const base = await readClientConfig(isLocal ? defaultClientConfigPath : config, transport);
+    const base = await readClientConfig(defaultClientConfigPath, transport);
     return { ...base, ...(addresses && { addresses }) };
   }
   if (addresses === undefined) throw usageError("--certificates requires --addresses");
@@ -130,27 +134,35 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
 /** The options that the variables of an application's member may also set. */
 const storeFields = ["timers", "worker"];
 
+/** The fields of a configuration that may be a node's or a client's. */
+export const anyConfigFields: readonly string[] = [
+  ...nodeConfigFields,
+  "addresses",
+  "connectTimeoutMs",
+];
+
 /**
- * Opens the configuration from which a command runs with the secret. Returns undefined if it has
- * no secret, or if it is a client's own: a secret in the variables never raises that client's role.
- * @param path - The value of `--config`, a client's or a member's. Default: the member's variables.
+ * Returns the configuration from which a command runs with the secret, or undefined if it does not.
+ * A file with its own certificate keeps it, so that a variable never makes a read-only client an
+ * admin.
+ * @param named - The file of `--config`, a client's or a member's. Default: the member's variables.
  * @param secretFile - The value of `--secret-file`.
  */
-export function openSecretConfig(
-  path: string | undefined,
+export function selectSecretConfig(
+  named: ConfigFile | undefined,
   secretFile?: string,
 ): ConfigFile | undefined {
   const isGiven = findSecretSource(secretFile, process.env) !== undefined;
-  const selected = path ?? (process.env.OCTOPII_CONFIG?.trim() || undefined);
-  if (selected === undefined)
-    return isGiven ? openWithVariables(undefined, storeFields) : undefined;
-  if (!existsSync(selected) && !isGiven) return undefined;
-  const known = [...nodeConfigFields, "addresses", "connectTimeoutMs"];
-  const file = new ConfigFile(selected, known);
-  if (path !== undefined && (hasSecret(file) || secretFile !== undefined)) return file;
+  const file = named ?? new ConfigFile(process.env.OCTOPII_CONFIG?.trim() || undefined, null);
   const hasCertificate = (file.get("certificates") ?? file.get("certificate")) !== undefined;
   const usesSecret = hasSecret(file) || secretFile !== undefined || (isGiven && !hasCertificate);
-  return usesSecret ? openWithVariables(selected, storeFields) : undefined;
+  if (!usesSecret) return undefined;
+  file.rejectUnknown(anyConfigFields);
+  // The variables may describe another cluster than a file that is complete.
+  const isComplete =
+    (hasSecret(file) || secretFile !== undefined) && findAddresses(file).length > 0;
+  if (!isComplete) file.addDefaults(readNodeVariables(storeFields));
+  return file;
 }
 
 async function readSecretConfig(file: ConfigFile, flags: ClientFlags): Promise<ClientConfig> {
@@ -220,6 +232,13 @@ export async function readClientConfig(
   path: string,
   override?: TransportChoice,
 ): Promise<ClientConfig> {
+  return readClientFields(openClientConfig(path, null, flagAdvice), override);
+}
+
+async function readClientFields(
+  file: ConfigFile,
+  override?: TransportChoice,
+): Promise<ClientConfig> {
   const known = [
     "cluster",
     "addresses",
@@ -231,8 +250,7 @@ export async function readClientConfig(
     "privateKey",
     "authorities",
   ];
-  const flags = ". For an application, pass --directory, or --addresses and --certificates";
-  const file = openClientConfig(path, known, flags);
+  file.rejectUnknown(known);
   const cluster = readClusterName(file);
   const addresses = file.get("addresses");
   const isList =
@@ -267,7 +285,7 @@ function readConnectTimeout(file: ConfigFile): Pick<ClientConfig, "connectTimeou
  */
 export function openClientConfig(
   path: string,
-  known: readonly string[],
+  known: readonly string[] | null,
   extraAdvice = "",
 ): ConfigFile {
   const unreadable = `Run "octopii dev" in this directory, or pass --config${extraAdvice}`;

@@ -16,27 +16,32 @@ export class ConfigFile {
   readonly problems: string[] = [];
   /** The fields for which {@link filePath} has recorded a problem. */
   readonly invalidPaths: Set<string> = new Set();
-  readonly #fields: Readonly<Record<string, unknown>>;
+  #fields: Readonly<Record<string, unknown>>;
 
   /**
-   * @param path - Undefined if there is no file, and all fields come from `defaults`.
+   * @param path - Undefined if there is no file, and all fields come from {@link addDefaults}.
    * @param known - The allowed fields. Null if the caller reports unknown fields.
    * @throws `OCTOPII_CLI_INVALID_INPUT` if the file is unreadable or not a JSON object.
    */
-  constructor(
-    path: string | undefined,
-    known: readonly string[] | null,
-    remedies: Remedies = {},
-    defaults: Record<string, unknown> = {},
-  ) {
+  constructor(path: string | undefined, known: readonly string[] | null, remedies: Remedies = {}) {
     this.path = path ?? "in the OCTOPII_* variables (no --config was given)";
-    this.#fields = mergeOptions(defaults, path === undefined ? {} : readObject(path, remedies));
-    for (const name of this.names) {
+    this.#fields = path === undefined ? {} : readObject(path, remedies);
+    for (const name of this.names)
       if (name !== "secret" && containsSecret(JSON.stringify(this.get(name))))
         throw createConfigError(this.path, [`${name} ${misplacedSecretReason}`]);
-      if (known !== null && !known.includes(name))
+    if (known !== null) this.rejectUnknown(known);
+  }
+
+  /** Records a problem for each field that is not in `known`. */
+  rejectUnknown(known: readonly string[]): void {
+    for (const name of this.names)
+      if (!known.includes(name))
         this.problems.push(`unknown option "${name}"${suggest(name, known)}`);
-    }
+  }
+
+  /** Fills in the fields that the file omits. */
+  addDefaults(defaults: Record<string, unknown>): void {
+    this.#fields = mergeOptions(defaults, this.#fields);
   }
 
   get names(): readonly string[] {

@@ -1,4 +1,5 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, parseListenAddress } from "@octopii/common";
+import type { NodeOptions } from "@octopii/core";
 import { InvalidArgumentError, Option } from "commander";
 import { integerParser, parseHttpAddress } from "../command/argument-parsers.js";
 import { type ConfigFile, formatValue } from "./config-file.js";
@@ -53,6 +54,19 @@ export function readEtcdSettings(file: ConfigFile): EtcdSettings {
     }
   }
   return values;
+}
+
+/** Adds the hosts that etcd clients dial to the certificate of a node that has the secret. */
+export function addEtcdHosts(
+  options: NodeOptions,
+  { etcd = "", advertiseClientUrls = [] }: EtcdSettings,
+): NodeOptions {
+  if (options.secret === undefined && options.secretFile === undefined) return options;
+  const addresses = [etcd, ...advertiseClientUrls.map((url) => url.replace(/^https?:\/\//, ""))];
+  const hosts = addresses
+    .flatMap((address) => parseListenAddress(address)?.host.replace(/\.$|%.*/, "") ?? [])
+    .filter((host) => host !== "0.0.0.0" && host !== "::");
+  return { ...options, certificateHosts: [...(options.certificateHosts ?? []), ...hosts] };
 }
 
 function parseUrls(text: string): string[] {

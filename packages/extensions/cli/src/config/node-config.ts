@@ -100,26 +100,25 @@ function readIdentity(file: ConfigFile): Partial<NodeOptions> {
 }
 
 export function openNodeConfig(path: string | undefined): ConfigFile {
-  const file = openWithVariables(path);
-  if (path === undefined && file.names.every((name) => file.get(name) === undefined))
+  const defaults = readNodeVariables();
+  if (path === undefined && Object.keys(defaults).length === 0)
     throw usageError("pass --config <file>, or set the OCTOPII_* variables");
+  const file = new ConfigFile(path, null);
+  file.addDefaults(defaults);
   return file;
 }
 
 /**
- * Opens a configuration whose missing fields come from the `OCTOPII_*` variables.
+ * Returns the fields that the `OCTOPII_*` variables set.
  * @param extraNames - More options to accept without a warning.
  */
-export function openWithVariables(
-  path: string | undefined,
-  extraNames: readonly string[] = [],
-): ConfigFile {
+export function readNodeVariables(extraNames: readonly string[] = []): Record<string, unknown> {
   const names = [...paths, ...etcdFields, ...extraNames];
   const defaults: Record<string, unknown> = readEnvironment({ names });
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
   defaults.backup &&= resolveDirectory(".", defaults.backup);
-  return new ConfigFile(path, null, {}, defaults);
+  return defaults;
 }
 
 /** Makes a directory in the `backup` option absolute. Core reports invalid values. */

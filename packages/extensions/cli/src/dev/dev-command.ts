@@ -7,6 +7,7 @@ import { integerParser, parseHttpAddress, parsePath } from "../command/argument-
 import { type CommandContext, type Io, usageError } from "../command/command.js";
 import { signalDebounceMs } from "../command/interruption.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
+import { findSecretSource } from "../config/secret-config.js";
 import { type DevCluster, openDevCluster } from "../dev/cluster.js";
 import { serveDashboard } from "../dev/dashboard.js";
 import { createLayout } from "../dev/layout.js";
@@ -382,7 +383,10 @@ function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io
   // scripts, but not on that of the user's shell.
   const command = env.OCTOPII_COMMAND ?? (env.npm_execpath ? "npx octopii" : "octopii");
   const { config } = createLayout(directory).client;
-  const isDefault = config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
+  // With a secret in the variables, a command without `--config` would reach that other cluster.
+  const isDefault =
+    findSecretSource(undefined, env) === undefined &&
+    config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
   const option = isDefault ? "" : ` --config ${quoteForShell(shortPath(config))}`;
   view.printMessage(` The application is at ${appUrl}`);
   view.print([` To see its data, run: ${command} data${option}`]);

@@ -23,7 +23,7 @@ export const supervisedVariable = "OCTOPII_SUPERVISED";
 
 /**
  * The variables that development nodes do not inherit. They configure a single deployed node, and
- * would give all nodes the same address, certificates or backup directory.
+ * would give all nodes the same address, certificates or backup directory, or production's secret.
  */
 const deploymentVariable =
   /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|SECRET|CERTIFICATE_HOSTS|CERTIFICATES|HTTP|ETCD|ADVERTISE|BACKUP)/;

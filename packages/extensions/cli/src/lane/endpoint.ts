@@ -2,8 +2,15 @@ import { identifyForCluster, readCertificate, withCertificateReload } from "@oct
 import { getErrorMessage, hasTransportCode } from "@octopii/common";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { readCredentials } from "../config/certificate-config.js";
-import { openClientConfig, readClusterName } from "../config/client-config.js";
-import { nodeConfigFields } from "../config/node-config.js";
+import {
+  anyConfigFields,
+  defaultClientConfigPath,
+  selectSecretConfig,
+  openClientConfig,
+  readClusterName,
+} from "../config/client-config.js";
+import type { ConfigFile } from "../config/config-file.js";
+import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.js";
 import type { TransportChoice } from "../config/select-transport.js";
 import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
 import { CliError, inputError } from "../errors.js";
@@ -11,17 +18,22 @@ import { CliError, inputError } from "../errors.js";
 /**
  * Creates a transport from the cluster name, certificates and transport fields of a node or client
  * configuration. Ignores the other fields.
+ * @param path - Default: a member's variables with the secret, or else the file of `octopii dev`.
  * @param override - The value of `--transport`.
  * @param mustListen - Requires a node certificate, because peers reject a client certificate on a
  *   listener.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export async function openTransport(
-  path: string,
+  path: string | undefined,
   override: TransportChoice | undefined,
   { mustListen = false }: { readonly mustListen?: boolean } = {},
 ): Promise<Transport> {
-  const file = openClientConfig(path, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
+  const named = path === undefined ? undefined : openClientConfig(path, null);
+  const withSecret = selectSecretConfig(named);
+  if (withSecret) return openWithSecret(withSecret, override, mustListen);
+  const file = named ?? openClientConfig(defaultClientConfigPath, null);
+  file.rejectUnknown(anyConfigFields);
   const cluster = readClusterName(file);
   const transport = await readTransportConfig(file, override);
   const { certificates, credentials } = readCredentials(file);
@@ -38,6 +50,25 @@ export async function openTransport(
     identify: identifyForCluster({ cluster }),
   });
   return withCertificateReload(created, { certificates, credentials });
+}
+
+async function openWithSecret(
+  file: ConfigFile,
+  override: TransportChoice | undefined,
+  mustListen: boolean,
+): Promise<Transport> {
+  const transport = await readTransportConfig(file, override);
+  const nodeId = file.get("id") as number;
+  if (mustListen && !(Number.isSafeInteger(nodeId) && nodeId > 0))
+    file.problems.push(
+      "id must be a positive integer, because a receiver needs a node certificate",
+    );
+  const secret = await loadConfiguredSecret(file);
+  const credentials = await (mustListen
+    ? secret.issueNodeCredentials({ nodeId })
+    : issueAdminCredentials(secret));
+  const identify = identifyForCluster({ cluster: secret.cluster });
+  return createConfiguredTransport(transport, { credentials, identify });
 }
 
 /**

@@ -50,7 +50,7 @@ interface SendOptions {
   readonly name?: string;
   readonly maxBytesPerSecond?: number;
   readonly transport?: TransportChoice;
-  readonly config: string;
+  readonly config?: string;
   readonly json?: true;
 }
 
@@ -63,8 +63,7 @@ export function addSendCommand(program: Command, context: CommandContext): void 
     .option("--max-bytes-per-second <n>", "rate limit (default: none)", integerParser(1))
     .option(
       "--config <file>",
-      "configuration with the sender's credentials",
-      defaultClientConfigPath,
+      `the sender's credentials (default: the secret in the variables, or ${defaultClientConfigPath})`,
     )
     .addOption(createTransportOption())
     .option("--json", "print a JSON object per file instead of its SHA-256 and name")

@@ -87,7 +87,7 @@ export class IdentityWarnings {
     this.#duplicates += 1;
     if (this.#duplicates !== maxDuplicates) return;
     const reason = "another process with the same node ID is already connected";
-    this.#log(address, { by: "local", reason }, "Stop one of them");
+    this.#log(address, { by: "local", reason }, "Stop one of them, and check its id or OCTOPII_ID");
   }
 
   /** Called after a successful connection, so that the next rejection is logged again. */

@@ -1,0 +1,222 @@
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { inspect } from "node:util";
+import { loadSecret, readCertificate } from "@octopii/certificates";
+import { coordinationStore } from "@octopii/coordination";
+import { connect, type StartOptions, startNode } from "@octopii/store";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
+import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
+import { addEtcdHosts } from "../src/config/etcd-settings.js";
+import { readNodeConfig } from "../src/config/node-config.js";
+import { openTransport } from "../src/lane/endpoint.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii, statusOfRunningNodes } from "./support/in-process.js";
+
+const root = temporaryDirectory();
+const at = (name: string): string => join(root, name);
+const cluster = "shop";
+const value = new Uint8Array([1]);
+const patience = { timeout: 60_000 };
+const logged: unknown[] = [];
+const record = (...args: unknown[]): void => void logged.push(args);
+const logger = {
+  trace: record,
+  debug: record,
+  info: record,
+  warn: record,
+  error: record,
+  child: () => logger,
+};
+
+afterEach(() => void vi.unstubAllEnvs());
+
+const start = (options: StartOptions = {}) =>
+  startNode(coordinationStore, { requestTimeoutMs: 60_000, ...options }, { logger });
+
+async function succeed(...args: string[]): ReturnType<typeof octopii> {
+  const result = await octopii(...args);
+  expect(result.code, result.stderr).toBe(0);
+  return result;
+}
+
+async function writeSecret(name: string, flags = ["--cluster", cluster]): Promise<string> {
+  await succeed("certs", "secret", ...flags, "--out", at(name));
+  return at(name);
+}
+
+/** Sets the variables of a cluster's only member. */
+async function setVariables(name: string) {
+  const secretFile = await writeSecret(`${name}.secret`);
+  const secret = readFileSync(secretFile, "utf8").trim();
+  const address = `127.0.0.1:${(await reservePorts(1))[0]}`;
+  const variables = {
+    ID: "1",
+    CLUSTER: cluster,
+    MEMBERS: `1=${address}`,
+    DIRECTORY: at(`${name}/data`),
+    SECRET: secret,
+  };
+  for (const [key, text] of Object.entries(variables)) vi.stubEnv(`OCTOPII_${key}`, text);
+  return { secret, secretFile, address };
+}
+
+it("writes a private file, and never overwrites it", async () => {
+  const path = await writeSecret("kept.secret");
+  const before = readFileSync(path, "utf8");
+  expect((await octopii("certs", "secret", "--cluster", cluster, "--out", path)).code).toBe(2);
+  expect(readFileSync(path, "utf8")).toBe(before);
+  if (process.platform !== "win32") expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+it("administers and restores with a member's variables, and stores no secret", async () => {
+  const { secret } = await setVariables("admin");
+  await using node = await start();
+  await using worker = await connect<typeof coordinationStore>({
+    name: coordinationStore.name,
+    directory: at("admin/data"),
+  });
+  await node.commands.kvPut({ key: "a", value });
+  await worker.commands.kvPut({ key: "b", value });
+  const status = await statusOfRunningNodes("--json");
+  expect(status.stdout).toContain("leader");
+  await succeed("backup", at("admin/file.backup"));
+  await node.close();
+  await succeed("recover");
+
+  vi.stubEnv("OCTOPII_DIRECTORY", at("admin/restored"));
+  await succeed("restore", at("admin/file.backup"));
+  await using restored = await start({ backup: at("admin/backups") });
+  await restored.commands.kvPut({ key: "c", value });
+  await succeed("backup", "claim", "--timeout", "60");
+  await expect.poll(() => restored.cluster.status().lastBackupAt, patience).toBeTruthy();
+  const shown = inspect([logged, status, restored], {
+    depth: 12,
+    maxArrayLength: null,
+    maxStringLength: null,
+  });
+  const owner = readFileSync(at("admin/restored/owner.json"));
+  await restored.close();
+
+  const files = readdirSync(at("admin"), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => readFileSync(join(entry.parentPath, entry.name)));
+  const key = secret.split(".")[1] as string;
+  const pemLine = (await loadSecret({ secret })).getAuthority().privateKey.split("\n")[2] as string;
+  for (const bytes of [Buffer.from(shown), owner, ...files])
+    for (const form of [key, Buffer.from(key, "base64url"), pemLine])
+      expect(bytes.includes(form)).toBe(false);
+}, 120_000);
+
+it("keeps a client's role, and says that a revocation leaves the secret valid", async () => {
+  const { secretFile, address } = await setVariables("roles");
+  await using node = await start();
+  await node.commands.kvPut({ key: "a", value });
+  const identity = ["--client", "web", "--role", "read-only", "--out", at("web")];
+  await succeed("certs", "issue", "--secret-file", secretFile, ...identity);
+  expect(readdirSync(at("web")).sort()).toEqual(["authority.pem", "web.key", "web.pem"]);
+  const configure = (fields: object): string[] => {
+    writeFileSync(at("client.json"), JSON.stringify({ cluster, addresses: [address], ...fields }));
+    return ["--config", at("client.json")];
+  };
+  const put = (flags: string[]) => octopii("kv", "put", "a", "b", ...flags);
+  expect((await put(configure({ secretFile }))).code).toBe(0);
+  expect((await put(configure({ certificats: "web" }))).stderr).toContain("unknown option");
+  const web = configure({ certificates: "web" });
+  expect((await put(web)).stderr).toContain("read-only");
+  await succeed("certs", "rotate", "--secret-file", secretFile, ...web);
+  await succeed("kv", "get", "a", ...web);
+  const { stderr } = await succeed("certs", "revoke", at("web/web.pem"));
+  expect(stderr).toContain("does not exclude anyone who has the cluster's secret");
+  expect((await octopii("kv", "get", "a", ...web)).stderr).toContain("revoked");
+}, 120_000);
+
+it("names etcd's hosts in the node's certificate, and connects a sender of files", async () => {
+  const { address } = await setVariables("hosts");
+  vi.stubEnv("OCTOPII_CERTIFICATE_HOSTS", "balancer, 10.0.0.9");
+  const etcd = { etcd: "0.0.0.0:2379", advertiseClientUrls: ["https://db1.example.com:2379"] };
+  await using node = await start(addEtcdHosts(readNodeConfig(undefined), etcd));
+  expect(readCertificate(node.cluster.credentials?.certificate ?? "")).toMatchObject({
+    dnsNames: ["node.octopii.internal", "balancer", "db1.example.com", "localhost"],
+    ipAddresses: ["127.0.0.1", "10.0.0.9", "0:0:0:0:0:0:0:1"],
+  });
+  const sender = await openTransport(undefined, undefined);
+  onTestFinished(() => sender.close());
+  expect((await sender.connect(address)).peer.nodeId).toBe(1);
+});
+
+it("refuses a misplaced, foreign or replaced secret without quoting it", async () => {
+  const { secret } = await setVariables("wrong");
+  const fail = (options: StartOptions) =>
+    start(options).then(
+      (node) => node.close(),
+      (error: unknown) => inspect(error),
+    );
+  expect(await fail({})).toBeUndefined();
+  expect(await fail({ cluster: "other" })).toContain("the secret is for cluster shop, not other");
+  expect(await fail({ certificates: root })).toContain("secret cannot be combined");
+  const other = await succeed("certs", "secret", "--cluster", cluster);
+  expect(await fail({ secret: other.stdout })).toContain("start with the previous one");
+  writeFileSync(at("wrong.json"), JSON.stringify({ secretFile: secret }));
+  const messages = [
+    await fail({ secretFile: secret }),
+    (await octopii("status", `--secret=${secret}`)).stderr,
+    (await octopii("status", "--config", at("wrong.json"))).stderr,
+  ];
+  vi.stubEnv("OCTOPII_SECRET_FILE", secret);
+  messages.push(await fail({}), (await octopii("status")).stderr);
+  for (const message of messages) {
+    expect(message).toContain("contains a cluster secret");
+    expect(message).not.toContain(secret.slice(70, 100));
+  }
+  vi.unstubAllEnvs();
+  expect(await fail({ secret, directory: at("alone") })).toContain("set OCTOPII_ID");
+});
+
+it("keeps serving while it moves from certificates to a secret, to another and back", async () => {
+  const authority = ["--authority", at("ca")];
+  await succeed("certs", "init", "--cluster", cluster, ...authority);
+  await succeed("certs", "issue", "--nodes", "3", "--out", at("tls"), ...authority);
+  const ca = at("ca/authority.pem");
+  const [a, b] = [await writeSecret("a"), await writeSecret("b")];
+  const combine = (name: string, from: string, trust: string) =>
+    writeSecret(name, ["--from", from, "--trust", trust]);
+  const copyTrusting = async (secretFile: string) => {
+    const certificates = `${secretFile}-tls`;
+    cpSync(at("tls"), certificates, { recursive: true });
+    const { stdout } = await succeed("certs", "authorities", "--secret-file", secretFile);
+    writeFileSync(join(certificates, "authority.pem"), stdout);
+    return { certificates };
+  };
+  const addresses = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const members = addresses.map((address, i) => ({ id: i + 1, address }));
+  const startMember = (id: number, identity: StartOptions) =>
+    start({ cluster, id, members, directory: at(`member-${id}`), ...identity });
+  const nodes = await Promise.all(
+    members.map(({ id }) => startMember(id, { certificates: at("tls") })),
+  );
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+  const writeOn = (some: typeof nodes) =>
+    Promise.all(some.map((node) => node.commands.kvPut({ key: "a", value })));
+  const roll = async (identity: StartOptions): Promise<void> => {
+    for (const [i, node] of nodes.entries()) {
+      await node.close();
+      await writeOn(nodes.filter((other) => other !== node));
+      nodes[i] = await startMember(i + 1, identity);
+      await writeOn(nodes);
+    }
+  };
+  const read = (secretFile: string) =>
+    octopii("kv", "get", "a", "--secret-file", secretFile, "--addresses", addresses.join());
+  await writeOn(nodes);
+
+  await roll(await copyTrusting(await combine("a-ca", a, ca)));
+  for (const secretFile of [at("a-ca"), await combine("a-b", a, b), await combine("b-a", b, a)])
+    await roll({ secretFile });
+  expect((await read(at("a-b"))).code).toBe(0);
+  await roll({ secretFile: await combine("b-ca", b, ca) });
+  expect((await read(at("a-b"))).code).not.toBe(0);
+  expect((await read(at("b-ca"))).code).toBe(0);
+  await roll(await copyTrusting(at("b-ca")));
+  await roll({ certificates: at("tls") });
+  expect((await read(at("b-ca"))).code).not.toBe(0);
+}, 300_000);
