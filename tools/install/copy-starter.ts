@@ -8,7 +8,7 @@ import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packag
 /** The folders of `examples` that `create-app` can copy. */
 export const templates = {
   starter: {
-    files: ["src", "vitest.config.ts"],
+    files: ["src", "create-service.sh", "vitest.config.ts"],
     installScripts: ["esbuild"],
     descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
   },

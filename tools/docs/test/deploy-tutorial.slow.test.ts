@@ -1,0 +1,112 @@
+// Runs the `sh` blocks of docs/tutorial/deploy.md with the starter project and three real nodes.
+// A host is a folder. The programs below replace those that need root, systemd or a network.
+
+import { execFile } from "node:child_process";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { expect, it, onTestFinished } from "vitest";
+import { checkBuild, program } from "../../../packages/extensions/cli/test/support/program.js";
+import { findProgram } from "../../shared/find-program.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { reservePorts } from "../../suite/reserve-ports.js";
+import { parseCodeBlocks } from "../code-blocks.js";
+
+const page = "docs/tutorial/deploy.md";
+const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
+const starter = join(repositoryRoot, "examples/starter");
+const rsync = findProgram("rsync");
+const curl = findProgram("curl");
+const ids = [1, 2, 3];
+
+const programs = {
+  ssh: `export HOST=$ROOT/\${1##*.}; shift
+    unset OCTOPII_SECRET_FILE OCTOPII_MEMBERS
+    exec sh -c "$(echo "$*" | sed "s# /opt/# $HOST/opt/#g")"`,
+  rsync: `target=\${!#}; host=\${target%%:*}; host=$ROOT/\${host##*.}; folder=$host\${target#*:}
+    "${rsync}" "\${@:1:$#-1}" "$folder"
+    sed -Ei "s#/(etc|opt|var)/#$host&#g" "$folder/create-service.sh"`,
+  curl: `host=\${2%%:*}; port=HTTP_\${host##*.}
+    exec "${curl}" --noproxy '*' "$1" "127.0.0.1:\${!port}/\${2#*/}"`,
+  npx: `shift; exec node "${program}" "$@"`,
+  npm: `[ "$1" = install ] || exec npx $(node -p "require('./package.json').scripts['$2']")
+    echo "install \${HOST##*/}" >>"$ROOT/events"
+    [ "\${HOST##*/}" != "$FAILING_HOST" ]
+    ln -sfn "${starter}/node_modules" node_modules`,
+  useradd: "",
+  chown: "",
+  systemctl: `echo "$1 \${HOST##*/}" >>"$ROOT/events"
+    if [ -f "$HOST/pid" ]; then kill -"\${SIGNAL:-TERM}" "$(cat "$HOST/pid")"; fi
+    while [ -f "$HOST/pid" ]; do sleep 0.05; done
+    [ "$1" != stop ] || exit 0
+    setting() { sed -n "s/^$1=//p" "$HOST/etc/systemd/system/tickets.service"; }
+    set -a; for file in $(setting EnvironmentFile); do . "$file"; done
+    port=HTTP_$OCTOPII_ID; PORT=\${!port}; HTTP_HOST=127.0.0.1
+    cd "$(setting WorkingDirectory)"
+    ($(setting ExecStart) & echo $! >"$HOST/pid"; wait; rm "$HOST/pid") >>"$HOST/log" 2>&1 &
+    until [ -s "$HOST/pid" ]; do sleep 0.05; done`,
+};
+
+const checks = `
+FAILING_HOST=2 deploy && exit 1
+ssh root@10.0.0.1 sh /opt/tickets/create-service.sh tickets 2 $members <../tickets.secret && exit 1
+set -a; . ../1/etc/tickets/env
+npx octopii members --timeout 60
+`;
+
+function prepare(root: string): void {
+  const filter = (path: string) => !["node_modules", ".octopii"].includes(basename(path));
+  cpSync(starter, join(root, "project"), { recursive: true, filter });
+  symlinkSync(join(starter, "node_modules"), join(root, "project/node_modules"));
+  mkdirSync(join(root, "bin"));
+  for (const [name, code] of Object.entries(programs))
+    writeFileSync(join(root, "bin", name), `#!/bin/bash -e\n${code}\n`, { mode: 0o755 });
+  for (const id of ids)
+    for (const folder of ["opt", "etc/systemd/system", "var/lib"])
+      mkdirSync(join(root, String(id), folder), { recursive: true });
+}
+
+it("starts three hosts, and installs a change before it stops a node", async ({ skip }) => {
+  skip(process.platform !== "linux" || !rsync || !curl, "It needs Linux, rsync and curl.");
+  checkBuild();
+  const root = mkdtempSync(join(tmpdir(), "octopii-tutorial-"));
+  prepare(root);
+  const ports = await reservePorts(6);
+  const env = {
+    ...process.env,
+    ...Object.fromEntries(ids.map((id) => [`HTTP_${id}`, String(ports[id + 2])])),
+    ROOT: root,
+    PATH: [join(root, "bin"), dirname(process.execPath), process.env.PATH].join(":"),
+  };
+  const options = { cwd: join(root, "project"), env, timeout: 360_000 };
+  const run = (code: string) => promisify(execFile)("bash", ["-e", "-c", code], options);
+  onTestFinished(async () => {
+    await run("for id in 1 2 3; do HOST=$ROOT/$id SIGNAL=KILL systemctl stop; done");
+    rmSync(root, { recursive: true, force: true });
+  });
+  const getCode = (wanted: string): string =>
+    blocks
+      .flatMap(({ language, code }) => (language === wanted ? code : []))
+      .join("")
+      .replace(/10\.0\.0\.(\d):7001/g, (_, id) => `127.0.0.1:${ports[id - 1]}`);
+  const read = (path: string): string => readFileSync(join(root, path), "utf8");
+
+  const { stdout } = await run(getCode("sh") + checks);
+
+  for (const port of ports.slice(0, 3)) expect(stdout).toContain(`127.0.0.1:${port}`);
+  const steps = ["install", "enable", "install", "restart"];
+  const events = steps.flatMap((step) => ids.map((id) => `${step} ${id}`));
+  expect(read("events").trim().split("\n")).toEqual([...events, "install 1", "install 2"]);
+  expect(read("1/etc/tickets/env").replaceAll(join(root, "1"), "")).toBe(getCode("ini"));
+  expect(statSync(join(root, "1/etc/tickets/secret")).mode & 0o777).toBe(0o600);
+}, 420_000);
