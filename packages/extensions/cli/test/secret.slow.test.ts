@@ -190,7 +190,7 @@ it("keeps serving while it moves from certificates to a secret, to another and b
   const addresses = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
   const members = addresses.map((address, i) => ({ id: i + 1, address }));
   const startMember = (id: number, identity: StartOptions) =>
-    start({ cluster, id, members, directory: at(`member-${id}`), ...identity });
+    start({ cluster, id, members, transport: "tcp", directory: at(`member-${id}`), ...identity });
   const nodes = await Promise.all(
     members.map(({ id }) => startMember(id, { certificates: at("tls") })),
   );

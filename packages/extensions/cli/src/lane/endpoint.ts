@@ -5,9 +5,9 @@ import { readCredentials } from "../config/certificate-config.js";
 import {
   anyConfigFields,
   defaultClientConfigPath,
-  selectSecretConfig,
   openClientConfig,
   readClusterName,
+  selectSecretConfig,
 } from "../config/client-config.js";
 import type { ConfigFile } from "../config/config-file.js";
 import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.js";
