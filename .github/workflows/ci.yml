@@ -133,10 +133,14 @@ jobs:
       - run: npx -y pnpm@12 conformance etcd-raft .cache/conformance/etcd-raft
       - run: npx -y pnpm@12 conformance porcupine .cache/conformance/porcupine
 
-  macos:
-    name: The fast tests on macOS, without QUIC
-    runs-on: macos-latest
-    timeout-minutes: 20
+  platforms:
+    name: Fast tests on ${{ matrix.os }}, without QUIC
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest, ubuntu-24.04-arm]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
