@@ -1,4 +1,5 @@
-import { availableParallelism } from "node:os";
+import { realpathSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { listPackages } from "./tools/shared/workspace.js";
@@ -23,6 +24,9 @@ if (!hasQuic) exclude.push("packages/transport-quic/test/{*,namespaces/*}.test.t
 const env = {
   // Under Vitest's "test", each of them would have its own temporary data directory.
   NODE_ENV: "",
+  // Tests compare paths. The temporary directory is behind a symbolic link on macOS, and may have
+  // an abbreviated name such as RUNNER~1 on Windows.
+  [process.platform === "win32" ? "TEMP" : "TMPDIR"]: realpathSync.native(tmpdir()),
   // With Node.js 22 or later, they share their compiled code.
   NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled"),
   // Loading extra CA certificates adds 100 ms to each start, and the processes connect only to this

@@ -12,7 +12,7 @@ export async function runExample(example: Example, timeoutMs: number): Promise<s
     timeoutMs,
     cwd: directory,
     // Loading extra CA certificates adds 100 ms to each start of Node.js.
-    env: { HOME: directory, NODE_EXTRA_CA_CERTS: "" },
+    env: { HOME: directory, USERPROFILE: directory, NODE_EXTRA_CA_CERTS: "" },
   });
   const failure = describeFailure(result);
   if (failure !== null) return `The block failed: ${failure}.\n${result.output}`;

@@ -53,6 +53,7 @@ async function isFree(port: number): Promise<boolean> {
 }
 
 function ignoreAddressInUse(error: NodeJS.ErrnoException): null {
-  if (error.code !== "EADDRINUSE") throw error;
+  // Windows reports EACCES for the ranges that Hyper-V has reserved.
+  if (error.code !== "EADDRINUSE" && error.code !== "EACCES") throw error;
   return null;
 }

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 
 const cwd = mkdtempSync(join(tmpdir(), "octopii-example-"));
 // The development certificates go to the home directory.
-const env = { ...process.env, HOME: cwd, OCTOPII_LISTEN_ADDRESS: "127.0.0.1:0" };
+const env = { ...process.env, HOME: cwd, USERPROFILE: cwd, OCTOPII_LISTEN_ADDRESS: "127.0.0.1:0" };
 const main = fileURLToPath(new URL("./main.ts", import.meta.url));
 /** A job may run again after the crash, and then prints the same line. */
 const reports = new Set<string>();

@@ -19,7 +19,7 @@ try {
     ["--import", import.meta.resolve("tsx"), source("./main.ts")],
     {
       cwd: directory,
-      env: { ...process.env, HOME: directory },
+      env: { ...process.env, HOME: directory, USERPROFILE: directory },
       timeout: 60_000,
     },
   );

@@ -21,7 +21,7 @@ function run(name: string, ...args: string[]): ChildProcess {
     ["--import", loader, fileURLToPath(new URL(name, import.meta.url)), ...args],
     {
       cwd: directory,
-      env: { ...process.env, HOME: directory },
+      env: { ...process.env, HOME: directory, USERPROFILE: directory },
       stdio: ["ignore", "pipe", "inherit"],
     },
   );
@@ -63,7 +63,8 @@ try {
   const ended = once(server, "exit");
   server.kill("SIGINT");
   const [code] = await ended;
-  if (code !== 0) throw new Error(`The server exited with code ${String(code)}.`);
+  // Windows ends the process without running its signal handler.
+  if (code !== 0 && process.platform !== "win32") throw new Error(`The server exited with code ${String(code)}.`);
   console.log("the client got all responses and the server saw the cancellation");
 } finally {
   clearTimeout(limit);

@@ -4,12 +4,12 @@ import {
   mkdtempSync,
   readdirSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { expectMode } from "../../../tools/suite/expect-mode.js";
 import { checkValidity, loadDevCertificates, readCertificateDirectory } from "../src/index.js";
 
 /** Creates a directory in which each file contains its own name. */
@@ -63,8 +63,8 @@ describe("loadDevCertificates", () => {
     const directory = join(createDirectory(), "dev");
     await loadConcurrently(directory);
     expect(readdirSync(directory)).toEqual(["dev-1.pem"]);
-    expect(statSync(directory).mode & 0o777).toBe(0o700);
-    expect(statSync(join(directory, "dev-1.pem")).mode & 0o777).toBe(0o600);
+    expectMode(directory, 0o700);
+    expectMode(join(directory, "dev-1.pem"), 0o600);
   });
 
   it("renews expired credentials once for all callers", async () => {
@@ -75,10 +75,15 @@ describe("loadDevCertificates", () => {
     expect(checkValidity((await loadConcurrently(directory)).certificate).state).toBe("valid");
   });
 
-  it("rejects a file that is corrupt or that other users can read", async () => {
+  it("rejects a file that other users can read", async ({ skip }) => {
+skip(process.platform === "win32", "Windows has no POSIX modes");
     const directory = createDirectory("dev-1.pem");
     chmodSync(join(directory, "dev-1.pem"), 0o644);
     await expect(loadDevCertificates(directory)).rejects.toMatchObject(unreadable("another user"));
+});
+
+it("rejects a corrupt file", async () => {
+const directory = createDirectory("dev-1.pem");
     chmodSync(join(directory, "dev-1.pem"), 0o600);
     await expect(loadDevCertificates(directory)).rejects.toMatchObject(unreadable("Delete"));
   });

@@ -1,4 +1,4 @@
-import { readFile, rm, stat } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -10,6 +10,7 @@ import {
 import type { Connection } from "@octopii/interfaces";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
+import { expectMode } from "../../../tools/suite/expect-mode.js";
 import { createQuicTransport } from "../src/index.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import {
@@ -284,7 +285,7 @@ it("writes TLS secrets to insecureKeyLogFile with mode 0600", async () => {
   const { listener } = await nodes.listening({ insecureKeyLogFile: file });
   await (await nodes.node(2)).connect(listener.address);
   expect(await readFile(file, "utf8")).toMatch(/^(?:SERVER|CLIENT)_HANDSHAKE_TRAFFIC_SECRET/m);
-  expect((await stat(file)).mode & 0o777).toBe(0o600);
+  expectMode(file, 0o600);
   await rm(file);
   const nowhere = await nodes.node(3, { insecureKeyLogFile: join(file, "log") });
   await expect(

@@ -1,9 +1,10 @@
-import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
+import { expectMode } from "../../../tools/suite/expect-mode.js";
 import { RawPeer } from "./raw-peer.js";
 import {
   connectPair,
@@ -248,7 +249,7 @@ describe("credentials", () => {
     expect(await readFile(file, "utf8")).toMatch(
       /^SERVER_HANDSHAKE_TRAFFIC_SECRET|CLIENT_HANDSHAKE_TRAFFIC_SECRET/m,
     );
-    expect((await stat(file)).mode & 0o777).toBe(0o600);
+    expectMode(file, 0o600);
     await rm(file);
   });
 

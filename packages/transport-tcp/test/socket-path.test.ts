@@ -1,6 +1,6 @@
 import { existsSync, linkSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
 import { createCluster, getNodeOptions } from "./support.js";
 
@@ -18,6 +18,8 @@ afterAll(async () => {
 });
 
 describe("a socket path", () => {
+beforeEach(({ skip }) => skip(process.platform === "win32", "Windows uses a named pipe."));
+
   it("authenticates peers, is not taken from a live listener, and is removed on close", async () => {
     const path = `${directory}/live:1`;
     const listener = await listen(path);

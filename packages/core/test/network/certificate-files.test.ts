@@ -32,7 +32,7 @@ async function setUp() {
     logs.push(`${text} ${String(fields.err)}`);
   let version = 0;
   /** Updates the secret as the kubelet does. */
-  const mount = (files: Record<string, string>): void => {
+  const swapLink = (files: Record<string, string>): void => {
     const name = `..${++version}`;
     mkdirSync(join(secret, name), { recursive: true });
     for (const [file, text] of Object.entries(files)) {
@@ -42,6 +42,11 @@ async function setUp() {
     symlinkSync(name, join(secret, "..data_tmp"));
     renameSync(join(secret, "..data_tmp"), join(secret, "..data"));
   };
+  const overwrite = (files: Record<string, string>): void => {
+    mkdirSync(secret, { recursive: true });
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(secret, file), text);
+  };
+  const mount = process.platform === "win32" ? overwrite : swapLink;
   const create = (changes: Partial<NodeOptions> = {}) => {
     const { id = 1 } = changes;
     const options = { id, cluster, directory: join(root, "data"), members: [{ id, address }] };
@@ -79,7 +84,8 @@ async function issueSecret(authority: IssuedCertificate, name: string) {
   return { "ca.crt": authority.certificate, "tls.crt": own.certificate, "tls.key": own.privateKey };
 }
 
-it("loads a renewed Kubernetes secret, and keeps the old certificate while it is invalid", async () => {
+it("loads a renewed Kubernetes secret, and keeps the old certificate while it is invalid", async ({ skip }) => {
+skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
   const { mount, create, getServerName, count } = await setUp();
   const authority = await createAuthority({ cluster });
   const first = await issueSecret(authority, "first");

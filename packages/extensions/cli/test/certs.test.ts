@@ -1,7 +1,8 @@
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { expectMode } from "../../../../tools/suite/expect-mode.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
@@ -19,7 +20,7 @@ describe("octopii certs", () => {
     expect(await certs("init", "--cluster", "reef", "--authority", authority)).toMatchObject({
       code: 0,
     });
-    expect(statSync(join(authority, "authority.key")).mode & 0o777).toBe(0o600);
+    expectMode(join(authority, "authority.key"), 0o600);
     const hosts = ["--host", "db.example.com", "--host", "10.0.0.3"];
     expect(
       await certs("issue", "--node", "3", ...hosts, "--authority", authority, "--out", directory),

@@ -11,8 +11,9 @@ import { createSingleNode } from "./support/single-node.js";
 import { expectRefusal, mode, writeModule } from "./support/transport-module.js";
 
 const directory = temporaryDirectory();
+const noOwners = "On Windows, a configuration may not name a transport module.";
 
-it("reaches a node through a module in a variable, a flag or a configuration", async () => {
+it("reaches a node through a module in a variable, a flag or a configuration", async ({ skip }) => {
   const { module } = writeModule(directory, "good");
   const files = await createSingleNode(join(directory, "node"));
   vi.stubEnv("OCTOPII_TRANSPORT", module);
@@ -23,6 +24,7 @@ it("reaches a node through a module in a variable, a flag or a configuration", a
   expect(
     await octopii("kv", "put", "a", "b", "--config", config, "--transport", module),
   ).toMatchObject({ code: 0 });
+  skip(process.platform === "win32", noOwners);
   const fields = JSON.parse(readFileSync(config, "utf8"));
   writeFileSync(config, JSON.stringify({ ...fields, transport: "./good/transport.mjs" }));
   chmodSync(config, mode);
@@ -42,7 +44,8 @@ it("runs no code from a directory", async () => {
 });
 
 for (const part of ["config", "module", "folder"] as const) {
-  it(`runs no code if others can write the ${part}`, async () => {
+  it(`runs no code if others can write the ${part}`, async ({ skip }) => {
+skip(process.platform === "win32", noOwners);
     const files = writeModule(directory, `writable-${part}`);
     chmodSync(files[part], 0o777);
     await expectRefusal(files, "another user can change");

@@ -30,7 +30,10 @@ describe("a development cluster with an application", () => {
     const server = createServer().listen(0, "127.0.0.1");
     onTestFinished(() => void server.close());
     await once(server, "listening");
-    const ended = once(server, "connection").then(([socket]) => once(socket.resume(), "close"));
+    const ended = new Promise((resolve) => {
+      // Windows resets the connections of a killed process.
+      server.once("connection", (socket) => socket.resume().on("error", resolve).on("close", resolve));
+    });
     const app = join(root, "forks.cjs");
     writeFileSync(
       app,
@@ -49,7 +52,8 @@ describe("a development cluster with an application", () => {
     await ended;
   });
 
-  it("ends a node that ignores SIGTERM after its supervisor has died", async () => {
+  it("ends a node that ignores SIGTERM after its supervisor has died", async ({ skip }) => {
+skip(process.platform === "win32", "A Windows process cannot handle SIGTERM.");
     const app = join(root, "stubborn.cjs");
     writeFileSync(
       app,

@@ -238,10 +238,11 @@ describe("octopii send and octopii receive", () => {
     expect(await receiver.ended).toBe(0);
   });
 
-  it.each([
+  it.for([
     ["--links", 0],
     ["--recursive", 1],
-  ])("transfer a directory as one file with %s", async (flag, skippedEntries) => {
+  ] as const)("transfer a directory as one file with %s", async ([flag, skippedEntries], { skip }) => {
+skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
     const [site, inbox] = [path(flag, "site"), path(flag, "inbox")];
     mkdirSync(join(site, "pages"), { recursive: true });
     writeFileSync(join(site, "pages/a"), small);

@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { engineSuite } from "@octopii/store/conformance";
 import { afterAll, expect, it } from "vitest";
+import { expectMode } from "../../../../tools/suite/expect-mode.js";
 import { lmdbEngine } from "../src/index.js";
 
 const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
@@ -27,5 +28,5 @@ it("creates a database that other users cannot read", async () => {
   const directory = createDirectory();
   await engine.persistence?.open(directory);
   await engine.close();
-  expect(statSync(join(directory, "data.mdb")).mode & 0o77).toBe(0);
+  expectMode(join(directory, "data.mdb"), 0o600);
 });

@@ -28,6 +28,7 @@ describe("octopii node --http", () => {
       stderr: expect.stringMatching(/^octopii: Cannot serve HTTP on .*EADDRINUSE/),
     });
     run.child.kill("SIGTERM");
-    expect(await run.ended).toMatchObject({ code: 0 });
+    // Windows ends the process without running its signal handler.
+    expect(await run.ended).toMatchObject({ code: process.platform === "win32" ? null : 0 });
   });
 });

@@ -17,7 +17,7 @@ let directory: string;
 beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), "octopii-store-"));
   directory = join(root, "data");
-  vi.stubEnv("HOME", join(root, "home"));
+  for (const name of ["HOME", "USERPROFILE"]) vi.stubEnv(name, join(root, "home"));
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
