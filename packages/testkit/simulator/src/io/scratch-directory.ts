@@ -1,3 +1,4 @@
+import { createHook } from "node:async_hooks";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
@@ -51,11 +52,43 @@ export async function watchFiles(
   work: () => Promise<unknown>,
 ): Promise<Files[]> {
   const seen = [readFiles(directory)];
-  const done = work().then(() => true);
-  do {
+  const record = (): void => {
+    if (seen.length === maxCrashPoints) return;
     const files = readFiles(directory);
     if (!isDeepStrictEqual(files, seen.at(-1))) seen.push(files);
-  } while (seen.length < maxCrashPoints && !(await Promise.race([done, setImmediate(false)])));
-  await done;
+  };
+  const requests = process.platform === "win32" ? watchFileRequests(record) : null;
+  try {
+    const done = work().then(() => true);
+    do {
+      if (requests === null || requests.pending.size === 0) record();
+    } while (seen.length < maxCrashPoints && !(await Promise.race([done, setImmediate(false)])));
+    await done;
+  } finally {
+    requests?.hook.disable();
+  }
   return seen;
+}
+
+/**
+ * Windows refuses to rename over an open file, so reading beside a state machine's `rename` would
+ * fail a correct state machine. This tracks the pending requests of `node:fs`. One often follows
+ * another in the same turn, so it also calls `onIdle` in the gap between them.
+ */
+function watchFileRequests(onIdle: () => void) {
+  const pending = new Set<number>();
+  const hook = createHook({
+    init(id, type) {
+      if (!type.startsWith("FSREQ")) return;
+      pending.add(id);
+      try {
+        if (pending.size === 1) onIdle();
+      } catch {
+        // An error in a hook would end the process. The next reading reports it if it lasts.
+      }
+    },
+    before: (id) => void pending.delete(id),
+  });
+  hook.enable();
+  return { pending, hook };
 }
