@@ -18,11 +18,13 @@ const changes: Record<Difference, () => () => void> = {
   },
   "time zone"() {
     const { TZ } = process.env;
+    const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
     // Both are far from the local zone, and have an offset that is not a whole hour.
     process.env.TZ = new Date().getTimezoneOffset() < 0 ? "Pacific/Marquesas" : "Pacific/Chatham";
     return () => {
+      // On Windows, deleting the variable keeps the zone that was set last.
+      process.env.TZ = TZ ?? timeZone;
       if (TZ === undefined) delete process.env.TZ;
-      else process.env.TZ = TZ;
     };
   },
   process() {
