@@ -1,4 +1,4 @@
-import type { ChildProcess, StdioOptions } from "node:child_process";
+import { type ChildProcess, execFileSync, type StdioOptions } from "node:child_process";
 import { delimiter, join } from "node:path";
 import spawn from "cross-spawn";
 import { repositoryRoot } from "./root.js";
@@ -60,7 +60,7 @@ function signalTree(child: ChildProcess, signal: NodeJS.Signals): void {
   if (child.pid === undefined) return;
   try {
     if (hasProcessGroups) process.kill(-child.pid, signal);
-    else spawn.sync("taskkill", ["/pid", String(child.pid), "/t", "/f"]);
+    else execFileSync("taskkill", ["/pid", String(child.pid), "/t", "/f"], { stdio: "ignore" });
   } catch {
     child.kill(signal);
   }

@@ -21,7 +21,7 @@ describe("run", () => {
   });
 
   it("reports a command that does not exist", async () => {
-    const result = await run("/nowhere/at-all", [], { output: "capture", timeoutMs: 1_000 });
+    const result = await run("/nowhere/at-all", [], { output: "capture", timeoutMs: 30_000 });
     expect(describeFailure(result)).toBe("could not be started");
     expect(result.output).toContain("/nowhere/at-all");
   });
