@@ -54,17 +54,19 @@ try {
   await waitForOutput(server, "listening on");
   const cancelled = waitForOutput(server, "the caller left the stream");
   const client = run("./client.ts", "Grace");
+  const clientEnded = once(client, "exit");
   const responses = Promise.all([
     waitForOutput(client, "Hello, Grace! (said to developer)"),
     waitForOutput(client, "count 3"),
     waitForOutput(client, "A name is needed. (outcome failed)"),
   ]);
-  await Promise.all([responses, cancelled]);
+  await Promise.all([responses, cancelled, clientEnded]);
   const ended = once(server, "exit");
   server.kill("SIGINT");
   const [code] = await ended;
   // Windows ends the process without running its signal handler.
-  if (code !== 0 && process.platform !== "win32") throw new Error(`The server exited with code ${String(code)}.`);
+  if (code !== 0 && process.platform !== "win32")
+    throw new Error(`The server exited with code ${String(code)}.`);
   console.log("the client got all responses and the server saw the cancellation");
 } finally {
   clearTimeout(limit);

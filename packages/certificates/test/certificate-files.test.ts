@@ -1,11 +1,4 @@
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -76,14 +69,14 @@ describe("loadDevCertificates", () => {
   });
 
   it("rejects a file that other users can read", async ({ skip }) => {
-skip(process.platform === "win32", "Windows has no POSIX modes");
+    skip(process.platform === "win32", "Windows has no POSIX modes");
     const directory = createDirectory("dev-1.pem");
     chmodSync(join(directory, "dev-1.pem"), 0o644);
     await expect(loadDevCertificates(directory)).rejects.toMatchObject(unreadable("another user"));
-});
+  });
 
-it("rejects a corrupt file", async () => {
-const directory = createDirectory("dev-1.pem");
+  it("rejects a corrupt file", async () => {
+    const directory = createDirectory("dev-1.pem");
     chmodSync(join(directory, "dev-1.pem"), 0o600);
     await expect(loadDevCertificates(directory)).rejects.toMatchObject(unreadable("Delete"));
   });

@@ -128,7 +128,8 @@ describe("on simulated disks", () => {
     await expectDurable();
   });
 
-  it("skips files that it has no permission to write", async () => {
+  it("skips files that it has no permission to write", async ({ skip }) => {
+    skip(process.platform === "win32", "Windows can fsync only a writable handle.");
     const { harness, send } = await setUp();
     await send();
     const { fileSystem } = harness.b;

@@ -18,7 +18,7 @@ afterAll(async () => {
 });
 
 describe("a socket path", () => {
-beforeEach(({ skip }) => skip(process.platform === "win32", "Windows uses a named pipe."));
+  beforeEach(({ skip }) => skip(process.platform === "win32", "Windows uses a named pipe."));
 
   it("authenticates peers, is not taken from a live listener, and is removed on close", async () => {
     const path = `${directory}/live:1`;

@@ -84,8 +84,10 @@ async function issueSecret(authority: IssuedCertificate, name: string) {
   return { "ca.crt": authority.certificate, "tls.crt": own.certificate, "tls.key": own.privateKey };
 }
 
-it("loads a renewed Kubernetes secret, and keeps the old certificate while it is invalid", async ({ skip }) => {
-skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
+it("loads a renewed Kubernetes secret, and keeps the old certificate while it is invalid", async ({
+  skip,
+}) => {
+  skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
   const { mount, create, getServerName, count } = await setUp();
   const authority = await createAuthority({ cluster });
   const first = await issueSecret(authority, "first");

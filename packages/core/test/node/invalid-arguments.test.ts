@@ -94,7 +94,7 @@ describe("an unusable data directory", () => {
     await writeFile(directory, "not a directory");
     const identity = { id: 1, cluster: "test", members, directory };
     const network = createMemoryNetwork(systemScheduler, systemClock);
-    const transport = createMemoryTransport(network, createIdentity(1));
+    const transport = createMemoryTransport(network, { ...createIdentity(1), host: "n1" });
     const node = createNode(identity, { stateMachine: keyValueStore(), transport });
     const error = await getOutcome(node.start());
     await rm(parent, { recursive: true });
@@ -102,8 +102,7 @@ describe("an unusable data directory", () => {
       code: "OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE",
       outcome: "failed",
     });
-    expect(String(error)).toMatch(
-      new RegExp(`Cannot use the data directory ${directory}: .*\\. Use a directory`),
-    );
+    expect(String(error)).toContain(`Cannot use the data directory ${directory}: `);
+    expect(String(error)).toContain(". Use a directory");
   });
 });

@@ -45,7 +45,7 @@ it("runs no code from a directory", async () => {
 
 for (const part of ["config", "module", "folder"] as const) {
   it(`runs no code if others can write the ${part}`, async ({ skip }) => {
-skip(process.platform === "win32", noOwners);
+    skip(process.platform === "win32", noOwners);
     const files = writeModule(directory, `writable-${part}`);
     chmodSync(files[part], 0o777);
     await expectRefusal(files, "another user can change");

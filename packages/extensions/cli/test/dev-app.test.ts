@@ -32,7 +32,9 @@ describe("a development cluster with an application", () => {
     await once(server, "listening");
     const ended = new Promise((resolve) => {
       // Windows resets the connections of a killed process.
-      server.once("connection", (socket) => socket.resume().on("error", resolve).on("close", resolve));
+      server.once("connection", (socket) =>
+        socket.resume().on("error", resolve).on("close", resolve),
+      );
     });
     const app = join(root, "forks.cjs");
     writeFileSync(
@@ -53,7 +55,7 @@ describe("a development cluster with an application", () => {
   });
 
   it("ends a node that ignores SIGTERM after its supervisor has died", async ({ skip }) => {
-skip(process.platform === "win32", "A Windows process cannot handle SIGTERM.");
+    skip(process.platform === "win32", "A Windows process cannot handle SIGTERM.");
     const app = join(root, "stubborn.cjs");
     writeFileSync(
       app,

@@ -241,22 +241,25 @@ describe("octopii send and octopii receive", () => {
   it.for([
     ["--links", 0],
     ["--recursive", 1],
-  ] as const)("transfer a directory as one file with %s", async ([flag, skippedEntries], { skip }) => {
-skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
-    const [site, inbox] = [path(flag, "site"), path(flag, "inbox")];
-    mkdirSync(join(site, "pages"), { recursive: true });
-    writeFileSync(join(site, "pages/a"), small);
-    symlinkSync("pages/a", join(site, "index"));
-    const receiver = await receive("--directory", inbox, flag, "--count", "1");
-    const sent = await send(site, "--to", receiver.address);
-    expect(sent).toMatchObject({ code: skippedEntries, stdout: "site/\n" });
-    expect(sent.stderr.includes("Skipped site/index")).toBe(skippedEntries === 1);
-    expect(await receiver.ended).toBe(0);
-    expect(receiver.events().slice(1)).toMatchObject([
-      { event: "received", name: "site", files: 1, bytes: 5, skippedEntries },
-    ]);
-    expect(readFileSync(join(inbox, "site/pages/a"), "utf8")).toBe("hello");
-  });
+  ] as const)(
+    "transfer a directory as one file with %s",
+    async ([flag, skippedEntries], { skip }) => {
+      skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
+      const [site, inbox] = [path(flag, "site"), path(flag, "inbox")];
+      mkdirSync(join(site, "pages"), { recursive: true });
+      writeFileSync(join(site, "pages/a"), small);
+      symlinkSync("pages/a", join(site, "index"));
+      const receiver = await receive("--directory", inbox, flag, "--count", "1");
+      const sent = await send(site, "--to", receiver.address);
+      expect(sent).toMatchObject({ code: skippedEntries, stdout: "site/\n" });
+      expect(sent.stderr.includes("Skipped site/index")).toBe(skippedEntries === 1);
+      expect(await receiver.ended).toBe(0);
+      expect(receiver.events().slice(1)).toMatchObject([
+        { event: "received", name: "site", files: 1, bytes: 5, skippedEntries },
+      ]);
+      expect(readFileSync(join(inbox, "site/pages/a"), "utf8")).toBe("hello");
+    },
+  );
 
   it("warn of a directory that keeps a wider mode than its source", async ({ skip }) => {
     skip(process.platform === "win32", "Windows has no POSIX modes");

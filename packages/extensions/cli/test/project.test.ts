@@ -36,13 +36,14 @@ async function readRow(project: string, ...flags: string[]): Promise<string> {
 const copyProject = (from: string, to: string): void =>
   cpSync(join(root, from), join(root, to), {
     recursive: true,
-    filter: (path) => !lstatSync(path).isSocket(),
+    // A beacon is a socket on Linux, and a file that cannot be opened on Windows.
+    filter: (path) => !path.includes("lock.beacon.") && !lstatSync(path).isSocket(),
   });
 
 it("acts on the node of the working directory, and never on another", async () => {
   const [first, second] = [await startProject("first"), await startProject("second")];
-  expect(await readRow("first")).toContain(first.directory);
-  expect(await readRow("second", "--dev")).toContain(second.directory);
+  expect(await readRow("first")).toContain(JSON.stringify(first.directory));
+  expect(await readRow("second", "--dev")).toContain(JSON.stringify(second.directory));
   expect((await octopii("status")).code).toBe(0);
   await second.node.close();
   expect(await readRow("second")).toContain("No node is running in");
@@ -55,9 +56,11 @@ it("acts on the node of the working directory, and never on another", async () =
 it("does not choose between two running stores", async () => {
   const [blog, shop] = [await startProject("two", "blog"), await startProject("two", "shop")];
   expect(await readRow("two")).toContain("Choose one with --directory");
-  expect(await readRow("two", "--directory", shop.directory)).toContain(shop.directory);
+  expect(await readRow("two", "--directory", shop.directory)).toContain(
+    JSON.stringify(shop.directory),
+  );
   await shop.node.close();
-  expect(await readRow("two")).toContain(blog.directory);
+  expect(await readRow("two")).toContain(JSON.stringify(blog.directory));
 });
 
 it("backs up the single node that OCTOPII_DIRECTORY names", async () => {
@@ -78,5 +81,5 @@ it("uses the configuration of octopii dev only while it runs in this directory",
   copyProject("original", "clone");
   expect(await readRow("clone")).toContain("No node is running in");
   const { directory } = await startProject("clone");
-  expect(await readRow("clone")).toContain(directory);
+  expect(await readRow("clone")).toContain(JSON.stringify(directory));
 });

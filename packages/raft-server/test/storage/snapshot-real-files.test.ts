@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeFileSystem } from "@octopii/system";
@@ -60,9 +60,14 @@ describe("FileSnapshotStorage on the real file system", () => {
   it("deletes a group's unfinished snapshots when that group is listed", async () => {
     const storage = open();
     await store(storage, 0, createMetadata(5), createContent(10));
-    await (await storage.create(0, createMetadata(6))).write(createContent(300_000));
-    const other = await storage.create(1, createMetadata(6));
-    await other.write(createContent(300_000));
+    const writers = await Promise.all(
+      [0, 1].map((group) => storage.create(group, createMetadata(6))),
+    );
+    for (const writer of writers) await writer.write(createContent(300_000));
+    // As after a crash, no file of the copy is open. Windows may list an open file that is deleted.
+    await cp(directory, `${parent}/crashed`, { recursive: true });
+    for (const writer of writers) await writer.abort();
+    directory = `${parent}/crashed`;
     expect(await readdir(directory)).toHaveLength(3);
     const reopened = open();
     expect(await reopened.list(0)).toEqual([createMetadata(5)]);

@@ -1,5 +1,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -18,7 +19,8 @@ const handlers = { whoami: () => "anonymous" };
 
 function createDirectory(files: Record<string, string> = {}): string {
   const directory = mkdtempSync(join(tmpdir(), "octopii-rpc-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  // Windows refuses while a last reload still reads the certificates.
+  onTestFinished(() => rm(directory, { recursive: true, maxRetries: 5 }));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   return directory;
 }
@@ -30,7 +32,8 @@ function closeLater<T extends { close(): Promise<void> }>(resource: T): T {
 
 it("balances calls over socket paths, and continues when a server closes", async () => {
   const dev = { dev: true, certificates: createDirectory() };
-  const sockets = createDirectory();
+  const sockets =
+    process.platform === "win32" ? `\\\\.\\pipe\\octopii-${process.pid}` : createDirectory();
   const start = async (name: string) =>
     closeLater(
       await serve(service, { whoami: () => name }, { ...dev, address: join(sockets, name) }),

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll } from "vitest";
@@ -7,7 +8,8 @@ import { afterAll } from "vitest";
 /** Creates a directory that is removed after the tests of the calling file. */
 export function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "octopii-cli-test-"));
-  afterAll(() => rmSync(directory, { recursive: true, force: true }));
+  // Windows refuses while a stream or a killed process has not closed its files yet.
+  afterAll(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }
 

@@ -8,6 +8,7 @@ import { setTimeout } from "node:timers/promises";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { findProgram } from "../../../../../tools/shared/find-program.js";
 import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { openStore, restoreNode, type StartOptions, startNode } from "../../src/index.js";
 import { defineCounter } from "./support.js";
@@ -62,7 +63,8 @@ it("keeps a test's data out of the project, unless it names a directory", async 
   expect(readdirSync(root)).toEqual(["named"]);
 });
 
-it("hides the development directory from git", async () => {
+it("hides the development directory from git", async ({ skip }) => {
+  skip(findProgram("git") === null, "git is not installed.");
   await collectWarnings();
   const git = (...args: string[]) => execFileSync("git", args, { encoding: "utf8" });
   git("init", "--quiet");
@@ -75,7 +77,8 @@ it("refuses a second development node, and names openStore", async () => {
   expect(await first.queries.count()).toBe(0);
 });
 
-it("stops an idle development node whose directory is deleted", async () => {
+it("stops an idle development node whose directory is deleted", async ({ skip }) => {
+  skip(process.platform === "win32", "Windows cannot delete the directory of a running node.");
   await using node = await startNode(counter);
   await node.commands.add({ by: 1 });
   // Let the node finish its writes, because a write detects the deletion too.
@@ -86,7 +89,8 @@ it("stops an idle development node whose directory is deleted", async () => {
   await expect(node.queries.count()).rejects.toMatchObject({ code: "OCTOPII_CLOSED" });
 });
 
-it("resets an opened store whose directory is deleted", async () => {
+it("resets an opened store whose directory is deleted", async ({ skip }) => {
+  skip(process.platform === "win32", "Windows cannot delete the directory of a running node.");
   await using store = openStore(counter);
   await store.commands.add({ by: 1 });
   rmSync(".octopii", { recursive: true });
