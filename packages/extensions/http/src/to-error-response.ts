@@ -1,4 +1,5 @@
 import { printToStderr } from "@octopii/system";
+import { toJsonValue } from "./to-json-value.js";
 
 const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_INVALID_ARGUMENT", 400],
@@ -19,13 +20,14 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  * Converts the error of a request that called a store to a JSON response:
  *
  * - A rejection has `{ code, data }` and the status 409. `data.retryAfterMs` sets `Retry-After`.
- *   The data of `UNIQUE_VIOLATION` has only the `table` and the `index`.
+ *   The data of `UNIQUE_VIOLATION` has only the `table` and the `index`. A bigint becomes a
+ *   string, and a set, a map or a typed array becomes an array.
  * - Invalid input or JSON has 400 or 413, with a `message`.
  * - A call that may succeed later has 503, or 507 if the store is full. Unless its `outcome` is
  *   `failed`, a command may have been applied, so repeat it with the same idempotency key.
  * - An HTTP exception of Hono or NestJS has its own response. A client error of Fastify or of
  *   `http-errors`, which Express uses, keeps its status and `message`.
- * - Any other error has 500, and is printed to stderr.
+ * - Any other error has 500, and is printed to stderr. So is one with an invalid status or body.
  *
  * Two codes occur only in these responses:
  * - `INVALID_JSON`: The route threw a `SyntaxError`. Remedy: Send valid JSON.
@@ -37,7 +39,23 @@ export function toErrorResponse(
   error: unknown,
   rejectionStatuses: Readonly<Record<string, number>> = {},
 ): Response {
-  const { name, code, data, outcome, message, stack } = Object(error);
+  const { stack, message, outcome } = Object(error);
+  // Nothing catches the failure of an async error filter in NestJS, so it would end the process.
+  try {
+    const response = findResponse(error, rejectionStatuses);
+    if (response !== undefined) return response;
+    printToStderr(`Request failed: ${stack ?? String(error)}`);
+  } catch (failure) {
+    printToStderr(`Request failed: ${stack ?? message}\nIts response is invalid: ${failure}`);
+  }
+  return Response.json({ code: "INTERNAL_ERROR", outcome }, { status: 500 });
+}
+
+function findResponse(
+  error: unknown,
+  rejectionStatuses: Readonly<Record<string, number>>,
+): Response | undefined {
+  const { name, code, data, outcome, message } = Object(error);
   const own = findOwnResponse(error);
   if (own !== undefined) return own;
   if (name === "StoreRejection") {
@@ -46,28 +64,34 @@ export function toErrorResponse(
     const headers = Number.isFinite(seconds) ? { "retry-after": String(seconds) } : {};
     // The store adds the key of the other row, which may belong to another user.
     const shown = code === "UNIQUE_VIOLATION" ? { table: data?.table, index: data?.index } : data;
-    return Response.json({ code, data: shown }, { status, headers });
+    const body = JSON.stringify({ code, data: shown }, toJsonValue);
+    return new Response(body, { status, headers: { "content-type": "application/json", ...headers } });
   }
   // The message quotes the parsed text, which need not be the request's.
   if (name === "SyntaxError")
     return Response.json({ code: "INVALID_JSON", message: "Invalid JSON." }, { status: 400 });
   const status = errorStatuses.get(code) ?? findClientErrorStatus(error);
+  if (status === undefined) return undefined;
   // The message of a server's error can name hosts and paths.
-  if (status !== undefined)
-    return Response.json({ code, outcome, ...(status < 500 && { message }) }, { status });
-  printToStderr(`Request failed: ${stack ?? String(error)}`);
-  return Response.json({ code: "INTERNAL_ERROR", outcome }, { status: 500 });
+  return Response.json({ code, outcome, ...(status < 500 && { message }) }, { status });
 }
 
+/**
+ * The error of an API's client can also have `getResponse()` and `getStatus()`, with a body that is
+ * not for our caller. An exception of NestJS is therefore recognized by `initMessage()`.
+ */
 function findOwnResponse(error: unknown): Response | undefined {
   const exception = Object(error);
   if (typeof exception.getResponse !== "function") return undefined;
-  if (typeof exception.getStatus !== "function") return exception.getResponse();
-  // In NestJS, `getResponse()` returns only the body or the message.
   const content = exception.getResponse();
+  // Hono's server replaces the global `Response`, so `instanceof` is unreliable.
+  if (typeof content?.arrayBuffer === "function") return content;
+  if (typeof exception.initMessage !== "function") return undefined;
   const status = exception.getStatus();
+  if (status === undefined) return undefined;
   if ([204, 205, 304].includes(status)) return new Response(null, { status });
-  const body = typeof content === "string" ? { statusCode: status, message: content } : content;
+  const isBody = typeof content === "object" && content !== null;
+  const body = isBody ? content : { statusCode: status, message: content };
   return Response.json(body, { status });
 }
 

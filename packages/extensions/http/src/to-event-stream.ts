@@ -1,6 +1,7 @@
 import type { Timer } from "@octopii/interfaces";
 import { backgroundScheduler } from "@octopii/system";
 import { toErrorResponse } from "./to-error-response.js";
+import { toJsonValue } from "./to-json-value.js";
 
 const encoder = new TextEncoder();
 const headers = {
@@ -11,14 +12,6 @@ const headers = {
 };
 /** Proxies commonly close a response that is idle for 30 or 60 seconds. */
 const keepAliveMs = 15_000;
-
-/** Replaces the values whose contents `JSON.stringify` would drop or refuse. */
-function toJsonValue(_: string, value: unknown): unknown {
-  if (typeof value === "bigint") return String(value);
-  if (typeof value === "number" && !Number.isFinite(value)) return String(value);
-  const isList = value instanceof Set || value instanceof Map || ArrayBuffer.isView(value);
-  return isList ? Array.from(value as Iterable<unknown>) : value;
-}
 
 /**
  * Converts a live query to a response with server-sent events, for a browser's `EventSource`. The

@@ -4,6 +4,14 @@ import { HTTPException } from "hono/http-exception";
 import { describe, expect, it } from "vitest";
 import { toErrorResponse } from "../src/index.js";
 
+const createNestException = (content: unknown, status: unknown) => ({
+  initMessage: () => undefined,
+  getResponse: () => content,
+  getStatus: () => status,
+});
+const cyclic: unknown[] = [];
+cyclic.push(cyclic);
+
 describe("toErrorResponse", () => {
   it.each([
     [new StoreRejection("SOLD_OUT", { left: 0 }), 409, { code: "SOLD_OUT", data: { left: 0 } }],
@@ -26,13 +34,21 @@ describe("toErrorResponse", () => {
       { code: "OCTOPII_TIMEOUT", outcome: "unknown" },
     ],
     [runInNewContext("new SyntaxError()"), 400, { code: "INVALID_JSON", message: "Invalid JSON." }],
-    [{ getStatus: () => 403, getResponse: () => ({ error: "No." }) }, 403, { error: "No." }],
-    [{ getStatus: () => 429, getResponse: () => "No." }, 429, { statusCode: 429, message: "No." }],
+    [createNestException({ error: "No." }, 403), 403, { error: "No." }],
+    [createNestException("No.", 429), 429, { statusCode: 429, message: "No." }],
+    [createNestException(undefined, 502), 502, { statusCode: 502 }],
+    [createNestException("No status.", undefined), 500, { code: "INTERNAL_ERROR" }],
+    [createNestException("A gRPC status.", 14), 500, { code: "INTERNAL_ERROR" }],
+    [createNestException(cyclic, 400), 500, { code: "INTERNAL_ERROR" }],
+    [{ getStatus: () => 401, getResponse: () => "a secret" }, 500, { code: "INTERNAL_ERROR" }],
+    [{ getResponse: () => ({ body: "a secret" }) }, 500, { code: "INTERNAL_ERROR" }],
+    [Object.create(null), 500, { code: "INTERNAL_ERROR" }],
+    [new StoreRejection("LOW", [5n, new Set([1])]), 409, { code: "LOW", data: ["5", [1]] }],
     [{ code: "FST_ERR_VALIDATION", statusCode: 400 }, 400, { code: "FST_ERR_VALIDATION" }],
     [{ expose: true, statusCode: 413, message: "Too large." }, 413, { message: "Too large." }],
     [{ statusCode: 401, message: "The provider refused our key." }, 500, { code: "INTERNAL_ERROR" }],
     [new Error("a secret"), 500, { code: "INTERNAL_ERROR" }],
-  ])("converts %s", async (error, status, body) => {
+  ])("converts error %#", async (error, status, body) => {
     const response = toErrorResponse(error, { NOT_FOUND: 404 });
     expect([response.status, await response.json()]).toEqual([status, body]);
     expect(response.headers.has("retry-after")).toBe(false);
