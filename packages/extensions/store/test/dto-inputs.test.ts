@@ -40,6 +40,9 @@ it.each([
   ["an accessor", new Price()],
   ["an inherited accessor", new (class extends Price {})()],
   ["a built-in base class", new (class extends Set {})([1])],
+  ["a hidden field", Object.defineProperty(new Line(), "cents", { value: 5 })],
+  ["a symbol as a key", Object.assign(new Line(), { [Symbol("cents")]: 5 })],
+  ["the message of an error", new (class extends Error {})("No price.")],
   ["inherited data", Object.create({ sku: "tea" })],
 ])("refuses an input with %s, which a copy would lose", async (_, price) => {
   await using t = await testStore(definition);

@@ -43,7 +43,8 @@ export interface CborCodecOptions<T> {
   readonly trusted?: boolean;
   /**
    * Makes `encode` accept an instance of a class without methods or accessors, such as a DTO. It is
-   * decoded as a plain object. Default: false.
+   * decoded as a plain object, without its `#private` fields. An instance with a symbol or a
+   * non-enumerable property is still refused. Default: false.
    */
   readonly dataClasses?: boolean;
   /**

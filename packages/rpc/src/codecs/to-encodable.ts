@@ -135,7 +135,7 @@ class Converter {
     if (name === "Set" && types.isSet(value))
       return new Set(Array.from(value, (item, at) => this.#convertChild(at, item, depth + 2)));
     if (name === "Map" && types.isMap(value)) return this.#convertMap(value, depth + 2);
-    if (this.#dataClasses && isDataClass(prototype))
+    if (this.#dataClasses && isDataClass(prototype) && !hasHiddenKeys(value))
       return this.#convertRecord(value as Record<string, unknown>, depth);
     this.#reject(
       name === "Object" ? "inherited properties" : `an instance of ${name || "an anonymous class"}`,
@@ -212,6 +212,11 @@ function isDataClass(prototype: object): boolean {
   if (parent === null) return true;
   const keys = Reflect.ownKeys(prototype);
   return keys.length === 1 && keys[0] === "constructor" && isDataClass(parent);
+}
+
+/** Whether an object has a symbol or a non-enumerable property, which a copy would lack. */
+function hasHiddenKeys(value: object): boolean {
+  return Reflect.ownKeys(value).length > Object.keys(value).length;
 }
 
 function formatKey(key: string | number): string {
