@@ -28,7 +28,14 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Build your own node", items: linkToGuides("custom-state-machine", "custom-transport") },
   {
     text: "Build on the store",
-    items: linkToGuides("modeling-data", "live-queries", "consistency", "frameworks", "nestjs", "testing"),
+    items: linkToGuides(
+      "modeling-data",
+      "live-queries",
+      "consistency",
+      "frameworks",
+      "nestjs",
+      "testing",
+    ),
   },
   {
     text: "Coordinate work",

@@ -72,7 +72,9 @@ function checkFences(blocks: readonly CodeBlock[]): Problem[] {
     const report = (message: string) => [{ block, line: block.line, message }];
     const info = [block.language, ...block.flags].join(" ");
     if (block.flags.length > 0 && !["ts run", "ts installed", "text output"].includes(info))
-      return report(`Unknown fence "${info}". Use "ts run", "ts installed", "text output" or a language alone.`);
+      return report(
+        `Unknown fence "${info}". Use "ts run", "ts installed", "text output" or a language alone.`,
+      );
     if (info === "text output" && !blocks[index - 1]?.flags.includes("run"))
       return report('A "text output" block must follow a "ts run" block. Otherwise use "text".');
     try {

@@ -25,7 +25,12 @@ afterAll(() => rmSync(root, { recursive: true, force: true }), timeout);
 
 function runIn(cwd: string, line: string, added = {}) {
   const [command = "", ...args] = line.split(" ");
-  return run(command, args, { cwd, env: { ...env, ...added }, timeoutMs: timeout, output: "capture" });
+  return run(command, args, {
+    cwd,
+    env: { ...env, ...added },
+    timeoutMs: timeout,
+    output: "capture",
+  });
 }
 
 async function runToEnd(cwd: string, line: string, added = {}): Promise<string> {
@@ -89,15 +94,21 @@ describe("NestJS", { timeout }, () => {
     await runToEnd(root, "pnpm dlx @nestjs/cli@11 new nest --skip-install --skip-git -p pnpm");
     const block = readGuide("testing.md").find(({ language }) => language === "json");
     const settings = JSON.parse(block?.code ?? "");
-    const manifest = readJson<{ jest: object; devDependencies: object }>(join(project, "package.json"));
+    const manifest = readJson<{ jest: object; devDependencies: object }>(
+      join(project, "package.json"),
+    );
     const tools = Object.entries(manifest.devDependencies);
-    manifest.devDependencies = Object.fromEntries(tools.filter(([name]) => !/eslint|prettier/.test(name)));
+    manifest.devDependencies = Object.fromEntries(
+      tools.filter(([name]) => !/eslint|prettier/.test(name)),
+    );
     Object.assign(manifest.jest, settings);
     writeFileSync(join(project, "package.json"), JSON.stringify(manifest));
     const e2e = join(project, "test/jest-e2e.json");
     writeFileSync(e2e, JSON.stringify({ ...readJson<object>(e2e), ...settings }));
     const names = ["store", "http", "live", "coordination", "testing"];
-    const loads = names.map((name) => `it("loads ${name}", () => void require("@octopii/${name}"));`);
+    const loads = names.map(
+      (name) => `it("loads ${name}", () => void require("@octopii/${name}"));`,
+    );
     writeFileSync(join(project, "src/load.spec.ts"), loads.join("\n"));
     await install(project, "nestjs.md", [...names, "cli"], "class-validator class-transformer");
   }, timeout);
@@ -138,7 +149,12 @@ describe("NestJS", { timeout }, () => {
 
 it("serves Fastify's routes, and stops with a live query open", { timeout }, async () => {
   const project = join(root, "fastify");
-  await install(project, "frameworks.md", ["store", "http"], "fastify@5 typescript@5 @types/node@20");
+  await install(
+    project,
+    "frameworks.md",
+    ["store", "http"],
+    "fastify@5 typescript@5 @types/node@20",
+  );
   await runToEnd(project, "npx tsc --strict --skipLibCheck --module nodenext server.ts");
   const server = await startServer(project, "server.js");
   const live = await server.get("/stock/tea/live");

@@ -65,7 +65,10 @@ function findResponse(
     // The store adds the key of the other row, which may belong to another user.
     const shown = code === "UNIQUE_VIOLATION" ? { table: data?.table, index: data?.index } : data;
     const body = JSON.stringify({ code, data: shown }, toJsonValue);
-    return new Response(body, { status, headers: { "content-type": "application/json", ...headers } });
+    return new Response(body, {
+      status,
+      headers: { "content-type": "application/json", ...headers },
+    });
   }
   // The message quotes the parsed text, which need not be the request's.
   if (name === "SyntaxError")

@@ -46,7 +46,11 @@ describe("toErrorResponse", () => {
     [new StoreRejection("LOW", [5n, new Set([1])]), 409, { code: "LOW", data: ["5", [1]] }],
     [{ code: "FST_ERR_VALIDATION", statusCode: 400 }, 400, { code: "FST_ERR_VALIDATION" }],
     [{ expose: true, statusCode: 413, message: "Too large." }, 413, { message: "Too large." }],
-    [{ statusCode: 401, message: "The provider refused our key." }, 500, { code: "INTERNAL_ERROR" }],
+    [
+      { statusCode: 401, message: "The provider refused our key." },
+      500,
+      { code: "INTERNAL_ERROR" },
+    ],
     [new Error("a secret"), 500, { code: "INTERNAL_ERROR" }],
   ])("converts error %#", async (error, status, body) => {
     const response = toErrorResponse(error, { NOT_FOUND: 404 });

@@ -212,7 +212,9 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
 
   return Object.freeze({
     validate,
-    encode: markAllocating((value: T) => encodeCbor(value, maxDepth, maxItems, structures, dataClasses)),
+    encode: markAllocating((value: T) =>
+      encodeCbor(value, maxDepth, maxItems, structures, dataClasses),
+    ),
     decode: (bytes: Uint8Array) => {
       if (!trusted) validate(bytes);
       const value = decodeValid(bytes, decoder);

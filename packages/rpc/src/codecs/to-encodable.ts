@@ -65,7 +65,12 @@ const isMapKey = (key: string): boolean => isText(key) && key !== "__proto__";
  * @param maxDepth - The nesting limit for arrays, maps and tags, counted as the decoder counts it.
  * @throws {TypeError} with the path of the first unsupported value and a remedy.
  */
-export function toEncodable(value: unknown, maxDepth: number, select?: SelectStructure, dataClasses = false): unknown {
+export function toEncodable(
+  value: unknown,
+  maxDepth: number,
+  select?: SelectStructure,
+  dataClasses = false,
+): unknown {
   return new Converter(maxDepth, select, dataClasses).convert(value, 0);
 }
 

@@ -27,7 +27,8 @@ export function encodeValue(
 }
 
 /** Like {@link encodeValue}, but also accepts the DTOs that a framework builds from a request. */
-export const encodeInput = (input: unknown): Uint8Array => encodeValue(input, "The input", inputCodec);
+export const encodeInput = (input: unknown): Uint8Array =>
+  encodeValue(input, "The input", inputCodec);
 
 /** Validates and decodes a value. The result shares no memory with `bytes`. */
 export const decodeValue = (bytes: Uint8Array): unknown => plainCodec.decode(bytes);
