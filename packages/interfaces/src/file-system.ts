@@ -149,7 +149,7 @@ export interface FileSystem {
   ): Promise<string[]>;
   /**
    * Renames a file, atomically replacing `to`, or a directory if `to` does not exist. Durable after
-   * `syncDirectory()` on the parents.
+   * `syncDirectory()` on the parents. On Windows, `to` and the files of a directory must be closed.
    */
   rename(from: string, to: string): Promise<void>;
   /**

@@ -1,12 +1,13 @@
 import { mkdtemp, readdir, rm, stat, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { openWalrus } from "../src/index.js";
 import { describeLog, payload } from "./support/model.js";
 
 let directory: string;
 beforeEach(async () => {
-  directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
+  directory = await mkdtemp(join(tmpdir(), "octopii-walrus-"));
 });
 afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
@@ -34,6 +35,15 @@ test("creates, writes, closes, reopens and reads a log in a new directory", asyn
   expect(await describeLog(reopened)).toBe(before);
   expect(reopened.status().recovery).toMatchObject({ clean: true, tornBytes: 0 });
   await reopened.close();
+});
+
+test("reopens a log that crashed before its first append", async () => {
+  await (await openWalrus({ directory })).close();
+  await rm(`${directory}/closed.mark`);
+  const log = await openWalrus({ directory });
+  await log.append("a", payload("1"));
+  expect(log.count("a")).toBe(1);
+  await log.close();
 });
 
 test("rejects a truncated closed log, leaving its files unchanged and no lock", async () => {

@@ -54,6 +54,8 @@ export async function recoverTail(
       await writeAndSync(fileSystem, path + temporarySuffix, "create", (copy) =>
         copyBytes(file, copy, path, 0, end),
       );
+      // Windows cannot replace an open file.
+      await file.close();
       await fileSystem.rename(path + temporarySuffix, path);
     } else {
       // Truncate even if the file appears to end here: the fsync of an earlier truncation may have

@@ -108,6 +108,7 @@ export class CrashDisk implements FileSystem {
   readonly #names = new Map<string, Inode>();
   readonly #durableNames = new Map<string, Inode>();
   #pending: Pending[] = [];
+  readonly #handles = new Set<{ readonly inode: Inode }>();
   #locked = false;
   #confirmed = false;
   readonly #pieces: number;
@@ -248,9 +249,11 @@ export class CrashDisk implements FileSystem {
   }
 
   #file(inode: Inode, path: string, options: OpenOptions): File {
-    let open = true;
+    const handle = { inode };
+    this.#handles.add(handle);
     const check = (writing: boolean): void => {
-      if (!open || (writing && options.mode === "read")) throw osError("EBADF", path);
+      if (!this.#handles.has(handle) || (writing && options.mode === "read"))
+        throw osError("EBADF", path);
     };
     return {
       write: async (buffers, position) => {
@@ -291,7 +294,7 @@ export class CrashDisk implements FileSystem {
         return inode.current.length;
       },
       close: async () => {
-        open = false;
+        this.#handles.delete(handle);
       },
     };
   }
@@ -353,6 +356,9 @@ export class CrashDisk implements FileSystem {
   async rename(from: string, to: string): Promise<void> {
     this.#checkConfirmed(to);
     const inode = this.#inode(from);
+    // Windows refuses to replace an open file.
+    for (const handle of this.#handles)
+      if (handle.inode === this.#names.get(to)) throw osError("EPERM", to);
     this.#names.delete(from);
     this.#names.set(to, inode);
     this.#pending.push({ kind: "rename", from, to, inode });
