@@ -52,7 +52,8 @@ export class Interruption {
  */
 export function killProcess(signal: NodeJS.Signals): never {
   process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
+  // Windows emits SIGHUP when the console closes, but cannot send it.
+  process.kill(process.pid, process.platform === "win32" ? "SIGKILL" : signal);
   // PID 1, such as the main process of a container, survives a signal to itself, so abort instead.
   process.abort();
 }
