@@ -1272,6 +1272,9 @@ importers:
       '@octopii/common':
         specifier: workspace:*
         version: link:../../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../../internal/system
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -1491,6 +1494,9 @@ importers:
       '@octopii/coordination':
         specifier: workspace:*
         version: link:../../extensions/coordination
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../../internal/system
     linkDirectory: false
     publishDirectory: .cache/package
 

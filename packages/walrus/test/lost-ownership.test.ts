@@ -14,6 +14,9 @@ beforeEach(async () => {
   directory = `${root}/log`;
   segment = `${directory}/0000000000000001.wal`;
 });
+beforeEach(({ skip }) =>
+  skip(process.platform === "win32", "Windows does not let the tests replace or move open files."),
+);
 afterEach(() => rm(root, { recursive: true, force: true }));
 
 const lost = { code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "ESTALE" } };

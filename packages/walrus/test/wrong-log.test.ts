@@ -1,5 +1,6 @@
 import { mkdtemp, readdir, readFile, rm, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createSimulation } from "@octopii/testing";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { openWalrus, prepareWalrus } from "../src/index.js";
@@ -13,7 +14,7 @@ const otherLogId = "00112233445566778899aabbccddeeff";
 let root: string;
 beforeAll(prepareWalrus);
 beforeEach(async () => {
-  root = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
+  root = await mkdtemp(join(tmpdir(), "octopii-walrus-"));
 });
 afterEach(async () => {
   await rm(root, { recursive: true, force: true });
@@ -46,7 +47,7 @@ async function makeLog(directory: string): Promise<string> {
 }
 
 test("keeps its ID and opens with a matching expectedLogId", async () => {
-  const directory = `${root}/log`;
+  const directory = join(root, "log");
   const id = await makeLog(directory);
   expect(id).toMatch(/^[0-9a-f]{32}$/);
   expect((await readFile(`${directory}/${segment}`)).subarray(24, 40).toString("hex")).toBe(id);
@@ -55,11 +56,11 @@ test("keeps its ID and opens with a matching expectedLogId", async () => {
     expect(log.status()).toMatchObject({ logId: id, state: "open" });
     await log.close();
   }
-  expect(await makeLog(`${root}/other`)).not.toBe(id);
+  expect(await makeLog(join(root, "other"))).not.toBe(id);
 });
 
 test("rejects an unexpected log, closed or not, and leaves it unchanged", async () => {
-  const directory = `${root}/log`;
+  const directory = join(root, "log");
   const id = await makeLog(directory);
   await writeFile(`${directory}/0000000000000002.wal.tmp`, "half a segment");
   for (const closed of [true, false]) {
@@ -79,14 +80,14 @@ test("rejects an unexpected log, closed or not, and leaves it unchanged", async 
 });
 
 test("creates neither log nor directory when the expected log is absent", async () => {
-  const foreign = `${root}/foreign`;
+  const foreign = join(root, "foreign");
   await makeLog(foreign);
   await unlink(`${foreign}/${segment}`);
   await unlink(`${foreign}/closed.mark`);
   await writeFile(`${foreign}/${segment}.tmp`, "half a segment");
   await writeFile(`${foreign}/notes.txt`, "not ours");
   const before = await snapshotDirectory(root);
-  for (const directory of [root, foreign, `${root}/missing`, `${root}/missing/deeper`]) {
+  for (const directory of [root, foreign, join(root, "missing"), join(root, "missing/deeper")]) {
     await expect(openWalrus({ directory, expectedLogId: otherLogId })).rejects.toMatchObject(
       wrongLog(directory, otherLogId, null),
     );
@@ -95,7 +96,7 @@ test("creates neither log nor directory when the expected log is absent", async 
 });
 
 test("reports corruption before checking expectedLogId", async () => {
-  const directory = `${root}/log`;
+  const directory = join(root, "log");
   await makeLog(directory);
   await unlink(`${directory}/${segment}`);
   await expect(openWalrus({ directory, expectedLogId: otherLogId })).rejects.toMatchObject({
@@ -106,7 +107,7 @@ test("reports corruption before checking expectedLogId", async () => {
 test.each(["", "abc", otherLogId.toUpperCase(), `${otherLogId}0`, 7 as unknown as string])(
   "rejects %j as a log ID",
   async (expectedLogId) => {
-    const opening = openWalrus({ directory: `${root}/log`, expectedLogId });
+    const opening = openWalrus({ directory: join(root, "log"), expectedLogId });
     await expect(opening).rejects.toMatchObject({
       code: "OCTOPII_INVALID_ARGUMENT",
       message: expect.stringContaining("expectedLogId"),

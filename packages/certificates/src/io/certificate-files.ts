@@ -1,4 +1,4 @@
-import { link, mkdir, open, rm } from "node:fs/promises";
+import { link, mkdir, open } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import {
@@ -12,7 +12,7 @@ import {
   toHex,
 } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { systemClock, systemRandom } from "@octopii/system";
+import { rm, systemClock, systemRandom } from "@octopii/system";
 import {
   type CertificateDependencies,
   createAuthority,

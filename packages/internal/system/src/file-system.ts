@@ -1,15 +1,5 @@
 import { constants } from "node:fs";
-import {
-  link,
-  mkdir,
-  open,
-  readlink,
-  rename,
-  stat,
-  statfs,
-  symlink,
-  unlink,
-} from "node:fs/promises";
+import { link, mkdir, open, readlink, stat, statfs, symlink } from "node:fs/promises";
 import { dirname, resolve, sep } from "node:path";
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
@@ -19,6 +9,7 @@ import { errnoCode } from "./file-system/callbacks.js";
 import { lockDirectory } from "./file-system/directory-lock.js";
 import { openNodeFile } from "./file-system/node-file.js";
 import { readDirectory } from "./file-system/read-directory.js";
+import { rename, retryWhileBusy, unlink } from "./file-system/retry-while-busy.js";
 import { ThreadQuota } from "./file-system/thread-quota.js";
 
 const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
@@ -37,7 +28,8 @@ const realFileSystems = /* @__PURE__ */ shareAcrossCopies(
  * On Linux, `durableWrites` uses `O_DSYNC`, so one thread pool task both writes and syncs. On other
  * platforms each write is followed by an fsync (`F_FULLFSYNC` on macOS).
  *
- * Operations with `mayHang` share half of the thread pool.
+ * Operations with `mayHang` share half of the thread pool. On Windows, an operation that an open
+ * file blocks is retried for about 5 s.
  *
  * `lock()` detects a dead owner by its pid and start time within one pid namespace, and by a Unix
  * socket in the directory between Linux containers. On Linux a terminated worker's lock is free. Up
@@ -58,18 +50,21 @@ export const blockingFileSystem: FileSystem = /* @__PURE__ */ createFileSystem(o
 
 function createFileSystem(openFile: FileSystem["open"]): FileSystem {
   const fileSystem: FileSystem = {
-    open: (path, options) => trackFileOperation(() => openFile(path, options)),
+    open: (path, options) =>
+      trackFileOperation(() => retryWhileBusy(() => openFile(path, options))),
     stat: (path, options) =>
-      options?.mayHang === true
-        ? quota.run(path, () => statPath(path, options?.followLinks))
-        : statPath(path, options?.followLinks),
+      retryWhileBusy(() =>
+        options?.mayHang === true
+          ? quota.run(path, () => statPath(path, options?.followLinks))
+          : statPath(path, options?.followLinks),
+      ),
     getSpace: async (path) => {
       const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
       return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
     },
     readDirectory,
     rename: (from, to) => trackFileOperation(() => rename(from, to)),
-    link: (from, to) => trackFileOperation(() => link(from, to)),
+    link: (from, to) => trackFileOperation(() => retryWhileBusy(() => link(from, to))),
     makeSymbolicLink: (target, path) => trackFileOperation(() => symlink(target, path)),
     readSymbolicLink: async (path) => (await readlink(path)).replaceAll(sep, "/"),
     setAttributes: (path, attributes) =>

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { devNull, tmpdir } from "node:os";
 import type { File } from "@octopii/interfaces";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { skipBytes, takeWritablePrefix } from "../src/file-system/node-file.js";
@@ -81,7 +81,7 @@ describe("files", () => {
   ])("writes more bytes than one %s Node.js write accepts", async (_, { open }) => {
     // The pages are never touched, and /dev/null does not read them, so this uses no memory.
     const long = new Uint8Array(2 ** 31 + 5);
-    const file = await open("/dev/null", { mode: "readWrite" });
+    const file = await open(devNull, { mode: "readWrite" });
     await file.write([long], 0);
     await file.write([bytes("x"), long, long, bytes("y")], 0);
     await file.close();
@@ -166,7 +166,8 @@ describe("directories", () => {
     });
   });
 
-  test("creates directories that other users cannot enter", async () => {
+  test("creates directories that other users cannot enter", async ({ skip }) => {
+    skip(process.platform === "win32", "Windows has no POSIX modes.");
     await fileSystem.makeDirectory(`${directory}/a/b`);
     for (const path of ["a", "a/b"])
       expect((await stat(`${directory}/${path}`)).mode & 0o77).toBe(0);
@@ -175,12 +176,12 @@ describe("directories", () => {
   test("creates parents, lists names in order, and syncs", async () => {
     await fileSystem.makeDirectory(`${directory}/a/b/c`);
     await fileSystem.makeDirectory(`${directory}/a/b/c`);
-    for (const name of ["b", "a", "B", "ä", "10", "9"])
+    for (const name of ["b", "a", "C", "ä", "10", "9"])
       await (await fileSystem.open(`${directory}/a/${name}.x`, { mode: "create" })).close();
     expect(await fileSystem.readDirectory(`${directory}/a`)).toEqual([
       "10.x",
       "9.x",
-      "B.x",
+      "C.x",
       "a.x",
       "b",
       "b.x",
@@ -188,7 +189,7 @@ describe("directories", () => {
     ]);
     await fileSystem.syncDirectory(`${directory}/a`);
     await fileSystem.rename(`${directory}/a/9.x`, `${directory}/a/10.x`);
-    await fileSystem.remove(`${directory}/a/B.x`);
+    await fileSystem.remove(`${directory}/a/C.x`);
     expect(await fileSystem.readDirectory(`${directory}/a`)).toEqual([
       "10.x",
       "a.x",

@@ -1,6 +1,7 @@
 import { once } from "node:events";
-import { lstat, rm } from "node:fs/promises";
+import { lstat } from "node:fs/promises";
 import { connect, type Server } from "node:net";
+import { rm } from "@octopii/system";
 
 /** Listens on a Unix socket or a named pipe. Replaces a socket file that a dead process left. */
 export async function listenOnPath(server: Server, path: string): Promise<void> {

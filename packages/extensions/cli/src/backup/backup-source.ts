@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   type BackupSource,
@@ -8,6 +8,7 @@ import {
   replayBackup,
 } from "@octopii/backup";
 import type { StateMachine } from "@octopii/core";
+import { rmSync } from "@octopii/system";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { withCluster } from "../client/cluster-command.js";
 import { integerParser } from "../command/argument-parsers.js";

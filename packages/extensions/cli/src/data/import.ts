@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
-import { existsSync, rmSync, type Stats, statSync } from "node:fs";
+import { existsSync, type Stats, statSync } from "node:fs";
 import { getErrorMessage } from "@octopii/common";
 import { isStoreError, isStoreRejection } from "@octopii/store";
 import type { ImportRejectionCode, ImportRow, StoreDescription } from "@octopii/store/admin";
-import { systemClock } from "@octopii/system";
+import { rmSync, systemClock } from "@octopii/system";
 import { defaultTimeoutMs, runQuery } from "../client/requests.js";
 import { usageError } from "../command/command.js";
 import { readObject } from "../config/config-file.js";

@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, rmSync, statSync } from "node:fs";
-import { open, rename } from "node:fs/promises";
+import { mkdtempSync, statSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
-import { nodeFileSystem } from "@octopii/system";
+import { nodeFileSystem, rename, rmSync } from "@octopii/system";
 import { usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
 import { CliError } from "../errors.js";

@@ -1,7 +1,8 @@
 import { hash, randomUUID } from "node:crypto";
-import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
+import { closeSync, openSync, readSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { unlinkSync } from "@octopii/system";
 
 const digestBytes = 16;
 /** A slot holds a digest and a value. The value 0 marks an empty slot. */

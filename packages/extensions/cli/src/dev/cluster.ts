@@ -1,4 +1,4 @@
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
@@ -18,7 +18,7 @@ import {
 import type { Client, Member } from "@octopii/core";
 import type { HttpServer } from "@octopii/http";
 import type { FileLock } from "@octopii/interfaces";
-import { nodeFileSystem } from "@octopii/system";
+import { nodeFileSystem, rmSync } from "@octopii/system";
 import type { CoordinationClient } from "../client/coordination-client.js";
 import {
   type ClientConfig,

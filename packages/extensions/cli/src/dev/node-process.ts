@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, fstatSync, openSync, readSync, renameSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
+import { renameSync } from "@octopii/system";
 import { CliError } from "../errors.js";
 import { makePrivateDirectory } from "../files/files.js";
 import type { NodePaths } from "./layout.js";

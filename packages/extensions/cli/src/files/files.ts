@@ -7,13 +7,12 @@ import {
   mkdirSync,
   openSync,
   readFileSync,
-  renameSync,
-  rmSync,
   type Stats,
   statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
+import { renameSync, rmSync } from "@octopii/system";
 import { giveOpenFileToDirectoryOwner, isRoot } from "./ownership.js";
 
 /**

@@ -4,14 +4,13 @@ import {
   mkdirSync,
   openSync,
   readSync,
-  rmSync,
   statSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
-import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { trackFileOperation } from "@octopii/common";
+import { rm, rmSync } from "@octopii/system";
 
 /** After this many runs in a row that did not close the database, a start reads all its rows. */
 const runsBeforeCheck = 3;

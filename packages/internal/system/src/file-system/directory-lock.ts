@@ -1,15 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { constants, readFileSync, unlinkSync } from "node:fs";
-import {
-  copyFile,
-  link,
-  open,
-  readdir,
-  readFile,
-  realpath,
-  rename,
-  unlink,
-} from "node:fs/promises";
+import { constants, readFileSync } from "node:fs";
+import { copyFile, link, open, readdir, readFile, realpath } from "node:fs/promises";
 import { dirname } from "node:path";
 import { shareAcrossCopies, stopFileOperations, trackFileOperation } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
@@ -25,6 +16,7 @@ import {
   ownLocation,
 } from "./owner-state.js";
 import { OwnershipCheck } from "./ownership-check.js";
+import { rename, retryWhileBusy, unlink, unlinkSync } from "./retry-while-busy.js";
 
 /*
  * Locking protocol. A process holds the directory by creating a claim file at `lock`. If a dead
@@ -145,7 +137,7 @@ async function getBlankState(
 ): Promise<OwnerState> {
   if (!(await ownLocation(directory)).isLocal) return "unknown";
   // The handle ensures that the last check reads the file that existed before the search.
-  const file = await open(path, "r").catch(ignoreMissing);
+  const file = await retryWhileBusy(() => open(path, "r")).catch(ignoreMissing);
   if (!file) return "unknown";
   try {
     for (const name of await readdir(directory)) {
@@ -207,7 +199,7 @@ async function publish(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to).catch((error: unknown) => {
       if (!noLinkCodes.has(errnoCode(error))) throw error;
-      return copyFile(from, to, constants.COPYFILE_EXCL);
+      return retryWhileBusy(() => copyFile(from, to, constants.COPYFILE_EXCL));
     });
     return true;
   } catch (error) {
@@ -444,7 +436,7 @@ function isOwner(value: unknown): value is Owner {
 async function readOwner(directory: string, path: string): Promise<Owner | "blank" | null> {
   let text: string;
   try {
-    text = await readFile(path, "utf8");
+    text = await retryWhileBusy(() => readFile(path, "utf8"));
   } catch (error) {
     ignoreMissing(error);
     return null;

@@ -2,13 +2,14 @@
  * The program of a `FileThread`. It runs `runSteps()`, as the simulator does, on blocking calls.
  * `test/file-job.test.ts` bundles it into `file-thread-source.ts`.
  */
-import { fsync, lstatSync, openSync, renameSync, statSync } from "node:fs";
+import { fsync, lstatSync, openSync, statSync } from "node:fs";
 import { parentPort } from "node:worker_threads";
 import { toFileStats } from "./attributes.js";
 import { BlockingFile } from "./blocking-file.js";
 import { callAsync, createSystemError } from "./callbacks.js";
 import { runSteps, type StepFileSystem } from "./file-steps.js";
 import { accessFlags } from "./node-file.js";
+import { renameSync } from "./retry-while-busy.js";
 
 /** A job for the thread. JSON is faster than a structured clone for many small objects. */
 export interface ThreadRequest {

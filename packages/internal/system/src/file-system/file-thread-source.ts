@@ -3,7 +3,7 @@
  * string, so that an application's bundler can neither omit nor rewrite it.
  */
 export const fileThreadSource = `"use strict";
-const { fsync: fsync2, lstatSync, openSync: openSync2, renameSync, statSync } = process.getBuiltinModule("node:fs");
+const { fsync: fsync2, lstatSync, openSync: openSync2, statSync } = process.getBuiltinModule("node:fs");
 const { parentPort } = process.getBuiltinModule("node:worker_threads");
 const { setTimeout: sleep } = process.getBuiltinModule("node:timers/promises");
 function callAsync(call) {
@@ -247,6 +247,30 @@ async function runOnFile(file, step, content, result) {
     });
   else if ((await file.stat()).version !== step[1])
     throw createSystemError("ECHANGED", "the file has changed");
+}
+const { renameSync: nodeRenameSync, rmSync: nodeRmSync, unlinkSync: nodeUnlinkSync } = process.getBuiltinModule("node:fs");
+var maxRetries = 56;
+var maxDelayMs = 100;
+function getRetryDelayMs(error, retries) {
+  const isBusy = /^E(PERM|BUSY|ACCES|NOTEMPTY)$/.test(errnoCode(error) ?? "");
+  if (process.platform !== "win32" || !isBusy) throw error;
+  if (retries < maxRetries) return Math.min(2 ** retries, maxDelayMs);
+  if (error instanceof Error)
+    error.message += " (close the programs that have it open, and check its permissions)";
+  throw error;
+}
+function retryWhileBusySync(operation) {
+  for (let retries = 0; ; retries++) {
+    try {
+      return operation();
+    } catch (error) {
+      const delayMs = getRetryDelayMs(error, retries);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
+    }
+  }
+}
+function renameSync(from, to) {
+  retryWhileBusySync(() => nodeRenameSync(from, to));
 }
 var progressIntervalMs = 20;
 var slowCallMs = 0.5;

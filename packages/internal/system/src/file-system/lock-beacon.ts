@@ -11,9 +11,10 @@
  */
 import { once } from "node:events";
 import { closeSync, constants, existsSync, openSync } from "node:fs";
-import { chmod, lstat, open, rename, unlink } from "node:fs/promises";
+import { chmod, lstat, open } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { errnoCode } from "./callbacks.js";
+import { rename, unlink } from "./retry-while-busy.js";
 import { withShortPath } from "./short-path.js";
 
 /** The start of a beacon's file name. The nonce of its claim follows. */

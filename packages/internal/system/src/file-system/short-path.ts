@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, open, rm, symlink } from "node:fs/promises";
+import { mkdtemp, open, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname } from "node:path";
+import { rm } from "./retry-while-busy.js";
 
 /** The smallest limit of any platform. Node.js 20 silently truncates a longer path. */
 const maxSocketPathBytes = 103;

@@ -1,10 +1,11 @@
 import { createHook } from "node:async_hooks";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { getErrorCode } from "@octopii/common";
+import { rmSync } from "@octopii/system";
 
 /** The contents of a directory by relative path. Null stands for a subdirectory. */
 export type Files = ReadonlyMap<string, Uint8Array | null>;

@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
-import { chmod, readdir, rm } from "node:fs/promises";
+import { chmod, readdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { createTransport } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { Transport, TransportDependencies } from "@octopii/interfaces";
-import { withShortPath } from "@octopii/system";
+import { rm, withShortPath } from "@octopii/system";
 import { socketName, writeOwnerFile } from "../../remote/client/io/owner-file.js";
 import type { RunCredentials } from "../issue-run-credentials.js";
 

@@ -1,7 +1,8 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { getErrorCode } from "@octopii/common";
+import { rmSync } from "@octopii/system";
 
 let directory: string | undefined;
 

@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { readdir, readFile, rename, rm, stat, utimes, writeFile } from "node:fs/promises";
+import { readdir, readFile, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ifMissing, trackFileOperation } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
-import { isDirectoryLocked, nodeFileSystem } from "@octopii/system";
+import { isDirectoryLocked, nodeFileSystem, rename, rm } from "@octopii/system";
 import type { Server } from "../rank.js";
 
 const entryPattern = /^([\w-]+)\.(\d+)\.(\d+)\.(\d+)\.(ok|failed)$/;

@@ -1,4 +1,4 @@
-import { readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readFile, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { getErrorMessage, trackFileOperation } from "@octopii/common";
 import { createTransport } from "@octopii/core/client";
@@ -8,7 +8,7 @@ import type {
   Transport,
   TransportDependencies,
 } from "@octopii/interfaces";
-import { withShortPath } from "@octopii/system";
+import { rename, rm, withShortPath } from "@octopii/system";
 
 /** How to attach to the node that last started on a data directory. It may have stopped since. */
 export interface OwnerFile {

@@ -1,0 +1,107 @@
+/*
+ * Windows refuses to replace a file that any process has open, even for a stat(). Virus scanners
+ * and indexers also block renaming, removing and opening, and a removed file can keep its name
+ * until its last handle closes. These refusals are brief, but one of them would stop a node. The
+ * packages therefore use these functions instead of those of `node:fs`, which biome.json enforces.
+ *
+ * A retry cannot help a caller that holds the handle itself. Close a file before replacing it.
+ */
+import {
+  renameSync as nodeRenameSync,
+  rmSync as nodeRmSync,
+  unlinkSync as nodeUnlinkSync,
+  type RmOptions,
+} from "node:fs";
+import {
+  chmod,
+  lstat,
+  rename as nodeRename,
+  rm as nodeRm,
+  unlink as nodeUnlink,
+} from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { errnoCode } from "./callbacks.js";
+
+/** About 5 s in total. A missing permission has the same codes, and is reported that much later. */
+const maxRetries = 56;
+const maxDelayMs = 100;
+
+/** Returns the delay before the next attempt, or throws `error` if there is to be none. */
+function getRetryDelayMs(error: unknown, retries: number): number {
+  const isBusy = /^E(PERM|BUSY|ACCES|NOTEMPTY)$/.test(errnoCode(error) ?? "");
+  if (process.platform !== "win32" || !isBusy) throw error;
+  if (retries < maxRetries) return Math.min(2 ** retries, maxDelayMs);
+  if (error instanceof Error)
+    error.message += " (close the programs that have it open, and check its permissions)";
+  throw error;
+}
+
+/** Runs a file operation. On Windows, repeats it while an open handle may be blocking it. */
+export function retryWhileBusy<Value>(
+  operation: () => Promise<Value>,
+  retries = 0,
+): Promise<Value> {
+  if (process.platform !== "win32") return operation();
+  return operation().catch(async (error: unknown) => {
+    await sleep(getRetryDelayMs(error, retries));
+    return retryWhileBusy(operation, retries + 1);
+  });
+}
+
+function retryWhileBusySync(operation: () => void): void {
+  for (let retries = 0; ; retries++) {
+    try {
+      return operation();
+    } catch (error) {
+      const delayMs = getRetryDelayMs(error, retries);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
+    }
+  }
+}
+
+/** Node's `rename`, with retries. Replaces a read-only file on Windows too. */
+export function rename(from: string, to: string): Promise<void> {
+  if (process.platform !== "win32") return nodeRename(from, to);
+  return retryWhileBusy(() =>
+    nodeRename(from, to).catch((error: unknown) => replaceReadOnlyFile(from, to, error)),
+  );
+}
+
+/** Rethrows `refusal` unless `to` is a read-only file. The file stays read-only if this fails. */
+async function replaceReadOnlyFile(from: string, to: string, refusal: unknown): Promise<void> {
+  if (errnoCode(refusal) !== "EPERM") throw refusal;
+  const stats = await lstat(to).catch(() => null);
+  if (stats === null || !stats.isFile() || (stats.mode & 0o200) !== 0) throw refusal;
+  await chmod(to, stats.mode | 0o200);
+  try {
+    await nodeRename(from, to);
+  } catch (error) {
+    await chmod(to, stats.mode);
+    throw error;
+  }
+}
+
+/** Node's `renameSync`, with retries that block the thread. */
+export function renameSync(from: string, to: string): void {
+  retryWhileBusySync(() => nodeRenameSync(from, to));
+}
+
+/** Node's `unlink`, with retries. */
+export function unlink(path: string): Promise<void> {
+  return retryWhileBusy(() => nodeUnlink(path));
+}
+
+/** Node's `rm`, with retries. */
+export function rm(path: string, options?: RmOptions): Promise<void> {
+  return retryWhileBusy(() => nodeRm(path, options));
+}
+
+/** Node's `rmSync`, with retries that block the thread. */
+export function rmSync(path: string, options?: RmOptions): void {
+  retryWhileBusySync(() => nodeRmSync(path, options));
+}
+
+/** Node's `unlinkSync`, with retries that block the thread. */
+export function unlinkSync(path: string): void {
+  retryWhileBusySync(() => nodeUnlinkSync(path));
+}
