@@ -98,6 +98,7 @@ function listLongParts(directory: string): Part[] {
     { ...createVitestPart(directory, "tests", longTests), env: { OCTOPII_TEST_LONG: "1" } },
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
+    createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
     { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
