@@ -42,4 +42,4 @@ jobs:
           node-version: "24"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
-      - run: npx -y pnpm@12 test:long build etcd-api without-quic frameworks
+      - run: npx -y pnpm@12 test:long build etcd-api without-quic frameworks windows

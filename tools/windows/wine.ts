@@ -1,8 +1,8 @@
 /** Runs Windows' Node.js under Wine, in a copy of the built packages. */
-import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
-import { open, readFile } from "node:fs/promises";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { open, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { parse } from "yaml";
 import { findProgram } from "../shared/find-program.js";
