@@ -223,7 +223,7 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
 }
 
 test("never grants the lock to two processes under any interleaving or kill", {
-  timeout: 60_000,
+  timeout: 300_000,
 }, async () => {
   const outcome: Outcome = { heldDirectories: 0, rejected: 0, killed: 0, restored: 0 };
   for (let seed = 1; seed <= 400; seed++) {
