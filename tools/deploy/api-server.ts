@@ -16,13 +16,14 @@ interface ApiResponse {
 
 /** A kube-apiserver on loopback. It has no controllers and no nodes. */
 export interface ApiServer {
+  /** The path of an administrator's kubeconfig file. */
+  readonly kubeconfig: string;
   /** The options with which kubectl reaches this server, and reads no settings of the user. */
   readonly kubectlArguments: readonly string[];
   /** Resolves once the server is ready. Rejects with its log if it exits or takes 150 s. */
   waitUntilReady(): Promise<void>;
   post(path: string, resource: unknown): Promise<ApiResponse>;
-  /** Sends a strategic merge patch, as `kubectl patch` does. */
-  patch(path: string, patch: unknown): Promise<ApiResponse>;
+  get(path: string): Promise<ApiResponse>;
   close(): Promise<void>;
 }
 
@@ -37,6 +38,8 @@ export async function startApiServer(
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   writeFileSync(join(directory, "account.key"), privateKey.export({ type: "sec1", format: "pem" }));
   writeFileSync(join(directory, "tokens.csv"), `${token},admin,admin,system:masters\n`);
+  const kubeconfig = join(directory, "kubeconfig");
+  writeFileSync(kubeconfig, formatKubeconfig(port, token));
   let log = "";
   const children = [
     ...(programs.etcd === undefined ? [] : [[programs.etcd, ...etcdArguments]]),
@@ -50,10 +53,9 @@ export async function startApiServer(
     return child;
   });
   const send = async (method: string, path: string, resource?: unknown): Promise<ApiResponse> => {
-    const type = `application/${method === "PATCH" ? "strategic-merge-patch+json" : "json"}`;
     const outgoing = request(`https://127.0.0.1:${port}${path}`, {
       method,
-      headers: { authorization: `Bearer ${token}`, "content-type": type },
+      headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
       ca: readFileSync(join(directory, "apiserver.crt")),
       agent: false,
     });
@@ -62,13 +64,8 @@ export async function startApiServer(
     return { status, warning: headers.warning, body: await text(response) };
   };
   return {
-    kubectlArguments: [
-      "--kubeconfig=/dev/null",
-      `--cache-dir=${join(directory, "kubectl")}`,
-      `--server=https://127.0.0.1:${port}`,
-      `--certificate-authority=${join(directory, "apiserver.crt")}`,
-      `--token=${token}`,
-    ],
+    kubeconfig,
+    kubectlArguments: [`--kubeconfig=${kubeconfig}`, `--cache-dir=${join(directory, "kubectl")}`],
     async waitUntilReady() {
       const end = performance.now() + 150_000;
       while ((await send("GET", "/readyz").catch(() => null))?.status !== 200) {
@@ -78,7 +75,7 @@ export async function startApiServer(
       }
     },
     post: (path, resource) => send("POST", path, resource),
-    patch: (path, patch) => send("PATCH", path, patch),
+    get: (path) => send("GET", path),
     async close() {
       const running = children.filter(isRunning);
       for (const child of running) child.kill("SIGKILL");
@@ -86,6 +83,16 @@ export async function startApiServer(
     },
   };
 }
+
+const formatKubeconfig = (port: number, token: string): string => `apiVersion: v1
+kind: Config
+current-context: test
+contexts: [{ name: test, context: { cluster: test, user: admin } }]
+users: [{ name: admin, user: { token: "${token}" } }]
+clusters:
+  - name: test
+    cluster: { server: "https://127.0.0.1:${port}", certificate-authority: apiserver.crt }
+`;
 
 // etcd requires the form HOST:PORT even for the file name of a Unix socket.
 const etcdUrl = "unix://etcd:0";
@@ -98,6 +105,7 @@ const apiServerArguments = [
   "--bind-address=127.0.0.1",
   "--advertise-address=127.0.0.1",
   "--endpoint-reconciler-type=none",
+  "--kubelet-preferred-address-types=InternalIP",
   "--cert-dir=.",
   "--token-auth-file=tokens.csv",
   "--service-cluster-ip-range=10.96.0.0/24",

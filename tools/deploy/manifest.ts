@@ -1,6 +1,7 @@
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
+import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
 
 export const deployDirectory: string = join(repositoryRoot, "deploy");
@@ -10,7 +11,6 @@ export interface Probe {
 }
 
 export interface Container {
-  readonly args: readonly string[];
   readonly env: readonly {
     readonly name: string;
     readonly value?: string;
@@ -34,35 +34,39 @@ export interface PodSpec {
   readonly containers: readonly [Container];
   readonly volumes: readonly {
     readonly name: string;
-    readonly secret: SecretVolume;
+    readonly emptyDir?: object;
+    readonly secret?: SecretVolume;
   }[];
 }
 
-interface Resource<Spec = unknown> {
+export interface Resource<Spec = unknown> {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: { readonly name: string };
   readonly spec: Spec;
 }
 
-/** Parses a file in deploy/kubernetes. */
-export function readResources(file: string): Resource[] {
-  const text = readFileSync(join(deployDirectory, "kubernetes", file), "utf8");
-  return parseAllDocuments(text).map((document) => document.toJS());
+/** The resources of a release. The types list only the fields that the tests read. */
+export interface Manifest {
+  /** The headless service. */
+  readonly Service: Resource<{ readonly publishNotReadyAddresses?: boolean }>;
+  readonly StatefulSet: Resource<{
+    readonly serviceName: string;
+    readonly replicas: number;
+    readonly podManagementPolicy?: string;
+    readonly template: { readonly metadata: { readonly labels: unknown }; readonly spec: PodSpec };
+  }>;
+  readonly [kind: string]: Resource;
 }
 
-const findResource = <Spec>(kind: string): Resource<Spec> =>
-  readResources("octopii.yaml").find((resource) => resource.kind === kind) as Resource<Spec>;
-
-// The types list only the fields that the tests read.
-export const service = findResource<{
-  readonly publishNotReadyAddresses?: boolean;
-  readonly selector: unknown;
-}>("Service");
-export const disruptionBudget = findResource<unknown>("PodDisruptionBudget");
-export const statefulSet = findResource<{
-  readonly serviceName: string;
-  readonly replicas: number;
-  readonly podManagementPolicy?: string;
-  readonly template: { readonly metadata: { readonly labels: unknown }; readonly spec: PodSpec };
-}>("StatefulSet");
+/**
+ * Renders the chart in the namespace `shop`, and returns the first resource of each kind.
+ * @throws with Helm's message if the chart refuses the values.
+ */
+export function renderChart(release: string, values: object): Manifest {
+  const args = ["template", release, join(deployDirectory, "chart"), "-n=shop", "--values=-"];
+  const options = { input: JSON.stringify(values), encoding: "utf8", stdio: "pipe" } as const;
+  const text = execFileSync(findProgram("helm") ?? "helm", args, options);
+  const resources = parseAllDocuments(text).map((document) => document.toJS());
+  return Object.fromEntries(resources.toReversed().map((resource) => [resource.kind, resource]));
+}

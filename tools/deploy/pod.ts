@@ -12,7 +12,13 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
-import { type Probe, type SecretVolume, statefulSet } from "./manifest.js";
+import { type Probe, renderChart, type SecretVolume } from "./manifest.js";
+
+export const { Service: service, StatefulSet: statefulSet } = renderChart("octopii", {
+  image: "octopii",
+  cluster: "shop",
+  certificates: { secretName: "octopii-tls" },
+});
 
 const namespace = "shop";
 const { spec } = statefulSet.spec.template;
@@ -51,12 +57,12 @@ export function runCommands(...commands: readonly string[]): void {
 /**
  * Starts a pod on the bridge `hub`.
  * @param host - The last number of its IP address.
- * @param args - The arguments of `octopii`. Default: those in the manifest.
+ * @param args - The arguments of `octopii`. Default: those of the image.
  */
 export async function startPod(
   name: string,
   host: number,
-  args: readonly string[] = container.args,
+  args: readonly string[] = ["node"],
 ): Promise<Pod> {
   const ip = `10.0.0.${host}`;
   const { runAsUser, runAsGroup } = spec.securityContext;
@@ -107,10 +113,7 @@ async function sendProbe(ip: string, { httpGet }: Probe): Promise<boolean> {
 
 /** Returns the container's `NAME=VALUE` pairs, with field references and `$(NAME)` expanded. */
 function listVariables(podName: string): string[] {
-  const fields: Record<string, string> = {
-    "metadata.name": podName,
-    "metadata.namespace": namespace,
-  };
+  const fields: Record<string, string> = { "metadata.name": podName };
   const values = new Map<string, string | undefined>();
   for (const { name, value, valueFrom } of container.env) {
     const expanded = value?.replace(/\$\((\w+)\)/g, (match, other) => values.get(other) ?? match);
@@ -132,7 +135,8 @@ function createRoot(name: string, ip: string): string {
     ["ro", "/checkout/packages", join(repositoryRoot, "packages")],
     ["ro", "/checkout/node_modules", join(repositoryRoot, "node_modules")],
     ...container.volumeMounts.map(({ name: volumeName, mountPath }) => {
-      const secret = spec.volumes.find((volume) => volume.name === volumeName)?.secret;
+      const { secret, emptyDir } = spec.volumes.find((one) => one.name === volumeName) ?? {};
+      if (emptyDir !== undefined) return ["rw", mountPath, claimVolume(`${ip}-${volumeName}`)];
       return secret === undefined
         ? ["rw", mountPath, claimVolume(name)]
         : ["ro", mountPath, projectSecret(secret, `${root}-${volumeName}`)];

@@ -1,15 +1,15 @@
 /**
- * Rehearses the life of the StatefulSet in deploy/kubernetes, and prints one line per step.
+ * Rehearses the life of the chart's StatefulSet without a kubelet, and prints one line per step.
  * test/rehearsal.root.test.ts runs it in new namespaces, as `rehearse.ts DIRECTORY DNSMASQ`.
  */
 import { deepStrictEqual, strictEqual } from "node:assert";
-import { chownSync, cpSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { chownSync, cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { run } from "../../packages/extensions/cli/src/index.js";
-import { deployDirectory, statefulSet } from "./manifest.js";
-import { Replicas, waitFor } from "./replicas.js";
+import { statefulSet } from "./pod.js";
+import { Replicas } from "./replicas.js";
+import { waitFor } from "./wait-for.js";
 
 const [directory = "", dnsmasq = ""] = process.argv.slice(2);
 if (process.pid !== 1) throw new Error("Run tools/deploy/test/rehearsal.root.test.ts instead.");
@@ -35,8 +35,10 @@ await octopii("certs init --cluster shop --authority shop-ca");
 await octopii("certs issue --authority shop-ca --nodes 5 --out octopii-tls");
 await octopii("certs issue --authority shop-ca --client admin --role admin");
 cpSync("shop-ca/authority.pem", "authority.pem");
-cpSync(join(deployDirectory, "client.json"), "client.json");
 const initial = Array.from({ length: statefulSet.spec.replicas }, (_, ordinal) => ordinal);
+const addresses = initial.map((ordinal) => `octopii-${ordinal}.octopii:7001`);
+const files = { certificate: "admin.pem", privateKey: "admin.key", authorities: "authority.pem" };
+writeFileSync("client.json", JSON.stringify({ cluster: "shop", addresses, ...files }));
 const { runAsUser, runAsGroup } = statefulSet.spec.template.spec.securityContext;
 
 const keys: string[] = [];

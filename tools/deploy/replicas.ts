@@ -2,18 +2,17 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { renameSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { service, statefulSet } from "./manifest.js";
-import { domain, gateway, type Pod, resolvConf, runCommands, startPod } from "./pod.js";
-
-/** Polls until `condition` holds. The deadline is generous, because the machine may be busy. */
-export async function waitFor(what: string, condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 90_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`Timed out waiting for ${what}.`);
-    await sleep(100);
-  }
-}
+import {
+  domain,
+  gateway,
+  type Pod,
+  resolvConf,
+  runCommands,
+  service,
+  startPod,
+  statefulSet,
+} from "./pod.js";
+import { waitFor } from "./wait-for.js";
 
 /**
  * Stands in for the StatefulSet controller, the pod network and the cluster's DNS. Create it only

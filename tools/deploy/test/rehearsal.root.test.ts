@@ -16,6 +16,7 @@ it("keeps the data of the StatefulSet through restarts, scaling, a restore and a
 }, async ({ skip }) => {
   const dnsmasq =
     findProgram("dnsmasq") ?? skip("dnsmasq is not installed. Run .ci/install-tools.");
+  skip(findProgram("helm") === null, "helm is not installed. Run .ci/install-tools.");
   const env = { ...process.env, PATH: `${process.env.PATH}:${dirname(dnsmasq)}:/usr/sbin:/sbin` };
   const links = "ip link add name hub type bridge && ip link add name a type veth peer name b";
   const probe = spawnSync("unshare", [...isolate, "sh", "-c", links], { env, encoding: "utf8" });

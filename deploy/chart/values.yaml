@@ -1,0 +1,85 @@
+# "Run on Kubernetes" in docs/operations.md shows how to use this chart. The release "shop" has the
+# pods shop-0, shop-1 and so on, which clients reach at shop-0.shop.NAMESPACE.svc:7001.
+
+# Required. The image of deploy/Dockerfile or of your application, with its tag. The pods run its
+# default command as user 1000, and can write only to /var/lib/octopii and /tmp.
+image: ""
+# The names of the Secrets for the image's registry.
+imagePullSecrets: []
+
+# The name of the cluster, as in its secret or certificates. Default: the name of the release.
+cluster: ""
+
+# Set either secretName or certificates.secretName. The chart never creates or changes a Secret.
+# The name of a Secret whose key "secret" holds the output of "octopii certs secret".
+secretName: ""
+certificates:
+  # The name of a Secret with the files of "octopii certs issue --nodes N".
+  secretName: ""
+  # The name of a Secret with admin.pem, admin.key and authority.pem. Adds the Deployment
+  # RELEASE-admin, in which to run the CLI.
+  adminSecretName: ""
+
+# 1, 3, 5 or 7. To change it, follow "Scale a release" in docs/operations.md.
+replicas: 3
+
+application:
+  # The port of your application, or 0 for none. Sets PORT, and adds the Service RELEASE-app, which
+  # forwards port 80 to the ready pods.
+  port: 0
+  # Where it serves the handler of @octopii/http on that port.
+  readinessPath: /ops/readyz
+  metricsPath: /ops/metrics
+  # Such as /ops/livez. Default: a pod is live while its port accepts connections.
+  livenessPath: ""
+
+# The volume of each replica, which outlives the release. An upgrade cannot change these.
+storage:
+  size: 10Gi
+  # Default: the default storage class.
+  className: ""
+
+resources:
+  requests: { cpu: 500m, memory: 1Gi }
+
+# A continuous backup. Set either destination or claimName, and give each release its own.
+backup:
+  # A URL such as s3://my-bucket/shop?region=eu-west-1. Supply the credentials with envFrom or
+  # serviceAccountName.
+  destination: ""
+  # The name of a ReadWriteMany PersistentVolumeClaim, which the pods mount at /mnt/backups.
+  claimName: ""
+  # The age key that encrypts the backup.
+  publicKey: ""
+
+# Resources for the Prometheus Operator.
+monitoring:
+  # Adds a PodMonitor.
+  enabled: false
+  # Adds a PrometheusRule: --set-file monitoring.rules=deploy/prometheus/alerts.yml
+  # Those rules cover all clusters, so set this in one release only.
+  rules: ""
+  # The labels by which your Prometheus selects both.
+  labels: {}
+
+# Runs the pods without a node, for "Restore or recover replicas" in docs/operations.md.
+maintenance: false
+
+# More variables, such as { OCTOPII_MAX_DATA_BYTES: 1000000000 }.
+env: {}
+# More sources of variables, such as [{ secretRef: { name: aws } }].
+envFrom: []
+
+# These have the same meaning as in a pod.
+podAnnotations: {}
+serviceAccountName: ""
+nodeSelector: {}
+tolerations: []
+# Default: prefer a different machine for each replica.
+affinity: {}
+# More volumes, such as the certificates of a client of another cluster.
+volumes: []
+volumeMounts: []
+
+# The DNS domain of the Kubernetes cluster. It is part of the members' addresses.
+clusterDomain: cluster.local

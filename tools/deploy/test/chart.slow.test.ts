@@ -1,0 +1,172 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { parse } from "yaml";
+import { findProgram } from "../../shared/find-program.js";
+import { type ApiServer, startApiServer } from "../api-server.js";
+import { deployDirectory, renderChart } from "../manifest.js";
+import { createShell, type Shell } from "../shell.js";
+
+const required = { image: "octopii", secretName: "shop" };
+const render = (values: object) => renderChart("shop", { ...required, ...values });
+
+/** Skips the tests of the current suite if a program is missing. Returns whether they run. */
+function requirePrograms(...names: string[]): boolean {
+  const missing = names.find((name) => findProgram(name) === null);
+  beforeEach(({ skip }) => {
+    skip(missing !== undefined, `${missing} is not installed. Run .ci/install-tools.`);
+  });
+  return missing === undefined;
+}
+
+describe("the rendered chart", () => {
+  requirePrograms("helm");
+
+  it("selects only the pods of its release, and has no Secret", () => {
+    const rules = readFileSync(join(deployDirectory, "prometheus/alerts.yml"), "utf8");
+    const manifest = render({ monitoring: { enabled: true, rules } });
+    const matchLabels = manifest.StatefulSet.spec.template.metadata.labels;
+    expect(matchLabels).toMatchObject({ "app.kubernetes.io/instance": "shop" });
+    expect(manifest).toMatchObject({
+      StatefulSet: { spec: { serviceName: "shop" } },
+      Service: { metadata: { name: "shop" }, spec: { clusterIP: "None", selector: matchLabels } },
+      PodDisruptionBudget: { spec: { maxUnavailable: 1, selector: { matchLabels } } },
+      PodMonitor: { spec: { selector: { matchLabels } } },
+      PrometheusRule: { spec: parse(rules) },
+    });
+    expect(manifest).not.toHaveProperty("Secret");
+  });
+
+  it("configures, probes and scrapes an application", () => {
+    const { StatefulSet, PodMonitor } = render({
+      application: { port: 3000 },
+      monitoring: { enabled: true },
+      backup: { destination: "s3://a/b?region=c&endpoint=d", publicKey: "age1a\nage1b" },
+      env: { OCTOPII_MAX_DATA_BYTES: 1e9 },
+    });
+    const [{ env, ports, readinessProbe }] = StatefulSet.spec.template.spec.containers;
+    expect(Object.fromEntries(env.map(({ name, value }) => [name, value]))).toMatchObject({
+      PORT: "3000",
+      OCTOPII_BACKUP: "s3://a/b?region=c&endpoint=d",
+      OCTOPII_BACKUP_PUBLIC_KEY: "age1a\nage1b",
+      OCTOPII_MAX_DATA_BYTES: "1000000000",
+    });
+    expect(ports).toContainEqual({ name: "http", containerPort: 3000, protocol: "TCP" });
+    expect(readinessProbe.httpGet).toEqual({ path: "/ops/readyz", port: "http" });
+    expect(PodMonitor?.spec).toMatchObject({ podMetricsEndpoints: [{ path: "/ops/metrics" }] });
+  });
+
+  it.each([
+    [{ image: "" }, "--reuse-values"],
+    [{ secretName: "" }, "exactly one"],
+    [{ certificates: { secretName: "tls" } }, "exactly one"],
+    [{ replicas: 2 }, "replicas"],
+    [{ replicaCount: 5 }, "replicaCount"],
+    [{ backup: { destination: "/tmp/backups" } }, "destination"],
+    [{ backup: { destination: "s3://a", claimName: "b" } }, "both set"],
+    [{ backup: { publicKey: "age1a" } }, "no backup"],
+    [{ env: { OCTOPII_DISCOVERY_SIZE: 1 } }, "env.OCTOPII_DISCOVERY_SIZE"],
+    [{ env: { OCTOPII_DIRECTORY: "/tmp" } }, "env.OCTOPII_DIRECTORY"],
+  ])("refuses %j", (values, message) => {
+    expect(() => render(values)).toThrow(message);
+  });
+});
+
+describe("the chart on an API server", { timeout: 300_000 }, () => {
+  const canRun = requirePrograms("helm", "kubectl", "etcd", "kube-apiserver");
+  const chart = "deploy/chart --set image=octopii,secretName=shop";
+  let directory: string;
+  let server: ApiServer;
+  let shell: Shell;
+
+  beforeAll(async () => {
+    if (!canRun) return;
+    directory = mkdtempSync(join(tmpdir(), "octopii-chart-"));
+    const etcd = findProgram("etcd") as string;
+    const apiServer = findProgram("kube-apiserver") as string;
+    server = await startApiServer({ etcd, apiServer }, directory);
+    await server.waitUntilReady();
+    const labels = Object.fromEntries(
+      ["enforce", "warn"].map((mode) => [`pod-security.kubernetes.io/${mode}`, "restricted"]),
+    );
+    await server.post("/api/v1/namespaces", { metadata: { name: "shop", labels } });
+    shell = createShell(server);
+    await shell("kubectl config set-context --current --namespace=shop");
+  }, 180_000);
+
+  afterAll(async () => {
+    if (!canRun) return;
+    await server.close();
+    rmSync(directory, { recursive: true });
+  });
+
+  function dryRun(resource: { apiVersion: string; kind: string; spec: unknown }) {
+    const { apiVersion, kind } = resource;
+    const group = apiVersion === "v1" ? "/api/v1" : `/apis/${apiVersion}`;
+    const path = `${group}/namespaces/shop/${kind.toLowerCase()}s`;
+    return server.post(`${path}?dryRun=All&fieldValidation=Strict`, resource);
+  }
+
+  it.each([
+    {},
+    { maintenance: true },
+    {
+      secretName: "",
+      certificates: { secretName: "tls", adminSecretName: "admin" },
+      application: { port: 3000 },
+      storage: { size: "1Ti", className: "fast" },
+      backup: { claimName: "backups" },
+      imagePullSecrets: ["registry"],
+      env: { OCTOPII_BACKUP_PRUNE: false },
+      envFrom: [{ secretRef: { name: "aws" } }],
+      podAnnotations: { team: "shop" },
+      serviceAccountName: "shop",
+      nodeSelector: { disk: "ssd" },
+      tolerations: [{ operator: "Exists" }],
+      affinity: { nodeAffinity: {} },
+      volumes: [{ name: "cache", emptyDir: {} }],
+      volumeMounts: [{ name: "cache", mountPath: "/cache" }],
+    },
+  ])("passes a strict dry run under the restricted pod security standard (%#)", async (values) => {
+    const manifest = render(values);
+    const { template } = manifest.StatefulSet.spec;
+    // The server checks the mounts of a pod template only when a pod is created from it.
+    const data = { name: "data", persistentVolumeClaim: { claimName: "data-shop-0" } };
+    const spec = { ...template.spec, volumes: [...template.spec.volumes, data] };
+    const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "shop-0" }, spec };
+    for (const resource of [...Object.values(manifest), pod]) {
+      const { status, warning, body } = await dryRun(resource);
+      expect({ status, warning }, body).toEqual({ status: 201, warning: undefined });
+    }
+    expect((await dryRun({ ...pod, spec: { ...spec, hostNmae: "a" } })).status).toBe(400);
+    expect((await dryRun({ ...pod, spec: { ...spec, securityContext: {} } })).status).toBe(403);
+  });
+
+  it("refuses to change replicas in an upgrade, a rollback or an applied manifest", async () => {
+    await shell(`helm install a ${chart},replicas=1,application.port=3000`);
+    await expect(shell(`helm upgrade a ${chart}`)).rejects.toThrow("--cascade=foreground");
+    await shell(`kubectl delete statefulset a; helm upgrade a ${chart}`);
+    await expect(shell(`helm upgrade a ${chart},replicas=1`)).rejects.toThrow(
+      /members remove 3\n.*members remove 2\n.*=orphan\n.*pvc\/data-a-2\n.*pvc\/data-a-1\n/,
+    );
+    const apply = `helm template a ${chart},replicas=1 | kubectl apply -f -`;
+    for (const script of ["helm rollback a 1", apply])
+      await expect(shell(script)).rejects.toThrow(/StatefulSet.* is invalid/);
+    expect(await shell("kubectl get statefulset a -o jsonpath={.spec.replicas}")).toBe("3");
+    await shell(`helm upgrade a ${chart},image=newer`);
+
+    await shell("kubectl scale statefulset a --replicas=5");
+    await expect(shell(`helm upgrade a ${chart}`)).rejects.toThrow("members remove 5");
+  });
+
+  it("refuses to install fewer replicas than the release has left volumes", async () => {
+    const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+    const path = "/api/v1/namespaces/shop/persistentvolumeclaims";
+    // The second claim belongs to the release b-4.
+    for (const name of ["data-b-1", "data-b-4-4"])
+      await server.post(path, { metadata: { name }, spec });
+    await expect(shell(`helm install b ${chart},replicas=1`)).rejects.toThrow("claim data-b-1");
+    await shell(`helm install b ${chart}`);
+  });
+});
