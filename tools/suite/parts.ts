@@ -102,6 +102,7 @@ function listLongParts(directory: string): Part[] {
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
     { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
+    createVitestPart(directory, "kubernetes", ["--project=long", "kubernetes.long"]),
   ];
 }
 
