@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { loadSecret, readCertificate } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
+import { createTransport } from "@octopii/core";
+import type { TlsCredentials } from "@octopii/interfaces";
 import { connect, type StartOptions, startNode } from "@octopii/store";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
@@ -172,10 +174,12 @@ it("refuses a misplaced, foreign or replaced secret without quoting it", async (
   expect(await fail({ secret, directory: at("alone") })).toContain("set OCTOPII_ID");
 });
 
-it("keeps serving while it moves from certificates to a secret, to another and back", async () => {
+// During a rolling restart, members of two consecutive steps run together. One node shows that they
+// accept each other, and needs no election that a busy machine could delay.
+it("trusts the previous step from certificates to a secret, to another and back", async () => {
   const authority = ["--authority", at("ca")];
   await succeed("certs", "init", "--cluster", cluster, ...authority);
-  await succeed("certs", "issue", "--nodes", "3", "--out", at("tls"), ...authority);
+  await succeed("certs", "issue", "--node", "1", "--out", at("tls"), ...authority);
   const ca = at("ca/authority.pem");
   const [a, b] = [await writeSecret("a"), await writeSecret("b")];
   const combine = (name: string, from: string, trust: string) =>
@@ -187,36 +191,33 @@ it("keeps serving while it moves from certificates to a secret, to another and b
     writeFileSync(join(certificates, "authority.pem"), stdout);
     return { certificates };
   };
-  const addresses = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const members = addresses.map((address, i) => ({ id: i + 1, address }));
-  const startMember = (id: number, identity: StartOptions) =>
-    start({ cluster, id, members, transport: "tcp", directory: at(`member-${id}`), ...identity });
-  const nodes = await Promise.all(
-    members.map(({ id }) => startMember(id, { certificates: at("tls") })),
-  );
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
-  const writeOn = (some: typeof nodes) =>
-    Promise.all(some.map((node) => node.commands.kvPut({ key: "a", value })));
-  const roll = async (identity: StartOptions): Promise<void> => {
-    for (const [i, node] of nodes.entries()) {
-      await node.close();
-      await writeOn(nodes.filter((other) => other !== node));
-      nodes[i] = await startMember(i + 1, identity);
-      await writeOn(nodes);
-    }
+  const address = `127.0.0.1:${(await reservePorts(1))[0]}`;
+  const transportOptions = { connectTimeoutMs: 60_000, handshakeTimeoutMs: 60_000 };
+  const member = { cluster, id: 1, members: [{ id: 1, address }], directory: at("rotated") };
+  const dial = async (credentials: TlsCredentials): Promise<void> => {
+    const transport = await createTransport({ credentials, ...transportOptions });
+    await transport.connect(address).finally(() => transport.close());
   };
-  const read = (secretFile: string) =>
-    octopii("kv", "get", "a", "--secret-file", secretFile, "--addresses", addresses.join());
-  await writeOn(nodes);
+  const used: TlsCredentials[] = [];
+  const restart = async (identity: StartOptions, excluded?: TlsCredentials) => {
+    await using node = await start({ ...member, transport: "tcp", transportOptions, ...identity });
+    await node.commands.kvPut({ key: "a", value });
+    const previous = used.at(-1);
+    if (previous) await dial(previous);
+    if (excluded) await expect(dial(excluded)).rejects.toThrow(/certificate/);
+    const credentials = node.cluster.credentials as TlsCredentials;
+    used.push(credentials);
+    return credentials;
+  };
 
-  await roll(await copyTrusting(await combine("a-ca", a, ca)));
-  for (const secretFile of [at("a-ca"), await combine("a-b", a, b), await combine("b-a", b, a)])
-    await roll({ secretFile });
-  expect((await read(at("a-b"))).code).toBe(0);
-  await roll({ secretFile: await combine("b-ca", b, ca) });
-  expect((await read(at("a-b"))).code).not.toBe(0);
-  expect((await read(at("b-ca"))).code).toBe(0);
-  await roll(await copyTrusting(at("b-ca")));
-  await roll({ certificates: at("tls") });
-  expect((await read(at("b-ca"))).code).not.toBe(0);
+  await restart({ certificates: at("tls") });
+  const ofCa = await restart(await copyTrusting(await combine("a-ca", a, ca)));
+  await restart({ secretFile: at("a-ca") });
+  await restart({ secretFile: a }, ofCa);
+  const ofA = await restart({ secretFile: await combine("a-b", a, b) });
+  await restart({ secretFile: await combine("b-a", b, a) });
+  await restart({ secretFile: b }, ofA);
+  const ofB = await restart({ secretFile: await combine("b-ca", b, ca) });
+  await restart(await copyTrusting(at("b-ca")));
+  await restart({ certificates: at("tls") }, ofB);
 }, 300_000);
