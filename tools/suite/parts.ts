@@ -23,7 +23,7 @@ const testsWithoutQuic = [
   "integration/dev",
 ];
 
-/** The tests that generate many more cases if `OCTOPII_TEST_LONG` is set. */
+/** The tests that do much more work if `OCTOPII_TEST_LONG` is set. */
 const longTests = [
   "packages/core/test/storage/disk-errors.slow.test.ts",
   "packages/extensions/backup/test/operators",
@@ -40,6 +40,7 @@ const longTests = [
   "packages/walrus/test/fuzz",
   "packages/walrus/test/octopii-scenarios.slow.test.ts",
   "packages/walrus/test/real-processes.slow.test.ts",
+  "tools/docs/test/deploy-tutorial",
 ];
 
 const build: Part = { name: "build", command: ["pnpm", "build"] };

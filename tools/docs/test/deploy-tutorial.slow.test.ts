@@ -1,9 +1,11 @@
-// Runs the `sh` blocks of docs/tutorial/deploy.md with the starter project and three real nodes.
+// Runs the `sh` blocks of docs/tutorial/deploy.md with the starter project.
 // A host is a folder. The programs below replace those that need root, systemd or a network.
+// Real nodes take a minute of CPU time, so they start only if `OCTOPII_TEST_LONG` is set.
 
 import { execFile } from "node:child_process";
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -28,6 +30,8 @@ const starter = join(repositoryRoot, "examples/starter");
 const rsync = findProgram("rsync");
 const curl = findProgram("curl");
 const ids = [1, 2, 3];
+const startsNodes = Boolean(process.env.OCTOPII_TEST_LONG);
+const privateFiles = [".env", "secret.env", "shop.secret", "web.key", "shop.backup"];
 
 const programs = {
   ssh: `export HOST=$ROOT/\${1##*.}; shift
@@ -57,6 +61,13 @@ const programs = {
     until [ -s "$HOST/pid" ]; do sleep 0.05; done`,
 };
 
+const programsWithoutNodes = {
+  ...programs,
+  curl: "",
+  npx: `[ "$2" = certs ] || exit 0; ${programs.npx}`,
+  systemctl: `echo "$1 \${HOST##*/}" >>"$ROOT/events"`,
+};
+
 const checks = `
 FAILING_HOST=2 deploy && exit 1
 ssh root@10.0.0.1 sh /opt/tickets/create-service.sh tickets 2 $members <../tickets.secret && exit 1
@@ -68,15 +79,16 @@ function prepare(root: string): void {
   const filter = (path: string) => !["node_modules", ".octopii"].includes(basename(path));
   cpSync(starter, join(root, "project"), { recursive: true, filter });
   symlinkSync(join(starter, "node_modules"), join(root, "project/node_modules"));
+  for (const name of privateFiles) writeFileSync(join(root, "project", name), "");
   mkdirSync(join(root, "bin"));
-  for (const [name, code] of Object.entries(programs))
+  for (const [name, code] of Object.entries(startsNodes ? programs : programsWithoutNodes))
     writeFileSync(join(root, "bin", name), `#!/bin/bash -e\n${code}\n`, { mode: 0o755 });
   for (const id of ids)
     for (const folder of ["opt", "etc/systemd/system", "var/lib"])
       mkdirSync(join(root, String(id), folder), { recursive: true });
 }
 
-it("starts three hosts, and installs a change before it stops a node", async ({ skip }) => {
+it("sets up three hosts, and installs a change before it stops a node", async ({ skip }) => {
   skip(process.platform !== "linux" || !rsync || !curl, "It needs Linux, rsync and curl.");
   checkBuild();
   const root = mkdtempSync(join(tmpdir(), "octopii-tutorial-"));
@@ -88,7 +100,7 @@ it("starts three hosts, and installs a change before it stops a node", async ({ 
     ROOT: root,
     PATH: [join(root, "bin"), dirname(process.execPath), process.env.PATH].join(":"),
   };
-  const options = { cwd: join(root, "project"), env, timeout: 360_000 };
+  const options = { cwd: join(root, "project"), env, timeout: 840_000 };
   const run = (code: string) => promisify(execFile)("bash", ["-e", "-c", code], options);
   onTestFinished(async () => {
     await run("for id in 1 2 3; do HOST=$ROOT/$id SIGNAL=KILL systemctl stop; done");
@@ -103,10 +115,12 @@ it("starts three hosts, and installs a change before it stops a node", async ({ 
 
   const { stdout } = await run(getCode("sh") + checks);
 
-  for (const port of ports.slice(0, 3)) expect(stdout).toContain(`127.0.0.1:${port}`);
+  if (startsNodes)
+    for (const port of ports.slice(0, 3)) expect(stdout).toContain(`127.0.0.1:${port}`);
   const steps = ["install", "enable", "install", "restart"];
   const events = steps.flatMap((step) => ids.map((id) => `${step} ${id}`));
   expect(read("events").trim().split("\n")).toEqual([...events, "install 1", "install 2"]);
   expect(read("1/etc/tickets/env").replaceAll(join(root, "1"), "")).toBe(getCode("ini"));
+  expect(privateFiles.filter((name) => existsSync(join(root, "1/opt/tickets", name)))).toEqual([]);
   expect(statSync(join(root, "1/etc/tickets/secret")).mode & 0o777).toBe(0o600);
-}, 420_000);
+}, 900_000);
