@@ -33,7 +33,7 @@ export async function claimOutdated(
     response = await world.runUntilSettled(
       new Promise<Handshake | null>((resolve) => sendHandshake(connection, hello, resolve)),
     );
-    if (response?.kind === "yield") await world.runFor(1_000);
+    if (response?.kind === "yield" || response?.kind === "unconfirmed") await world.runFor(1_000);
   }
   connection.close(closeCodes.storageIdMismatch, "outdated");
   await world.runFor(100);

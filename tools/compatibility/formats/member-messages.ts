@@ -91,6 +91,7 @@ const responses = [
   "storageIdMismatch",
   "clusterIdMismatch",
   "stateMachineMismatch",
+  "unconfirmed",
 ] as const;
 
 /** Passes `input` to one side of a handshake, and returns what that side wrote. */

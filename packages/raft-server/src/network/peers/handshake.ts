@@ -13,12 +13,14 @@ export const linkProtocol = "octopii/link/1";
  * - `accept`: the receiver uses this connection, has no other, and withdraws its own hellos.
  * - `yield`: another connection exists or is about to, because the receiver's own hello takes
  *   precedence.
+ * - `unconfirmed`: the dialer may be a second process with a member's ID. The receiver keeps its
+ *   connection to that member, or dials the member's address.
  * - A {@link HandshakeError}: the receiver rejects the dialer.
  *
  * A hello on the established connection only exchanges reports, and its response is `yield`.
  */
 export interface Handshake extends StorageReport {
-  readonly kind: "hello" | "accept" | "yield" | HandshakeError;
+  readonly kind: "hello" | "accept" | "yield" | "unconfirmed" | HandshakeError;
   /** A random number chosen at each start, so that hello counts of two runs are not confused. */
   readonly incarnation: number;
   /** How many hellos the sender has sent to this peer in this incarnation, including this one. */
@@ -32,6 +34,7 @@ const kinds = [
   "storageIdMismatch",
   "clusterIdMismatch",
   "stateMachineMismatch",
+  "unconfirmed",
 ] as const;
 /** The u32 fields, which follow one byte for the kind and precede one for the flags. */
 const fields = [

@@ -8,8 +8,8 @@ import type { Reachability } from "./reachability.js";
  */
 const maxWarnings = 10;
 
-/** Warn after this many hellos from a second process. A dead connection is detected sooner. */
-const maxDuplicates = 10;
+/** Warn after this many unconfirmed hellos. A member with a new disk connects sooner. */
+const maxUnconfirmed = 10;
 
 const certificateRemedy =
   "Check that both certificates are valid, belong to the same cluster, and are signed by a CA that the other side trusts";
@@ -48,7 +48,7 @@ export class IdentityWarnings {
   readonly #peerId: NodeId;
   readonly #reachability: Reachability;
   readonly #logged = new Set<string>();
-  #duplicates = 0;
+  #unconfirmed = 0;
   /** Handshake errors are logged only once, because redialing such a peer changes nothing. */
   readonly #loggedErrors = new Set<string>();
 
@@ -82,18 +82,20 @@ export class IdentityWarnings {
     this.#log(address, { by, reason }, remedy, isRepeated);
   }
 
-  /** Counts a hello that arrived while the peer was connected with another data directory. */
-  duplicate(address: string): void {
-    this.#duplicates += 1;
-    if (this.#duplicates !== maxDuplicates) return;
-    const reason = "another process with the same node ID is already connected";
-    this.#log(address, { by: "local", reason }, "Stop one of them, and check its id or OCTOPII_ID");
+  /** Counts a hello that `by` refused, because it may be from a second process with one ID. */
+  unconfirmed(address: string, by: IdentityRejection["by"]): void {
+    this.#unconfirmed += 1;
+    if (this.#unconfirmed < maxUnconfirmed) return;
+    const reason =
+      "another process with the same node ID is connected, or the data directory is new and the node is not reachable at that member's address";
+    const remedy = "Give each process its own id or OCTOPII_ID, and check its address in members";
+    this.#log(address, { by, reason }, remedy, this.#unconfirmed > maxUnconfirmed);
   }
 
   /** Called after a successful connection, so that the next rejection is logged again. */
   clear(): void {
     this.#logged.clear();
-    this.#duplicates = 0;
+    this.#unconfirmed = 0;
   }
 
   #log(

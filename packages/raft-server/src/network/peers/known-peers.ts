@@ -96,6 +96,12 @@ export class KnownPeers {
     return replaced.includes(peer.storageId) ? "storageIdMismatch" : "accept";
   }
 
+  /** Whether the peer is known, but only with other data directories. */
+  isReplacement(id: NodeId, { storageId }: StorageIdentity): boolean {
+    const known = this.#getStorageIds(id);
+    return storageId !== 0 && known.length > 0 && !known.includes(storageId);
+  }
+
   /** Reports a peer of another cluster. Call it also for a response that rejects this node. */
   compareClusters(id: NodeId, peer: StorageIdentity): void {
     if (this.isOtherCluster(peer)) this.#host.onOtherCluster?.(id);

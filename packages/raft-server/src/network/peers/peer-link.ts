@@ -226,13 +226,19 @@ export class PeerLink {
     if (this.#isDuplicate(hello)) {
       // The first process keeps the connection for as long as it responds.
       this.refresh();
-      this.#warnings.duplicate(connection.remoteAddress);
-      return this.#createHandshake("yield");
+      this.#warnings.unconfirmed(connection.remoteAddress, "local");
+      return this.#createHandshake("unconfirmed");
     }
     const verdict = this.#self.knownPeers.verify(this.peerId, hello);
     if (verdict !== "accept") {
       this.#warnings.handshakeRejected(connection.remoteAddress, "local", verdict);
       return this.#createHandshake(verdict);
+    }
+    if (this.#needsDialBack(hello)) {
+      this.#backoff.end();
+      this.dial();
+      this.#warnings.unconfirmed(connection.remoteAddress, "local");
+      return this.#createHandshake("unconfirmed");
     }
     if (!this.#shouldAccept(connection, hello)) return this.#createHandshake("yield");
     this.#cancelAttempt(closeCodes.superseded, "using the connection dialed by the peer");
@@ -287,6 +293,16 @@ export class PeerLink {
     return (
       current !== null && current.incarnation !== incarnation && current.storageId !== storageId
     );
+  }
+
+  /**
+   * A member with a new directory may have a new disk, or be another host with a copy of its
+   * configuration. The leader would repair such a copy and count its vote, while members that never
+   * saw it still count the original's. Two quorums could then commit different entries. This node
+   * therefore accepts a new directory only from the process that listens at the member's address.
+   */
+  #needsDialBack(hello: Handshake): boolean {
+    return this.isDisconnected && this.#self.knownPeers.isReplacement(this.peerId, hello);
   }
 
   close(): void {
@@ -388,10 +404,21 @@ export class PeerLink {
       );
       return this.#onUnreachable();
     }
+    if (response.kind === "unconfirmed") this.#onUnconfirmed(attempt.address, response);
     // Not a failure: the peer is about to provide its own connection. If it does not, dial again
     // after the backoff.
     this.#cancelAttempt(closeCodes.superseded, "using the connection dialed by the peer");
     this.#backoff.pause();
+  }
+
+  #onUnconfirmed(address: string, response: Handshake): void {
+    this.#warnings.unconfirmed(address, "remote");
+    // This dial has confirmed the peer's own directory. Record it, or two members with new
+    // directories would refuse each other's hellos forever.
+    const { knownPeers } = this.#self;
+    if (!knownPeers.isReplacement(this.peerId, response)) return;
+    if (knownPeers.verify(this.peerId, response) === "accept")
+      knownPeers.record(this.peerId, response);
   }
 
   #onRejected(address: string, handshakeError: HandshakeError): void {
