@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem, rename, rmSync } from "@octopii/system";
@@ -9,6 +8,7 @@ import { usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
 import { CliError } from "../errors.js";
 import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
+import { findTemporaryRoot } from "../files/temporary-root.js";
 
 /** The signals that end the process by default, except those that `Interruption` handles. */
 const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;
@@ -83,12 +83,12 @@ export async function replaceFile(
   await nodeFileSystem.syncDirectory(dirname(path));
 }
 
-/** Like {@link withTemporaryPath}, for a new directory in TMPDIR that only this user can open. */
+/** Like {@link withTemporaryPath}, for a new directory that only this user can open. */
 export function withTemporaryDirectory<Result>(
   name: string,
   signal: AbortSignal,
   run: (directory: string) => Promise<Result>,
 ): Promise<Result> {
-  const directory = mkdtempSync(join(tmpdir(), `octopii-${name}-`));
+  const directory = mkdtempSync(join(findTemporaryRoot(), `octopii-${name}-`));
   return withTemporaryPath(directory, signal, () => run(directory));
 }

@@ -1,8 +1,8 @@
 import { hash, randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { unlinkSync } from "@octopii/system";
+import { findTemporaryRoot } from "../files/temporary-root.js";
 
 const digestBytes = 16;
 /** A slot holds a digest and a value. The value 0 marks an empty slot. */
@@ -59,7 +59,7 @@ export class SpillingMap {
 
   #addLevel(last: Level | undefined): Level {
     if (last === undefined) {
-      const path = join(tmpdir(), `octopii-import-${randomUUID()}`);
+      const path = join(findTemporaryRoot(), `octopii-import-${randomUUID()}`);
       this.#fd = openSync(path, "wx+", 0o600);
       // The file then disappears with its descriptor, however the process ends.
       unlinkSync(path);

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream, statSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { getErrorMessage } from "@octopii/common";
 import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
 import { CliError } from "../errors.js";
+import { findTemporaryRoot } from "../files/temporary-root.js";
 import type { ProgressLine } from "../lane/progress.js";
 import { withTemporaryPath } from "./replace-file.js";
 
@@ -40,7 +40,8 @@ export function withRegularFile(
       progress.update("Reading", { transferredBytes, totalBytes: null });
     }
   }
-  const path = join(tmpdir(), `octopii-import-${randomUUID()}`);
+  const root = findTemporaryRoot();
+  const path = join(root, `octopii-import-${randomUUID()}`);
   return withTemporaryPath(path, signal, async () => {
     const source = file === "-" ? io.stdin : createReadStream(file);
     try {
@@ -48,7 +49,7 @@ export function withRegularFile(
       await pipeline(source, showProgress, copy, { signal });
     } catch (error) {
       signal.throwIfAborted();
-      const message = `Cannot copy the input to ${tmpdir()}: ${getErrorMessage(error)}. Set TMPDIR to a directory with room for it.`;
+      const message = `Cannot copy the input to ${root}: ${getErrorMessage(error)}. Set TMPDIR to a directory with room for it.`;
       throw new CliError("OCTOPII_CLI_FAILED", message);
     }
     await run(path);
