@@ -117,7 +117,9 @@ export async function loadSecret(options: SecretOptions): Promise<ClusterSecret>
     throw new CertificatesError("OCTOPII_CERTIFICATES_UNREADABLE", message);
   }
   const text = await readText(fileSystem, secretFile, "a file with the secret");
-  return createClusterSecret(decodeSecret(text.trim(), `The secret in ${secretFile}`));
+  // `octopii certs secret --env` writes the line as an assignment.
+  const line = text.trim().replace(/^OCTOPII_SECRET=/, "");
+  return createClusterSecret(decodeSecret(line, `The secret in ${secretFile}`));
 }
 
 function createClusterSecret({ authority, trusted }: SecretContents): ClusterSecret {

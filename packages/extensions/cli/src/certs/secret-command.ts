@@ -27,6 +27,7 @@ interface SecretFlags {
   readonly cluster?: string;
   readonly from?: string;
   readonly trust?: string;
+  readonly env?: true;
   readonly out?: string;
 }
 
@@ -41,12 +42,14 @@ export function addSecretCommands(certs: Command, io: Io): void {
     .addOption(new Option("--cluster <name>", "name of the cluster").conflicts(["from", "trust"]))
     .option("--from <file>", "for a rotation, keep the key of this secret", parsePath)
     .option("--trust <file>", "and also trust this secret or authority.pem", parsePath)
+    .option("--env", "write OCTOPII_SECRET=..., for an env_file of Docker Compose")
     .option("--out <file>", "write a new private file (default: stdout)", parsePath)
     .addHelpText("after", help)
     .action(async (flags: SecretFlags) => {
       const secret = await buildSecret(flags);
-      if (flags.out === undefined) return print("secret", secret);
-      writeSecret(flags.out, secret);
+      const line = flags.env ? `OCTOPII_SECRET=${secret}` : secret;
+      if (flags.out === undefined) return print("secret", line);
+      writeSecret(flags.out, line);
       print("secretFile", flags.out);
     });
   certs
