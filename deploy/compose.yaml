@@ -1,8 +1,9 @@
-# Three nodes on one host. docs/operations.md shows how to issue their certificates.
+# Three nodes on one host. docs/operations.md shows how to build the image and create the secret.
 name: octopii
 
 x-node: &node
   image: octopii
+  pull_policy: never
   init: true
   read_only: true
   cap_drop: [ALL]
@@ -11,6 +12,8 @@ x-node: &node
   restart: unless-stopped
   # Longer than closeTimeoutMs (8 s), so that the node can transfer leadership.
   stop_grace_period: 30s
+  # Compose reads this file as you. If it were mounted, the container's user could not read it.
+  env_file: secret.env
   environment:
     OCTOPII_CLUSTER: shop
     OCTOPII_DISCOVERY_NAME: octopii:7001
@@ -18,15 +21,15 @@ x-node: &node
     OCTOPII_LISTEN_ADDRESS: "[::]:7001"
     OCTOPII_HTTP: "[::]:7700"
     OCTOPII_DIRECTORY: /var/lib/octopii/data
-    OCTOPII_CERTIFICATES: /etc/octopii/certificates
   healthcheck:
     test:
       - CMD
       - node
       - -e
-      - 'fetch("http://127.0.0.1:7700/readyz").then(({ ok }) => process.exit(ok ? 0 : 1))'
+      # Podman 4 would split this argument at a space.
+      - 'fetch("http://127.0.0.1:7700/readyz").then(({ok})=>process.exit(ok?0:1))'
     interval: 10s
-    start_period: 30s
+    start_period: 2m
 
 services:
   octopii-0:
@@ -36,7 +39,6 @@ services:
     ports: ["127.0.0.1:7700:7700"]
     volumes:
       - data-0:/var/lib/octopii
-      - ../shop-tls:/etc/octopii/certificates:ro
   octopii-1:
     <<: *node
     hostname: octopii-1
@@ -44,7 +46,6 @@ services:
     ports: ["127.0.0.1:7701:7700"]
     volumes:
       - data-1:/var/lib/octopii
-      - ../shop-tls:/etc/octopii/certificates:ro
   octopii-2:
     <<: *node
     hostname: octopii-2
@@ -52,15 +53,6 @@ services:
     ports: ["127.0.0.1:7702:7700"]
     volumes:
       - data-2:/var/lib/octopii
-      - ../shop-tls:/etc/octopii/certificates:ro
-  # docker compose run --rm admin status
-  admin:
-    image: octopii
-    profiles: [admin]
-    environment:
-      OCTOPII_CLIENT_CONFIG: /etc/octopii/client.json
-    volumes:
-      - ../shop-admin:/etc/octopii:ro
 
 volumes:
   data-0:
