@@ -786,6 +786,9 @@ importers:
       '@hono/node-server':
         specifier: 'catalog:'
         version: 2.1.13(hono@4.13.28)
+      '@octopii/cli':
+        specifier: workspace:^
+        version: link:../../packages/extensions/cli
       '@octopii/http':
         specifier: workspace:^
         version: link:../../packages/extensions/http
@@ -802,9 +805,6 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
-      '@octopii/cli':
-        specifier: workspace:^
-        version: link:../../packages/extensions/cli
       '@octopii/simulator':
         specifier: workspace:^
         version: link:../../packages/testkit/simulator

@@ -20,7 +20,15 @@ export const templates = {
 };
 export type Template = keyof typeof templates;
 
-const commonFiles = [".gitignore", "README.md", "test", "tsconfig.json"];
+const commonFiles = [
+  ".dockerignore",
+  ".gitignore",
+  "Dockerfile",
+  "README.md",
+  "compose.yaml",
+  "test",
+  "tsconfig.json",
+];
 
 /**
  * Copies a template to an empty or missing directory.

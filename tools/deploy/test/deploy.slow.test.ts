@@ -45,15 +45,24 @@ describe("the files in deploy/", () => {
     expect(read("Dockerfile")).toContain(`\nUSER ${runAsUser}:${runAsGroup}\n`);
   });
 
-  it("pass docker compose config", (context) => {
+  it.for([
+    ["deploy", "octopii"],
+    ["examples/starter", "app"],
+    ["examples/nextjs", "app"],
+  ] as const)("pass docker compose config in %s", ([folder, prefix], context) => {
+    const directory = createDirectory();
+    const file = join(directory, "compose.yaml");
+    writeFileSync(file, readFileSync(join(repositoryRoot, folder, "compose.yaml")));
+    writeFileSync(join(directory, "secret.env"), "OCTOPII_SECRET=text\n");
     const { status, stdout, stderr } = spawnSync(
       requireProgram("docker-compose", context),
-      ["--file", join(deployDirectory, "compose.yaml"), "config", "--format", "json"],
+      ["--file", file, "config", "--format", "json"],
       { encoding: "utf8" },
     );
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
     const { services } = JSON.parse(stdout);
-    for (const hostname of ["octopii-0", "octopii-1", "octopii-2"]) {
+    for (const hostname of [0, 1, 2].map((index) => `${prefix}-${index}`)) {
+      expect(services[hostname].environment.OCTOPII_SECRET).toBe("text");
       const [name] = services[hostname].environment.OCTOPII_DISCOVERY_NAME.split(":");
       const networks = { default: { aliases: [name, `${hostname}.${name}`] } };
       expect(services[hostname]).toMatchObject({ hostname, networks, read_only: true });

@@ -1,0 +1,23 @@
+FROM node:24-bookworm-slim AS build
+WORKDIR /app
+COPY package*.json pnpm-*.yaml ./
+COPY vendor vendor
+# "npm ci" would reject a lock file that lacks the optional binaries of other platforms.
+RUN if [ -f pnpm-lock.yaml ]; then npx -y pnpm@12 install --prod --frozen-lockfile; \
+  else npm install --omit=dev; fi
+
+FROM node:24-bookworm-slim
+# A new volume gets the owner of the directory on which it is mounted.
+RUN install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups
+# tsx would keep its cache in /tmp, which is read-only.
+ENV NODE_ENV=production HTTP_HOST=0.0.0.0 PORT=3000 TSX_DISABLE_CACHE=1 \
+  PATH=/app/node_modules/.bin:$PATH
+WORKDIR /app
+COPY --from=build /app/node_modules node_modules
+COPY --chown=1000:1000 . .
+# The release orders old and new code during a deploy. It defaults to the time of this build.
+ARG SOURCE_DATE_EPOCH=0
+RUN echo "SOURCE_DATE_EPOCH=$((SOURCE_DATE_EPOCH ? SOURCE_DATE_EPOCH : $(date +%s)))" > release.env
+USER 1000:1000
+EXPOSE 3000/tcp 7001/tcp 7001/udp
+CMD ["node", "--env-file=release.env", "--import", "tsx", "src/server.ts"]
