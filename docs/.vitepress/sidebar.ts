@@ -52,7 +52,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Run in production",
     items: [
       ...linkTo("operations", "security"),
-      ...linkToGuides("backups", "schema-changes", "large-data", "tracing"),
+      ...linkToGuides("docker", "backups", "schema-changes", "large-data", "tracing"),
     ],
   },
   {
