@@ -98,7 +98,7 @@ runroot = "${this.#directory}/run"
 
   /** Runs a program in a new mount namespace, so that its mounts end with it. Returns stdout. */
   async #run(program: string, ...args: string[]): Promise<string> {
-    const options = { output: "capture", timeoutMs: 900_000, env: this.env } as const;
+    const options = { output: "capture", timeoutMs: 1_200_000, env: this.env } as const;
     const result = await run("unshare", ["--mount", program, ...args], options);
     const failure = describeFailure(result);
     if (failure !== null) throw new Error(`${program} ${args[0]}: ${failure}\n${result.output}`);

@@ -101,6 +101,7 @@ function listLongParts(directory: string): Part[] {
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
+    createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
     { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
     createVitestPart(directory, "kubernetes", ["--project=long", "kubernetes.long"]),
