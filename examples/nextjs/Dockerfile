@@ -8,6 +8,8 @@ COPY . .
 # The release orders old and new code during a deploy. It defaults to the time of this build.
 ARG SOURCE_DATE_EPOCH=0
 RUN NEXT_TELEMETRY_DISABLED=1 npm run build && rm -rf .next/cache
+# .next/standalone has its own copy of the parts of Next.js that the server needs.
+RUN cd node_modules && rm -rf next @next .pnpm/next@* .pnpm/@next+*
 
 FROM node:24-bookworm-slim
 # A new volume gets the owner of the directory on which it is mounted.
