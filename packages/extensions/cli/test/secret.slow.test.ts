@@ -70,6 +70,15 @@ it("writes a private file, and never overwrites it", async () => {
   if (process.platform !== "win32") expect(statSync(path).mode & 0o777).toBe(0o600);
 });
 
+it("writes an environment file, from which a rotation can start", async () => {
+  const path = await writeSecret("old.env", ["--cluster", cluster, "--env"]);
+  expect(readFileSync(path, "utf8")).toMatch(/^OCTOPII_SECRET=[\w.-]+\n$/);
+  const next = await writeSecret("next.env", ["--cluster", cluster, "--env"]);
+  const both = await writeSecret("both.env", ["--from", path, "--trust", next, "--env"]);
+  const { stdout } = await succeed("certs", "authorities", "--secret-file", both);
+  expect(stdout.match(/BEGIN CERTIFICATE/g)).toHaveLength(2);
+});
+
 it("administers and restores with a member's variables, and stores no secret", async () => {
   const { secret } = await setVariables("admin");
   await using node = await start();
