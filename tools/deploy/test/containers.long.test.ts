@@ -175,7 +175,8 @@ describe("the starter's compose.yaml", () => {
 
   it("imports from a pipe and exports to one", async () => {
     const row = { table: "accounts", key: "bob", value: { deposited: 5, balance: 5 } };
-    await octopii(`data import - <<< '${JSON.stringify(row)}'`);
+    const command = `octopii data import - <<< '${JSON.stringify(row)}'`;
+    await runIn("--workdir /var/lib/octopii app-0", command);
     expect(await octopii("data export -")).toContain('"bob"');
   });
 
