@@ -16,10 +16,13 @@ FROM node:24-bookworm-slim
 RUN install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups
 # Next.js listens on HOSTNAME. tsx would keep its cache in /tmp, which is read-only.
 ENV NODE_ENV=production HOSTNAME=0.0.0.0 PORT=3000 TSX_DISABLE_CACHE=1 \
-  PATH=/app/node_modules/.bin:$PATH
+  TSX_TSCONFIG_PATH=/app/tsconfig.json PATH=/app/node_modules/.bin:$PATH
 WORKDIR /app
 # The server needs only .next/standalone. The rest is for the octopii command and the scripts.
 COPY --from=build --chown=1000:1000 /app .
+# Commands such as "octopii backup today.backup" write to the working directory, and only the volume
+# is writable. The server changes to its own directory.
+WORKDIR /var/lib/octopii
 USER 1000:1000
 EXPOSE 3000/tcp 7001/tcp 7001/udp
-CMD ["node", ".next/standalone/server.js"]
+CMD ["node", "/app/.next/standalone/server.js"]

@@ -11,13 +11,16 @@ FROM node:24-bookworm-slim
 RUN install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups
 # tsx would keep its cache in /tmp, which is read-only.
 ENV NODE_ENV=production HTTP_HOST=0.0.0.0 PORT=3000 TSX_DISABLE_CACHE=1 \
-  PATH=/app/node_modules/.bin:$PATH
+  TSX_TSCONFIG_PATH=/app/tsconfig.json PATH=/app/node_modules/.bin:$PATH
 WORKDIR /app
 COPY --from=build /app/node_modules node_modules
 COPY --chown=1000:1000 . .
 # The release orders old and new code during a deploy. It defaults to the time of this build.
 ARG SOURCE_DATE_EPOCH=0
 RUN echo "SOURCE_DATE_EPOCH=$((SOURCE_DATE_EPOCH ? SOURCE_DATE_EPOCH : $(date +%s)))" > release.env
+# Commands such as "octopii backup today.backup" write to the working directory, and only the volume
+# is writable. The application itself runs in /app.
+WORKDIR /var/lib/octopii
 USER 1000:1000
 EXPOSE 3000/tcp 7001/tcp 7001/udp
-CMD ["node", "--env-file=release.env", "--import", "tsx", "src/server.ts"]
+CMD ["env", "-C", "/app", "node", "--env-file=release.env", "--import", "tsx", "src/server.ts"]

@@ -47,6 +47,8 @@ spec:
       containers:
         - name: admin
           command: [sleep, infinity]
+          # This pod has no data volume, and commands write files to the working directory.
+          workingDir: /tmp
           {{- include "octopii.container" . | nindent 10 }}
             - { name: client, mountPath: /etc/octopii, readOnly: true }
           env:

@@ -128,7 +128,8 @@ describe("the starter's compose.yaml", () => {
       `127.0.0.1:3001/deposits -H 'Idempotency-Key: ${amount}' -d '{"account":"ann","amount":${amount}}'`,
     );
   const readBalance = async () => JSON.parse(await curl("127.0.0.1:3003/accounts/ann")).balance;
-  const readRelease = async (node: string) => Number(await runIn(node, "cut -d= -f2 release.env"));
+  const readRelease = async (node: string) =>
+    Number(await runIn(node, "cut -d= -f2 /app/release.env"));
   const editStore = (from: string, to: string) => shell(`sed -i 's/${from}/${to}/' src/store.ts`);
   afterAll(removeCluster);
 
@@ -175,8 +176,7 @@ describe("the starter's compose.yaml", () => {
 
   it("imports from a pipe and exports to one", async () => {
     const row = { table: "accounts", key: "bob", value: { deposited: 5, balance: 5 } };
-    const command = `octopii data import - <<< '${JSON.stringify(row)}'`;
-    await runIn("--workdir /var/lib/octopii app-0", command);
+    await octopii(`data import - <<< '${JSON.stringify(row)}'`);
     expect(await octopii("data export -")).toContain('"bob"');
   });
 
@@ -223,9 +223,12 @@ describe("the Next.js template's compose.yaml, in a project of pnpm", () => {
   });
 
   it("runs the seed and the CLI beside the server", async () => {
-    expect(await runIn("app-0", "node --import tsx scripts/seed.ts")).toContain("Added 3 notes");
+    expect(await runIn("--workdir /app app-0", "node --import tsx scripts/seed.ts")).toContain(
+      "Added 3 notes",
+    );
+    await runIn("app-1", "octopii backup today.backup");
     expect(await runIn("app-1", "octopii data history notes")).toContain("Buy tea");
-    expect(await runIn("app-2", "octopii schema check lib/notebook.ts")).toContain(
+    expect(await runIn("app-2", "octopii schema check /app/lib/notebook.ts")).toContain(
       "Safe to deploy",
     );
     await waitUntilHealthy("app-0");
