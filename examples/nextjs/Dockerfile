@@ -7,7 +7,7 @@ RUN if [ -f pnpm-lock.yaml ]; then npx -y pnpm@12 install --frozen-lockfile; els
 COPY . .
 # The release orders old and new code during a deploy. It defaults to the time of this build.
 ARG SOURCE_DATE_EPOCH=0
-RUN NEXT_TELEMETRY_DISABLED=1 npm run build && rm -rf .next/cache
+RUN NEXT_TELEMETRY_DISABLED=1 READ_ONLY_ROOT=1 npm run build && rm -rf .next/cache
 # .next/standalone has its own copy of the parts of Next.js that the server needs.
 RUN cd node_modules && rm -rf next @next .pnpm/next@* .pnpm/@next+*
 

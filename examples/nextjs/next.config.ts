@@ -16,6 +16,11 @@ export default function configure(phase: string): NextConfig {
   // The build's workers inherit the variable, so that all bundles get the same release.
   // Reproducible images often set it to 0, which orders nothing.
   if (!Number(process.env.SOURCE_DATE_EPOCH)) process.env.SOURCE_DATE_EPOCH = readSourceTime();
-  // A standalone build runs without the project's node_modules.
-  return { output: "standalone", env: { STORE_RELEASE: process.env.SOURCE_DATE_EPOCH } };
+  return {
+    // A standalone build runs without the project's node_modules.
+    output: "standalone",
+    env: { STORE_RELEASE: process.env.SOURCE_DATE_EPOCH },
+    // The Dockerfile sets this variable, because its containers cannot write caches to .next.
+    experimental: process.env.READ_ONLY_ROOT ? { isrFlushToDisk: false } : {},
+  };
 }
