@@ -61,9 +61,10 @@ async function expectReadOnlyRoot(node: string): Promise<void> {
 async function expectPrivateSecret(): Promise<void> {
   const search = `sh -c 'grep -rlF --exclude-dir=node_modules "$OCTOPII_SECRET" /app; echo $?'`;
   expect(await runIn("app-0", search)).toBe("1\n");
+  await shell("touch today.backup new.secret");
   const files = await shell("git init --quiet; git ls-files --others --exclude-standard");
   expect(files).toContain("compose.yaml");
-  expect(files).not.toContain("secret.env");
+  expect(files).not.toMatch(/secret\.env|today\.backup|new\.secret/);
 }
 
 async function removeCluster(): Promise<void> {
