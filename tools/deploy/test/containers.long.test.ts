@@ -201,7 +201,7 @@ describe("the starter's compose.yaml", () => {
   });
 
   it("restores a backup file", async () => {
-    await followGuide("> today.backup");
+    await followGuide("> new.backup");
     await deposit(8);
     await followGuide("< today.backup");
     expect(await readBalance()).toBe(7);
