@@ -13,6 +13,7 @@ vi.setConfig({ testTimeout: 1_000_000, hookTimeout: 1_000_000 });
 const fileSystemTests = [
   "internal/system/",
   "raft-server/test/storage/snapshot-real-files",
+  "shipping-lane/test/replace-tree",
   "walrus/test/cursor-misuse",
   "walrus/test/error-messages",
   "walrus/test/features",

@@ -1,4 +1,4 @@
-import { chmod, lstat } from "node:fs/promises";
+import { chmodSync, lstatSync } from "node:fs";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { nodeFileSystem, renameSync, rm, rmSync, unlinkSync } from "../src/index.js";
 
@@ -6,6 +6,8 @@ const { systemCall, wait } = vi.hoisted(() => ({ systemCall: vi.fn(), wait: vi.f
 vi.mock("node:timers/promises", () => ({ setTimeout: wait }));
 vi.mock("node:fs", async (importOriginal) => ({
   ...(await importOriginal<object>()),
+  chmodSync: vi.fn(),
+  lstatSync: vi.fn(() => ({ isFile: () => true, mode: 0o666 })),
   renameSync: systemCall,
   rmSync: systemCall,
   unlinkSync: systemCall,
@@ -14,8 +16,6 @@ vi.mock("node:fs/promises", async (importOriginal) => {
   const call = async () => systemCall();
   return {
     ...(await importOriginal<object>()),
-    chmod: vi.fn(),
-    lstat: vi.fn(async () => ({ isFile: () => true, mode: 0o666 })),
     link: call,
     rename: call,
     rm: call,
@@ -70,13 +70,18 @@ describe.each([
   });
 });
 
-test.each([
-  ["makes a read-only file writable to replace it", ["EPERM"], [0o644]],
-  ["leaves a file read-only if it cannot be replaced", ["EPERM", "EIO"], [0o644, 0o444]],
-])("%s", async (_, codes, modes) => {
-  refuse("win32", codes);
-  vi.mocked(lstat).mockResolvedValue({ isFile: () => true, mode: 0o444 } as never);
-  const failure = await nodeFileSystem.rename("from", "to").catch((error) => error.code);
-  expect(failure).toBe(codes[1]);
-  expect(vi.mocked(chmod).mock.calls).toEqual(modes.map((mode) => ["to", mode]));
+describe.each([
+  ["rename", () => nodeFileSystem.rename("from", "to")],
+  ["renameSync", async () => renameSync("from", "to")],
+])("%s over a read-only file", (_, run) => {
+  test.each([
+    ["makes a read-only file writable to replace it", ["EPERM"], [0o644]],
+    ["leaves a file read-only if it cannot be replaced", ["EPERM", "EIO"], [0o644, 0o444]],
+  ])("%s", async (_, codes, modes) => {
+    refuse("win32", codes);
+    vi.mocked(lstatSync).mockReturnValue({ isFile: () => true, mode: 0o444 } as never);
+    const failure = await run().catch((error) => error.code);
+    expect(failure).toBe(codes[1]);
+    expect(vi.mocked(chmodSync).mock.calls).toEqual(modes.map((mode) => ["to", mode]));
+  });
 });

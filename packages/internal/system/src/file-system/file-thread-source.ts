@@ -3,7 +3,7 @@
  * string, so that an application's bundler can neither omit nor rewrite it.
  */
 export const fileThreadSource = `"use strict";
-const { fsync: fsync2, lstatSync, openSync: openSync2, statSync } = process.getBuiltinModule("node:fs");
+const { fsync: fsync2, lstatSync: lstatSync2, openSync: openSync2, statSync } = process.getBuiltinModule("node:fs");
 const { parentPort } = process.getBuiltinModule("node:worker_threads");
 const { setTimeout: sleep } = process.getBuiltinModule("node:timers/promises");
 function callAsync(call) {
@@ -248,7 +248,7 @@ async function runOnFile(file, step, content, result) {
   else if ((await file.stat()).version !== step[1])
     throw createSystemError("ECHANGED", "the file has changed");
 }
-const { renameSync: nodeRenameSync, rmSync: nodeRmSync, unlinkSync: nodeUnlinkSync } = process.getBuiltinModule("node:fs");
+const { chmodSync, lstatSync, renameSync: nodeRenameSync, rmSync: nodeRmSync, unlinkSync: nodeUnlinkSync } = process.getBuiltinModule("node:fs");
 var maxRetries = 56;
 var maxDelayMs = 100;
 function getRetryDelayMs(error, retries) {
@@ -269,8 +269,26 @@ function retryWhileBusySync(operation) {
     }
   }
 }
+function replaceReadOnlyFile(from, to, refusal) {
+  if (process.platform !== "win32" || errnoCode(refusal) !== "EPERM") throw refusal;
+  const stats = lstatSync(to, { throwIfNoEntry: false });
+  if (!stats?.isFile() || (stats.mode & 128) !== 0) throw refusal;
+  chmodSync(to, stats.mode | 128);
+  try {
+    nodeRenameSync(from, to);
+  } catch (error) {
+    chmodSync(to, stats.mode);
+    throw error;
+  }
+}
 function renameSync(from, to) {
-  retryWhileBusySync(() => nodeRenameSync(from, to));
+  retryWhileBusySync(() => {
+    try {
+      nodeRenameSync(from, to);
+    } catch (error) {
+      replaceReadOnlyFile(from, to, error);
+    }
+  });
 }
 var progressIntervalMs = 20;
 var slowCallMs = 0.5;
@@ -298,7 +316,7 @@ function createFileSystem(onSlowCall) {
     open: (path, { mode, permissions }) => time(() => new ThreadFile(path, openSync2(path, accessFlags[mode], permissions))),
     rename: (from, to) => time(() => renameSync(from, to)),
     stat: async (path, options) => {
-      const call = options?.followLinks === false ? lstatSync : statSync;
+      const call = options?.followLinks === false ? lstatSync2 : statSync;
       const stats = await time(() => call(path, { bigint: true, throwIfNoEntry: false }));
       if (stats === void 0) throw createSystemError("ENOENT", \`\${path} does not exist\`);
       return toFileStats(stats);

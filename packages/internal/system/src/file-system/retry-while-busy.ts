@@ -7,18 +7,14 @@
  * A retry cannot help a caller that holds the handle itself. Close a file before replacing it.
  */
 import {
+  chmodSync,
+  lstatSync,
   renameSync as nodeRenameSync,
   rmSync as nodeRmSync,
   unlinkSync as nodeUnlinkSync,
   type RmOptions,
 } from "node:fs";
-import {
-  chmod,
-  lstat,
-  rename as nodeRename,
-  rm as nodeRm,
-  unlink as nodeUnlink,
-} from "node:fs/promises";
+import { rename as nodeRename, rm as nodeRm, unlink as nodeUnlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errnoCode } from "./callbacks.js";
 
@@ -68,22 +64,28 @@ export function rename(from: string, to: string): Promise<void> {
 }
 
 /** Rethrows `refusal` unless `to` is a read-only file. The file stays read-only if this fails. */
-async function replaceReadOnlyFile(from: string, to: string, refusal: unknown): Promise<void> {
-  if (errnoCode(refusal) !== "EPERM") throw refusal;
-  const stats = await lstat(to).catch(() => null);
-  if (stats === null || !stats.isFile() || (stats.mode & 0o200) !== 0) throw refusal;
-  await chmod(to, stats.mode | 0o200);
+function replaceReadOnlyFile(from: string, to: string, refusal: unknown): void {
+  if (process.platform !== "win32" || errnoCode(refusal) !== "EPERM") throw refusal;
+  const stats = lstatSync(to, { throwIfNoEntry: false });
+  if (!stats?.isFile() || (stats.mode & 0o200) !== 0) throw refusal;
+  chmodSync(to, stats.mode | 0o200);
   try {
-    await nodeRename(from, to);
+    nodeRenameSync(from, to);
   } catch (error) {
-    await chmod(to, stats.mode);
+    chmodSync(to, stats.mode);
     throw error;
   }
 }
 
-/** Node's `renameSync`, with retries that block the thread. */
+/** Like {@link rename}, with retries that block the thread. */
 export function renameSync(from: string, to: string): void {
-  retryWhileBusySync(() => nodeRenameSync(from, to));
+  retryWhileBusySync(() => {
+    try {
+      nodeRenameSync(from, to);
+    } catch (error) {
+      replaceReadOnlyFile(from, to, error);
+    }
+  });
 }
 
 /** Node's `unlink`, with retries. */
