@@ -1,6 +1,13 @@
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
 export type { FileJob, FileStep, StepResult } from "./file-system/file-steps.js";
-export { rename, renameSync, rm, rmSync, unlinkSync } from "./file-system/retry-while-busy.js";
+export {
+  rename,
+  renameSync,
+  rm,
+  rmSync,
+  tryRemoveSync,
+  unlinkSync,
+} from "./file-system/retry-while-busy.js";
 export { withShortPath } from "./file-system/short-path.js";
 export {
   blockingFileSystem,

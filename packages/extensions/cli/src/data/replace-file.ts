@@ -3,7 +3,7 @@ import { mkdtempSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
-import { nodeFileSystem, rename, rmSync } from "@octopii/system";
+import { nodeFileSystem, rename, rmSync, tryRemoveSync } from "@octopii/system";
 import { usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
 import { CliError } from "../errors.js";
@@ -15,7 +15,7 @@ const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;
 const temporaryPaths = new Set<string>();
 
 function removeTemporaryPaths(): void {
-  for (const path of temporaryPaths) rmSync(path, { recursive: true, force: true, maxRetries: 2 });
+  for (const path of temporaryPaths) tryRemoveSync(path);
 }
 
 function removeAndExit(signal: NodeJS.Signals): void {

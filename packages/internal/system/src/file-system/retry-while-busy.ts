@@ -107,3 +107,16 @@ export function rmSync(path: string, options?: RmOptions): void {
 export function unlinkSync(path: string): void {
   retryWhileBusySync(() => nodeUnlinkSync(path));
 }
+
+/**
+ * Removes a file or a tree if possible, for an exit or signal handler. This process may still have
+ * the files open there, so waiting for Windows to release them would only block it.
+ */
+export function tryRemoveSync(path: string): void {
+  try {
+    // The retries are for files that another thread creates meanwhile.
+    nodeRmSync(path, { recursive: true, force: true, maxRetries: 2 });
+  } catch {
+    // An error would end the process before its other cleanup.
+  }
+}

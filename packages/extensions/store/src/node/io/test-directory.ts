@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { getErrorCode } from "@octopii/common";
-import { rmSync } from "@octopii/system";
+import { tryRemoveSync } from "@octopii/system";
 
 let directory: string | undefined;
 
@@ -14,10 +14,10 @@ export function getTestDirectory(): string {
   if (directory !== undefined) return directory;
   for (const name of readdirSync(tmpdir())) {
     const pid = /^octopii-test-data-(\d+)-/.exec(name)?.[1];
-    if (pid !== undefined && hasEnded(Number(pid))) remove(join(tmpdir(), name));
+    if (pid !== undefined && hasEnded(Number(pid))) tryRemoveSync(join(tmpdir(), name));
   }
   directory = mkdtempSync(join(tmpdir(), `octopii-test-data-${process.pid}-`));
-  process.once("exit", remove.bind(null, directory));
+  process.once("exit", tryRemoveSync.bind(null, directory));
   return directory;
 }
 
@@ -26,13 +26,5 @@ function hasEnded(pid: number): boolean {
     return !process.kill(pid, 0);
   } catch (error) {
     return getErrorCode(error) === "ESRCH";
-  }
-}
-
-function remove(path: string): void {
-  try {
-    rmSync(path, { recursive: true, force: true });
-  } catch {
-    // It belongs to another user, or is still open on Windows. A later test run tries again.
   }
 }
