@@ -35,10 +35,13 @@ const env = {
   OCTOPII_TEST_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? "",
 };
 
+/** File operations take far longer on Windows, with a virus scanner or under Wine. */
+const slowdown = process.platform === "win32" ? 10 : 1;
+
 /** Defines a project of the test files whose names match `files`, but none of `except`. */
 function createProject(name: string, isolate: boolean, files: string, ...except: string[]) {
   // A slow test may need several seconds of a core that it shares with other tests' processes.
-  const timeout = name.startsWith("slow") ? 120_000 : 30_000;
+  const timeout = (name.startsWith("slow") ? 120_000 : 30_000) * slowdown;
   const test = {
     name,
     isolate,

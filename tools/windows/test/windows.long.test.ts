@@ -119,6 +119,6 @@ it("fails over when the leader's process is killed, and restarts that node", asy
 
 it("passes the fast tests of the file system code", async () => {
   const vitest = ["node_modules/vitest/vitest.mjs", "run", "--project=fast*", "--reporter=verbose"];
-  const output = await wine.runNode(...vitest, "--testTimeout=120000", ...fileSystemTests);
+  const output = await wine.runNode(...vitest, ...fileSystemTests);
   for (const path of fileSystemTests) expect(output).toMatch(new RegExp(`✓.*${path}`));
 });
