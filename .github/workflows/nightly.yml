@@ -32,7 +32,7 @@ jobs:
           if-no-files-found: ignore
 
   long:
-    name: The etcd API against Go programs, and the tests without QUIC
+    name: The etcd API, frameworks, Wine and the tests without QUIC
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
