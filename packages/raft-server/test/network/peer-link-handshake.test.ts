@@ -115,6 +115,18 @@ describe("the PeerLink handshake", () => {
     expect(dialed[0]?.streams).toEqual([]);
   });
 
+  it("accepts a new directory without an address only if it has a cluster ID", async () => {
+    const { link, inbound } = createHarness(1, null);
+    link.moveTo(null);
+    const original = inbound();
+    link.acceptHello(original, { ...hello(8, 1), storageId: 1, clusterId: 5 });
+    original.close(0, "stopped");
+    await drainMicrotasks();
+    const empty = { ...hello(9, 1), storageId: 2 };
+    expect(link.acceptHello(inbound(), empty).kind).toBe("unconfirmed");
+    expect(link.acceptHello(inbound(), { ...empty, clusterId: 5 }).kind).toBe("accept");
+  });
+
   it("distinguishes a delayed hello from that of a peer that lost the connection", async () => {
     const { link, dialed, failures, inbound } = createHarness(
       1,

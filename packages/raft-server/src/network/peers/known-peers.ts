@@ -69,7 +69,7 @@ export class KnownPeers {
     };
   }
 
-  /** Checks a peer's identity. A new storage ID is safe, because a new directory does not vote. */
+  /** Checks a peer's identity. For a new storage ID, also see {@link isReplacement}. */
   verify(id: NodeId, peer: StorageReport): "accept" | HandshakeError {
     const own = this.#host.getIdentity();
     // A restored node has data but no cluster ID yet. It must not adopt the ID of any cluster

@@ -300,9 +300,14 @@ export class PeerLink {
    * configuration. The leader would repair such a copy and count its vote, while members that never
    * saw it still count the original's. Two quorums could then commit different entries. This node
    * therefore accepts a new directory only from the process that listens at the member's address.
+   *
+   * The address may be unknown, as it is after a restart until the log is applied. A peer with a
+   * cluster ID is then accepted, because it may be the leader, which alone can send the address.
    */
   #needsDialBack(hello: Handshake): boolean {
-    return this.isDisconnected && this.#self.knownPeers.isReplacement(this.peerId, hello);
+    if (this.#connection !== null) return false;
+    if (this.#address === null && hello.clusterId !== 0) return false;
+    return this.#self.knownPeers.isReplacement(this.peerId, hello);
   }
 
   close(): void {
