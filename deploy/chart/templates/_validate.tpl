@@ -36,6 +36,11 @@ Compares "replicas" with the StatefulSet and the volumes that exist. "helm templ
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
   {{- $template := .spec.volumeClaimTemplates | default (list dict) | first }}
   {{- $from := dig "metadata" "annotations" "octopii/replicas" $replicas $template | int }}
+  {{- if and (ne $from $replicas) (lt (int .spec.replicas) $from) }}
+    {{- fail (print "The StatefulSet was scaled down, but its stopped pods may still be voters. "
+      "Start them, and repeat the upgrade: kubectl -n " $.Release.Namespace " scale statefulset "
+      $.Release.Name " --replicas=" $from) }}
+  {{- end }}
   {{- /* "kubectl scale" may have added members. */}}
   {{- if gt (int .spec.replicas) $replicas }}
     {{- $from = max $from .spec.replicas | int }}
@@ -43,16 +48,15 @@ Compares "replicas" with the StatefulSet and the volumes that exist. "helm templ
   {{- if ne $from $replicas }}
     {{- fail (include "octopii.scalingSteps" (dict "root" $ "from" $from "to" $replicas)) }}
   {{- end }}
-{{- else }}
-  {{- $prefix := print "data-" .Release.Name "-" }}
-  {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
-    {{- $name := .metadata.name }}
-    {{- $isOurs := regexMatch (print "^" $prefix "[0-9]+$") $name }}
-    {{- if and $isOurs (ge (trimPrefix $prefix $name | atoi) $replicas) }}
-      {{- fail (print "The volume claim " $name " belongs to a cluster of more than " $replicas
-        " replicas. Set replicas to the previous number, and scale down afterwards. If that member "
-        "has been removed, delete its claim instead.") }}
-    {{- end }}
+{{- end }}
+{{- $prefix := print "data-" .Release.Name "-" }}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
+  {{- $name := .metadata.name }}
+  {{- $isOurs := regexMatch (print "^" $prefix "[0-9]+$") $name }}
+  {{- if and $isOurs (ge (trimPrefix $prefix $name | atoi) $replicas) }}
+    {{- fail (print "The volume claim " $name " belongs to a cluster of more than " $replicas
+      " replicas. Return to the previous number, and scale down afterwards. If that member has "
+      "been removed, delete its claim instead.") }}
   {{- end }}
 {{- end }}
 {{- end }}
@@ -60,6 +64,10 @@ Compares "replicas" with the StatefulSet and the volumes that exist. "helm templ
 {{/*
 A single node accepts other members only after a restart, and a rolling update would wait for the
 new pods to be ready before it restarts that node. So its pod is deleted with the StatefulSet.
+
+A removal can fail, and a removed replica joins again if it restarts. The surplus volumes may then
+hold the only copies of a write. So the commands stop at a failure, even when they are pasted, and
+delete those volumes only once the cluster has a leader without their pods.
 */}}
 {{- define "octopii.scalingSteps" -}}
 {{- $name := .root.Release.Name }}
@@ -71,13 +79,15 @@ Cannot change replicas from {{ .from }} to {{ .to }} in one step.
 {{- if not $hasSecret }}
 Check that each replica has a certificate, and that certificates.adminSecretName is in effect.
 {{- end }}
-Run these commands, stopping if one fails, and then repeat the upgrade:
+Run these commands, and then repeat the upgrade. If one fails, fix the cause and continue there:
 {{ range $surplus }}
-  {{ $kubectl }} exec {{ $admin }} -- octopii members remove {{ add1 . }}
+  {{ $kubectl }} exec {{ $admin }} -- octopii members remove {{ add1 . }} &&
 {{- end }}
   {{ $kubectl }} delete statefulset {{ $name }} --cascade=
   {{- eq .from 1 | ternary "foreground" "orphan" }}
-{{- range $surplus }}
-  {{ $kubectl }} delete pod/{{ $name }}-{{ . }} pvc/data-{{ $name }}-{{ . }}
+{{- if $surplus }} &&
+  {{ $kubectl }} delete pod {{- range $surplus }} {{ $name }}-{{ . }}{{ end }} &&
+  {{ $kubectl }} exec {{ $admin }} -- octopii status &&
+  {{ $kubectl }} delete pvc {{- range $surplus }} data-{{ $name }}-{{ . }}{{ end }}
 {{- end }}
 {{- end }}

@@ -108,6 +108,12 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
     return server.post(`${path}?dryRun=All&fieldValidation=Strict`, resource);
   }
 
+  async function createClaim(name: string): Promise<void> {
+    const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+    const path = "/api/v1/namespaces/shop/persistentvolumeclaims";
+    await server.post(path, { metadata: { name }, spec });
+  }
+
   it.each([
     {},
     { maintenance: true },
@@ -147,9 +153,7 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
     await shell(`helm install a ${chart},replicas=1,application.port=3000`);
     await expect(shell(`helm upgrade a ${chart}`)).rejects.toThrow("--cascade=foreground");
     await shell(`kubectl delete statefulset a; helm upgrade a ${chart}`);
-    await expect(shell(`helm upgrade a ${chart},replicas=1`)).rejects.toThrow(
-      /members remove 3\n.*members remove 2\n.*=orphan\n.*pvc\/data-a-2\n.*pvc\/data-a-1\n/,
-    );
+    await expect(shell(`helm upgrade a ${chart},replicas=1`)).rejects.toThrow("from 3 to 1");
     const apply = `helm template a ${chart},replicas=1 | kubectl apply -f -`;
     for (const script of ["helm rollback a 1", apply])
       await expect(shell(script)).rejects.toThrow(/StatefulSet.* is invalid/);
@@ -160,12 +164,39 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
     await expect(shell(`helm upgrade a ${chart}`)).rejects.toThrow("members remove 5");
   });
 
+  it("prints steps that delete no volume once a command has failed", async () => {
+    await shell(`helm install c ${chart}`);
+    const refusal = await shell(`! helm upgrade c ${chart},replicas=1 2>&1`);
+    const steps = refusal.match(/^ +kubectl .*/gm)?.join("\n");
+    const commands = [
+      "exec c-0 -- octopii members remove 3",
+      "exec c-0 -- octopii members remove 2",
+      "delete statefulset c --cascade=orphan",
+      "delete pod c-2 c-1",
+      "exec c-0 -- octopii status",
+      "delete pvc data-c-2 data-c-1",
+    ];
+    for (const [index, failing] of commands.entries()) {
+      const kubectl = `kubectl() { shift 2; echo "$*"; [ "$*" != "${failing}" ]; }`;
+      // A terminal runs the next pasted line after an error.
+      const output = await shell(`set +e\n${kubectl}\n${steps}\ntrue`);
+      expect(output.trimEnd().split("\n")).toEqual(commands.slice(0, index + 1));
+    }
+  });
+
+  it("refuses an upgrade while kubectl scale has stopped members", async () => {
+    await shell(`helm install d ${chart}; kubectl scale statefulset d --replicas=1`);
+    await expect(shell(`helm upgrade d ${chart},replicas=1`)).rejects.toThrow("d --replicas=3");
+    await shell("kubectl scale statefulset d --replicas=3");
+    await shell(`helm upgrade d ${chart}`);
+    // Scaling to 4 and back leaves this claim, and its voter.
+    await createClaim("data-d-3");
+    await expect(shell(`helm upgrade d ${chart}`)).rejects.toThrow("claim data-d-3");
+  });
+
   it("refuses to install fewer replicas than the release has left volumes", async () => {
-    const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
-    const path = "/api/v1/namespaces/shop/persistentvolumeclaims";
     // The second claim belongs to the release b-4.
-    for (const name of ["data-b-1", "data-b-4-4"])
-      await server.post(path, { metadata: { name }, spec });
+    for (const name of ["data-b-1", "data-b-4-4"]) await createClaim(name);
     await expect(shell(`helm install b ${chart},replicas=1`)).rejects.toThrow("claim data-b-1");
     await shell(`helm install b ${chart}`);
   });
