@@ -75,7 +75,8 @@ export async function startPod(
       ...["env", "-i", "PATH=/node/bin", `HOSTNAME=${name}`, ...listVariables(name)],
       ...["node", "/checkout/packages/extensions/cli/dist/main.js", ...args],
     ],
-    { stdio: ["pipe", "pipe", "inherit"] },
+    // Linux divides a busy CPU between sessions. Like a container, each pod has its own.
+    { stdio: ["pipe", "pipe", "inherit"], detached: true },
   );
   const exited = once(child, "exit");
   const pid = Number(String(await once(child.stdout, "data")));

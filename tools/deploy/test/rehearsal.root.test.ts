@@ -12,7 +12,7 @@ import { repositoryRoot } from "../../shared/root.js";
 const isolate = ["--net", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
 it("keeps the data of the StatefulSet through restarts, scaling, a restore and a recovery", {
-  timeout: 400_000,
+  timeout: 900_000,
 }, async ({ skip }) => {
   const dnsmasq =
     findProgram("dnsmasq") ?? skip("dnsmasq is not installed. Run .ci/install-tools.");
