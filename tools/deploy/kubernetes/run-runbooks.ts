@@ -37,8 +37,8 @@ const run = (script: string) => shell(`${prelude}${script}`);
 /** Runs the blocks of the guide that contain these phrases. */
 async function follow(...phrases: string[]): Promise<void> {
   for (const phrase of phrases) {
-    const block = blocks.find((code) => code.includes(phrase));
-    ok(block, `No block of the guide contains "${phrase}".`);
+    const [block, other] = blocks.filter((code) => code.includes(phrase));
+    ok(block && !other, `Exactly one block of the guide must contain "${phrase}".`);
     unusedBlocks.delete(block);
     await run(block);
   }
@@ -100,7 +100,7 @@ async function runGuide(): Promise<void> {
 
   const readVolume = () => run("kubectl get pvc data-shop-0 -o jsonpath={.spec.volumeName}");
   const oldVolume = await readVolume();
-  await follow("delete pvc");
+  await follow("delete pvc data-shop-0");
   ok((await readVolume()) !== oldVolume, "The pod kept its volume.");
   await shop.check("lost volume", 3);
 
