@@ -101,14 +101,14 @@ export class Wine {
   async #run(args: readonly string[]): Promise<string> {
     // Node.js cannot use a Unix pipe as its stdout under Wine.
     const path = join(this.directory, "output.log");
-    const log = await open(path, "w");
+    await using log = await open(path, "w");
     const child = spawn(findProgram("wine") ?? "wine", args, {
       cwd: this.directory,
       env: this.#env,
       stdio: ["ignore", log.fd, log.fd],
       timeout: timeoutMs,
     });
-    const [code, signal] = await once(child, "exit").finally(() => log.close());
+    const [code, signal] = await once(child, "exit");
     const output = await readFile(path, "utf8");
     if (code !== 0) throw new Error(`${args.join(" ")} ended with ${code ?? signal}:\n${output}`);
     return output;

@@ -82,7 +82,7 @@ it("writes an environment file, from which a rotation can start", async () => {
 it("administers and restores with a member's variables, and stores no secret", async () => {
   const { secret } = await setVariables("admin");
   await using node = await start();
-  await using worker = await connect<typeof coordinationStore>({
+  await using worker = connect<typeof coordinationStore>({
     name: coordinationStore.name,
     directory: at("admin/data"),
   });
@@ -205,7 +205,11 @@ it("trusts the previous step from certificates to a secret, to another and back"
   const member = { cluster, id: 1, members: [{ id: 1, address }], directory: at("rotated") };
   const dial = async (credentials: TlsCredentials): Promise<void> => {
     const transport = await createTransport({ credentials, ...transportOptions });
-    await transport.connect(address).finally(() => transport.close());
+    try {
+      await transport.connect(address);
+    } finally {
+      await transport.close();
+    }
   };
   const used: TlsCredentials[] = [];
   const restart = async (identity: StartOptions, excluded?: TlsCredentials) => {
