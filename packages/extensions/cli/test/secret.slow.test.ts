@@ -18,7 +18,7 @@ const root = temporaryDirectory();
 const at = (name: string): string => join(root, name);
 const cluster = "shop";
 const value = new Uint8Array([1]);
-const patience = { timeout: 60_000 };
+const pollOptions = { timeout: 60_000 };
 const logged: unknown[] = [];
 const record = (...args: unknown[]): void => void logged.push(args);
 const logger = {
@@ -99,7 +99,7 @@ it("administers and restores with a member's variables, and stores no secret", a
   await using restored = await start({ backup: at("admin/backups") });
   await restored.commands.kvPut({ key: "c", value });
   await succeed("backup", "claim", "--timeout", "60");
-  await expect.poll(() => restored.cluster.status().lastBackupAt, patience).toBeTruthy();
+  await expect.poll(() => restored.cluster.status().lastBackupAt, pollOptions).toBeTruthy();
   const shown = inspect([logged, status, restored], {
     depth: 12,
     maxArrayLength: null,
