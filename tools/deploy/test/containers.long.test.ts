@@ -51,6 +51,8 @@ async function createApp(template: string, ...flags: string[]): Promise<void> {
   await shell("find . -name node_modules -prune -o -exec chmod go= {} +");
   // The engine has no network, so Compose must find the layers that need one in the cache.
   await images.build(`${template}-layers`, project);
+  // With OCTOPII_TEST_IMAGES, Compose would otherwise run the image of an earlier test run.
+  await shell("docker compose down --rmi all");
 }
 
 async function expectReadOnlyRoot(node: string): Promise<void> {
