@@ -39,7 +39,9 @@ async function protectTemporaryDirectory(): Promise<void> {
 }
 
 async function createApp(template: string, ...flags: string[]): Promise<void> {
-  project = join(root, template);
+  // Compose names the image after the folder, and builds it only if it is missing. A new name keeps
+  // it from running an image that an earlier run left in OCTOPII_TEST_IMAGES.
+  project = join(root, `${template}-${process.pid}`);
   const args = [project, `--template=${template}`, ...flags];
   const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
   const command = scriptCommand("tools/install/create-app.ts", ...args);
@@ -51,8 +53,6 @@ async function createApp(template: string, ...flags: string[]): Promise<void> {
   await shell("find . -name node_modules -prune -o -exec chmod go= {} +");
   // The engine has no network, so Compose must find the layers that need one in the cache.
   await images.build(`${template}-layers`, project);
-  // With OCTOPII_TEST_IMAGES, Compose would otherwise run the image of an earlier test run.
-  await shell("docker compose down --rmi all");
 }
 
 async function expectReadOnlyRoot(node: string): Promise<void> {
