@@ -12,7 +12,10 @@ type Claim = [processId: number | null, nodeId: number, count: number];
 
 type ReleaseRequest = [processId: number, batchKey: string];
 
-/** Returns true if the receiver is that process, and the batch has not harmed it and never will. */
+/**
+ * Requests the release of a claim; see `BatchClaims`. Returns true if the receiver is the process
+ * that made the claim, and the batch has not blocked it. It then no longer runs the batch.
+ */
 export const claimService: Service<{
   "release-claim": ServiceMethod<"unary", Codec<ReleaseRequest>, Codec<boolean>>;
 }> = defineService("octopii-store.v1", {
@@ -25,7 +28,10 @@ export const retryLane = "retries";
 const maxReleaseWaitMs = 2_000;
 /** A transaction of this length may be the reason why its leader was replaced. */
 const blockingMs = maxGuardedMs / 2;
-/** More than can block one process before their claims expire. */
+/**
+ * How many batches that blocked this process are remembered. Each took at least `blockingMs`, so
+ * the claim of the oldest has expired by the time it is forgotten.
+ */
 const maxBlockingBatches = 1_024;
 
 const getKey = ({ time, id }: Batch): string => `${time} ${id}`;
@@ -37,9 +43,11 @@ const readClaim = (tx: Transaction, batch: Batch) =>
   findResponse(tx, toDummy(batch))?.results as Claim | undefined;
 
 /**
- * Keeps one bad command from taking down every node. A leader commits a claim before it retries a
- * batch that may have crashed its predecessor. If the batch crashes this process too, the next
- * leader finds the claim and refuses the batch.
+ * Keeps one bad command from taking down every node. If a command crashes the leader, its caller
+ * gets no response and retries on the next leader. That one runs it under `Handlers.guard`, which
+ * cannot prevent every crash. So it first commits a claim, a record that this process is about to
+ * run the batch. If the batch crashes this process too, the third leader finds the claim and
+ * refuses the batch.
  *
  * A leader also leaves claims behind when it is merely replaced, and their harmless commands would
  * be refused. The next leader therefore requests their release, and a leader that closes releases
@@ -143,7 +151,9 @@ export class BatchClaims implements Feature {
   async #requestRelease(claim: Claim, batch: Batch, leftMs: number): Promise<boolean> {
     const { cluster } = this.#parts;
     const [processId, nodeId, count] = claim;
-    // Another process with this node's ID has ended without closing.
+    // A claim with this node's ID is from an earlier process that ended without releasing it,
+    // possibly because of the batch. A batch with `maxInterruptions` claims is refused too, because
+    // it may be the reason why its leaders keep being replaced.
     if (nodeId === cluster.id || count >= maxInterruptions) return false;
     const request: ReleaseRequest = [processId as number, getKey(batch)];
     const timeoutMs = Math.min(maxReleaseWaitMs, leftMs / 2);

@@ -251,8 +251,9 @@ function toCoreOptions(options: StoreNodeOptions): NodeOptions {
 }
 
 /**
- * Raft's default batch of 4 MiB can hold 60,000 small rows, which would block a node for seconds.
- * An entry with many rows also looks like a slow command, so an import would cause many snapshots.
+ * Changes two of core's defaults. Raft applies up to 4 MiB at once, which can be 60,000 small rows
+ * and would block a node for seconds, so `maxApplyBytes` is lower. Core also takes a snapshot after
+ * `snapshotApplyMs` of applying entries. That is higher, or an import would cause many snapshots.
  */
 function withApplyTuning(options: NodeOptions): NodeOptions {
   const { tuning = {} } = options;

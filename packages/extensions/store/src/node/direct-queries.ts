@@ -15,8 +15,9 @@ import type { RunQuery } from "../remote/rpc/gateway.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /**
- * The queries that run directly in one turn of the event loop. Their promises resolve without I/O,
- * so a loop of them would never let Raft run. The count also ends a turn in simulated time.
+ * Limits on the queries that run directly in one turn of the event loop. Their promises resolve
+ * without I/O, so a loop of them would never let Raft run. Further queries go in a batch, which
+ * waits for the next turn. The count is needed because a simulated clock stands still in a turn.
  */
 const maxTurnMs = 5;
 const maxTurnQueries = 512;
@@ -44,7 +45,7 @@ export class DirectQueries implements DirectReader {
     try {
       if (machine.head !== this.#matchedHead && !this.#matchesSchema()) return null;
     } catch {
-      // The batch reports the error, or retries it.
+      // With null, the caller sends the query in a batch, which reports the error or retries.
       return null;
     }
     this.#matchedHead = machine.head;
@@ -56,11 +57,14 @@ export class DirectQueries implements DirectReader {
     this.#isRunning = true;
     try {
       const result = this.#run(name, input);
-      // The handler may return an object that it keeps, or one that a client could not receive.
+      // Copy the result, so that a local query behaves like a remote one. The caller could
+      // otherwise modify an object that the handler keeps, or receive a value that cannot be
+      // encoded.
       const copy = copyPlain(result, maxEntryBytes / 2);
       if (copy !== notPlain) return copy;
       const packed = packResult(name, result, maxEntryBytes);
-      // The gateway spreads further bulk reads over the next turns.
+      // After a large result, end this turn's direct queries. Further ones then go through the
+      // gateway, which spreads large responses over turns so that they cannot starve writes.
       if (getSize(packed) >= largeResponseBytes) this.#turnEndsAt = 0;
       return unpack(packed);
     } catch (error) {

@@ -11,7 +11,14 @@ const retryDelayMs = 100;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */
 const maxHoldMs = 200;
 
-/** Starts and stops the executor as this node gains and loses leadership. */
+/**
+ * Starts and stops the executor as this node gains and loses leadership.
+ *
+ * Winning an election does not make a node ready for commands. It first applies the entries of
+ * earlier leaders, runs each feature's `recover`, and migrates the data if needed. It then commits
+ * the features' `prepare` and the `onElected` handlers. Only after that does it accept commands and
+ * start background work. Losing the leadership aborts all of this through one signal.
+ */
 export class Leadership {
   readonly #parts: StoreParts;
   readonly #schema: SchemaMigrator;
@@ -103,8 +110,9 @@ export class Leadership {
   async #takeOver(term: number, signal: AbortSignal): Promise<void> {
     const { cluster, executor, scheduler, logger, reads } = this.#parts;
     try {
-      // Apply the entries of earlier leaders first. The last entry is this leader's own, and after
-      // a handover it is usually the only one left. The barrier would then cost two round trips.
+      // Wait until the entries of earlier leaders are applied. The log's last entry is this
+      // leader's own, and after a handover it is usually the only one left. Skip the barrier then,
+      // because it costs two round trips.
       const { appliedIndex, lastIndex } = cluster.status();
       if (!signal.aborted && appliedIndex < lastIndex - 1) await reads.barrier();
       if (signal.aborted) return;

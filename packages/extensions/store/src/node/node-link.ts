@@ -3,7 +3,10 @@ import type { Link } from "../remote/client/connect.js";
 import type { Monitor } from "../remote/rpc/monitor.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
-/** Gives `openStore` access to a node below its retries, so that a call can outlive the node. */
+/**
+ * Makes single attempts on a node in this process. The node's public methods retry only until it
+ * closes. `openStore` retries over this link instead, so that a call continues on the next node.
+ */
 export interface NodeLink extends Link {
   /** The rows that the node has applied. */
   readonly rows: EngineReader;

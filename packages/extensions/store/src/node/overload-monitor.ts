@@ -2,8 +2,9 @@ import type { HandlerTotals } from "../definition/operations.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /**
- * A batch is late if it has waited this long, and for this many slices of other calls. In a process
- * that is only busy with the application, it waits long but runs in the first slice.
+ * A batch is late if it has waited this long, and other calls ran in this many event-loop turns
+ * meanwhile. Time alone would raise false alarms: if the application blocks the event loop, a batch
+ * waits long even though no calls are queued.
  */
 const lateMs = 250;
 const lateSlices = 2;

@@ -10,9 +10,14 @@ import type { StoreParts } from "../schema/store-parts.js";
 export type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
 
 /**
- * A batch of commands in its lane on the leader. It runs in slices, each a transaction that queues
- * the next at the front of the lane. It responds only when all of them have settled, because the
- * caller sends the calls without a result again.
+ * A batch of commands in its caller's queue (its lane) on the leader. A long batch would delay
+ * heartbeats and other callers, so it runs in slices. Each is a transaction that adds results to
+ * the batch's record (see `runBatch`), and queues the next slice at the front of the lane.
+ *
+ * The caller sends the calls that a response leaves out in a new batch. If a later slice ran them
+ * too, they would run twice. So no slice may add results once any attempt has responded: this class
+ * responds only when all slices have settled, a retry on this leader shares that response through
+ * `joinDuplicates`, and a repeated slice never extends an existing record.
  */
 export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
   readonly lane: string;
@@ -87,7 +92,8 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
         repeat = this.#run;
         return repeat && this.#runSlice(tx, repeat, isResumed);
       }
-      // Another leader may have responded with the recorded results, so add none to them.
+      // The slice's entry was discarded, so another leader may have answered a retry with the
+      // record. The caller then resends the remaining calls, so do not resume them here.
       this.#stop();
       return repeat(tx, false);
     };
@@ -122,14 +128,17 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
 
   #onSettled(): void {
     if (--this.#unsettledSlices > 0) return;
+    // If a slice's outcome is unknown, its calls may have run. Responding with only the earlier
+    // results would make the caller send them as new calls. Reject, so that it retries this batch.
     if (this.#applied === null || isUnknown(this.#error)) this.#reject(this.#error);
     else this.#resolve(this.#refuseRest(this.#applied));
     this.#finish();
   }
 
   /**
-   * Appends the refusal to the results. Otherwise the caller would resend the remaining calls just
-   * before their deadline. It is not recorded, because a batch with a record never runs again.
+   * If the batch was refused for overload after it had started, appends that error to its results,
+   * which fails all remaining calls. Otherwise the caller would resend them just before their
+   * deadline. The error need not be recorded: a retry finds the record, and runs no further call.
    */
   #refuseRest(response: BatchResponse): BatchResponse {
     const { results } = response;

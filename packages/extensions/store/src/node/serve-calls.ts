@@ -76,7 +76,14 @@ function submitBatch(
   });
 }
 
-/** Responds to a batch of commands that this node's code must not run, or returns null. */
+/**
+ * Responds to a batch of commands that this node's code must not run, or returns null.
+ *
+ * If the data was migrated past the caller's version, the refusal is final. If the caller is newer
+ * than this node, it retries until newer code leads (invariant: no older code). In both cases, a
+ * worker may still report on and renew its running jobs. Otherwise their leases would expire, and
+ * finished jobs would run again.
+ */
 function refuseBatch(
   parts: StoreParts,
   leadership: Leadership,
@@ -126,7 +133,13 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   return { runCommand, runQuery };
 }
 
-/** Returns the function that runs a batch of commands on this node. */
+/**
+ * Returns the function that runs a batch of commands on this node.
+ *
+ * A batch is suspect if an earlier attempt got no response, because one of its commands may have
+ * crashed or blocked a leader. It then runs under `Handlers.guard`, and only after this process has
+ * claimed it; see `BatchClaims`.
+ */
 function createExecute(
   parts: StoreParts,
   { leadership, schema, metrics, polls, claims }: Services,
@@ -171,7 +184,8 @@ function createExecute(
         getResponse(execute(batch, deadline - clock.now(), runSlice)));
     } catch (error) {
       if (!isOverloadRefusal(error)) throw error;
-      // Record the refusal, so that the attempt without a response cannot run either.
+      // The earlier attempt may still arrive and run, so a plain refusal would leave the outcome
+      // unknown. Record the refusal as the batch's result, which that attempt then finds too.
       return runAtOnce(() => {
         throw error;
       });
@@ -184,7 +198,9 @@ function createExecute(
       : execute(batch, timeoutMs, (tx, isResumed) =>
           runBatch(tx, batch, runCommand, clock, inFirstAttempt, isResumed),
         ));
-  // Joining also keeps a retry from responding with a record to which a later slice adds results.
+  // A retry may arrive between two slices of its batch. If it responded with the results so far,
+  // the caller would resend calls that the next slice also runs. It therefore shares the response
+  // of the running attempt; see `QueuedBatch`.
   return joinDuplicates((batch, timeoutMs, context) => {
     if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
     // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
@@ -203,7 +219,8 @@ export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "o
   const { name, tables, commands } = parts.definition;
   const { runCommand, runQuery } = createRunners(parts);
   const overload = new OverloadMonitor(parts);
-  // The code of a deploy may declare an index that the leader has not added, or has removed.
+  // During a deploy, this node's code may declare an index that the leader has not added yet, or
+  // has removed. A query that uses it would fail here, so the node forwards its queries.
   const canQuery = (caller: CallerRelease): boolean =>
     releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables);
   const local: LocalStore = {

@@ -67,7 +67,7 @@ export class Shutdown {
     try {
       await closed.finally(() => executor.close());
     } catch (error) {
-      // After a timeout, Raft may still be using the engine.
+      // After a timeout, Raft may still be using the engine, so leave it open.
       if (!isCoreError(error, "OCTOPII_TIMEOUT")) await this.#closeEngine(deadline);
       throw error;
     }

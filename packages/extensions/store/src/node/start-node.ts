@@ -69,7 +69,8 @@ export async function startNode<D extends StoreDefinition>(
   const completed = completeOptions(definition.name, options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
   const isSingle = isSingleNode(completed);
-  // The directory of a node with injected I/O may not be real.
+  // Other processes attach through a real socket and file in the data directory. With injected I/O,
+  // as in a simulation, that directory may not exist.
   const isAttachable = !dependencies.fileSystem && !dependencies.transport && !dependencies.runtime;
   const needsRun = isAttachable || (isSingle && !dependencies.transport);
   const run = needsRun ? await issueRunCredentials() : undefined;
@@ -147,7 +148,10 @@ async function createAndStart<D extends StoreDefinition>(
   return node;
 }
 
-/** Replaces the log's advice of a separate directory, which would split a store's data. */
+/**
+ * Rewrites the error for a locked directory. The write-ahead log's message suggests a separate
+ * directory, which would give each process its own data. This one explains how to share the node.
+ */
 function explainLock(error: Error, { directory }: StoreNodeOptions): Error {
   const owner: unknown = Object(error).details?.runningOwner;
   if (owner === undefined) return error;

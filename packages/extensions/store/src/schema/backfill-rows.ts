@@ -16,8 +16,10 @@ export const findBackfill = ({ tables }: Catalog): string | undefined =>
   [...tables].find(([, { backfill }]) => backfill && backfill.skippedRows === undefined)?.[0];
 
 /**
- * Runs one bounded step of a backfill. A step that fills its log entry does not save its position.
- * The next step reads the same rows again, and passes those that now have the fields.
+ * Runs one bounded step of a backfill, which writes the schema's defaults into the existing rows
+ * that lack the listed fields. A step that fills its log entry does not save its position. The next
+ * step reads the same rows again, and still makes progress, because it writes nothing for those
+ * that now have the fields.
  */
 export function backfillRows(tx: Transaction, tables: Tables): void {
   const table = findBackfill(tx.catalog);

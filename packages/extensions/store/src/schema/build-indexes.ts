@@ -44,6 +44,10 @@ export function hasIndexWork(access: RowAccess): boolean {
  * Runs one bounded step of deleting removed indexes and building new ones. Ordinary writes update
  * an index from the moment it is declared, so the build needs only one pass over the existing rows,
  * and writes can continue between its steps.
+ *
+ * A row that cannot be indexed, such as a duplicate in a unique index, is recorded as a problem,
+ * and the pass continues. The problems are retried after it. The index is `failed` while one
+ * remains, and becomes `ready` once those rows have been changed or deleted.
  * @returns Why the build has to wait for space, or null.
  */
 export function buildIndexes(tx: Transaction): string | null {

@@ -21,7 +21,10 @@ export interface DerivedTable {
   readonly indexes: DerivedIndex[];
   /** The longest default TTL, or Infinity if a member declares the table without one. */
   ttlMs: number;
-  /** The fields that all members with this table list. Other code could write rows without them. */
+  /**
+   * The fields to backfill with their defaults. A field counts only once every member with this
+   * table lists it, because other code could write rows without it after the backfill has passed.
+   */
   backfill: readonly string[];
 }
 
@@ -29,7 +32,11 @@ export interface DerivedTable {
 export type DerivedSchema = ReadonlyMap<string, DerivedTable>;
 
 /**
- * Computes the cluster's schema (invariant: declared schema).
+ * Computes the cluster's schema from what all members declare (invariant: declared schema).
+ *
+ * During a deploy, members run different code. If the leader's definition decided, one canary could
+ * drop an index or expire rows that the other members need. So an index exists while any member
+ * declares it, and the longest default TTL applies.
  * @param version - The schema version of the data. Code of an older version cannot read the data,
  *   so its indexes are left out. Its TTLs count, so that no row is lost.
  */
@@ -59,8 +66,11 @@ export function applyTtls(catalog: Catalog, schema: DerivedSchema, now: number):
   for (const [name, table] of catalog.tables) {
     const { ttlMs = Infinity } = schema.get(name) ?? {};
     const { ttlMs: previousMs = Infinity, ttlSince = 0 } = table;
+    // A longer TTL would revive rows that have expired but are not deleted yet, although a caller
+    // may have seen them absent. Record the change, so that they stay expired.
     if (table.hasExpiry && ttlMs > previousMs)
       catalog.ttlChanges.push({ table: name, at: now, previous: { ttlMs: previousMs, ttlSince } });
+    // If the table had no TTL, the new one counts from now, or old rows would expire at once.
     if (table.hasExpiry && ttlMs < Infinity && previousMs === Infinity) table.ttlSince = now;
     if (ttlMs < Infinity) table.ttlMs = ttlMs;
     else delete table.ttlMs;

@@ -5,9 +5,10 @@ import type { Transaction } from "../execution/executor/transaction.js";
 import { formatRelease, type Release } from "./release.js";
 
 /**
- * For each release on probation, the number of transfers of leadership to it from older code. The
- * entry is deleted when the release leads for `stableLeaderMs` or shuts down cleanly, so a high
- * count means that the release keeps crashing.
+ * For each release that is not yet known to be stable, the number of transfers of leadership to it
+ * from older code. The entry is deleted when the release leads for `stableLeaderMs` or shuts down
+ * cleanly, so a high count means that the release keeps crashing. `SchemaMigrator` then stops
+ * handing over to it, because each crash interrupts the whole cluster.
  */
 type Handovers = readonly (readonly [release: string, count: number])[];
 

@@ -23,6 +23,10 @@ const retryDelayMs = 1_000;
 /**
  * Runs on the leader. Stores the manifest of each member, deletes those of removed members, and
  * keeps the catalog equal to what the manifests declare (invariant: declared schema).
+ *
+ * A manifest describes a member's definition as data. The catalog is the replicated row with the
+ * indexes, TTLs and backfills in effect; `deriveSchema` has the rules. A member that is down keeps
+ * its manifest, so an outage drops nothing that its code needs.
  */
 export class ManifestRecorder implements Feature {
   readonly #parts: StoreParts;
@@ -37,7 +41,10 @@ export class ManifestRecorder implements Feature {
     this.#getFeatures = getFeatures;
   }
 
-  /** A leader declares its own definition first, unless its code is too old to change anything. */
+  /**
+   * Stores a new leader's own manifest, so that a migration already runs with it. Does nothing if
+   * the data has been migrated, even partly, past this node's version: such a leader cannot serve.
+   */
   async recover(): Promise<void> {
     const { cluster, executor, machine, releaseGate, keepsNewerReleases } = this.#parts;
     const { manifest } = releaseGate;
@@ -132,7 +139,10 @@ export class ManifestRecorder implements Feature {
     this.#warnIfUnordered();
   }
 
-  /** Warns once if members that count as equal code declare different things. */
+  /**
+   * Warns once if members with the same `version` and no `release` declare different things. Only
+   * those two numbers order code, so the leadership cannot move to the newer member.
+   */
   #warnIfUnordered(): void {
     const { releaseGate, logger } = this.#parts;
     const { version } = releaseGate.release;
@@ -158,7 +168,9 @@ export class ManifestRecorder implements Feature {
     if (stored === undefined) return;
     const manifests = readManifests(tx);
     const schema = deriveSchema(manifests, stored.version);
-    // If every member waits for a migration, that migration decides which indexes remain.
+    // If no member's code matches the stored version, the current indexes may be undeclared, and
+    // `applyIndexes` would drop them before a migration has started. Leave them unchanged then, and
+    // during a migration, which itself drops those that the new version lacks.
     const isServed = [...manifests.values()]
       .flat()
       .some(({ version }) => isMatching(stored, version));

@@ -68,6 +68,8 @@ export class MigrationRun {
       );
     const isSuspect = this.#interruptions > 0;
     const run = () => tx.attempt(() => save(this.#runChecked(tx, cursor)));
+    // If the step throws, `tx` still commits, with only this first `endAttempt`. An exception is
+    // thus not counted as a crash, but a step that failed under the guard stays guarded.
     endAttempt(tx, attemptName, isSuspect);
     if (isSuspect) this.#handlers.guard(run);
     else run();

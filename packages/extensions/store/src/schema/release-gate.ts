@@ -36,7 +36,8 @@ export class ReleaseGate {
   }
 
   /**
-   * Whether a member runs this leader's code. One with older code would hand the leadership back.
+   * Whether a member runs this leader's code. Core uses this to choose the target of a handover,
+   * because a member with older code would hand the leadership straight back.
    */
   isRunBy(id: number): boolean {
     return isSameRelease(this.#manifests.get(id)?.[0], this.release);

@@ -59,6 +59,15 @@ const maxHandovers = 5;
  * It transfers leadership after an election instead of restricting who may be elected, because the
  * only node with the whole log may have the wrong code. A serving leader hands over only to a newer
  * release. Releases are totally ordered, so handovers cannot form a cycle.
+ *
+ * A new leader calls `prepare`. If its version does not match the data, it polls the voters, and
+ * then migrates, hands over or waits, as `chooseLeaders` decides. Once it serves, each follower
+ * announces its code, and a newer one triggers a handover.
+ *
+ * A higher `release` of the same version may lead even if only one voter runs it. A higher
+ * `version` needs a migration, which cannot be undone and leaves older code unable to serve, so it
+ * waits until a majority of the voters runs it. Each step commits together with its cursor, and the
+ * next leader continues from there.
  */
 export class SchemaMigrator {
   readonly #parts: StoreParts & { readonly release: Release; readonly engine: CheckedRows };
@@ -289,7 +298,11 @@ export class SchemaMigrator {
     return true;
   }
 
-  /** Deletes the expired rows, because the leader's own sweep starts only once it serves. */
+  /**
+   * Deletes all expired rows. A scan fails if it has to skip too many of them, and the leader's
+   * background deletion starts only once it serves. A migration or an `onElected` handler runs
+   * before that, and would otherwise fail on every retry.
+   */
   async deleteBacklog(signal: AbortSignal): Promise<void> {
     const sweep = (tx: Transaction): boolean => {
       deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
@@ -424,7 +437,8 @@ function chooseLeaders(
       candidates.filter((one) => one.version === version),
     );
     const majority = groups.find((group) => group.length > voters / 2);
-    // A migration that has started must finish, also if some of the new nodes are down.
+    // Once a migration has started, the old code can no longer use the data. Waiting for a majority
+    // would only prolong the outage, so any candidate may finish it.
     return majority ?? (stored.isMigrating ? candidates : []);
   };
   const preferences = [

@@ -36,16 +36,18 @@ const maxBytesInFlight = 16 * 1024 * 1024;
 const targetEntryBytes = 256 * 1024;
 const largeRowBytes = 4 * 1024;
 /**
- * Large rows take less time per byte, so they may fill an entry up to this size. Its history row
- * then stays below the 1 MiB up to which the memory engine reuses memory.
+ * Large rows take less time per byte, so they may fill an entry up to this size. The change history
+ * stores an entry's changes in one row, which then stays below the 1 MiB up to which the memory
+ * engine reuses memory.
  */
 const largeEntryBytes = 896 * 1024;
 /** How long transactions run in a turn that finds no backlog. */
 const sliceMs = 10;
 /**
- * With a backlog, a turn lasts as long as the process's other work since the previous one, within
- * these limits. The minimum is short because a commit takes about ten turns, and so the backlog of
- * one caller slows the commands of all others.
+ * If the previous turn left transactions in the queue, this one lasts as long as the process's
+ * other work in between, within these limits. The executor thus gets about half of a busy process.
+ * The minimum is short because a commit takes about ten turns: with long turns, the backlog of one
+ * caller would slow the commands of all others.
  */
 const minBacklogSliceMs = 3;
 const maxBacklogSliceMs = 100;
@@ -95,8 +97,17 @@ interface PendingEntry extends StoreEntry {
  * entry.
  *
  * It does not wait for an entry to commit before it runs more transactions. They read the pending
- * writes through an overlay, and their entry names the previous one as its predecessor. If that one
- * is never applied, the state machine discards all entries that were built on it.
+ * writes through an overlay. An entry is therefore correct only on top of the state that it read,
+ * which may never exist if another node has become the leader. So each entry names its predecessor,
+ * and the state machine discards it unless that one was the last to be applied (the predecessor
+ * check).
+ *
+ * For the same reason, a transaction's result or error is held back until its entry is applied. A
+ * discarded entry had no effect, so its transactions run again. If a proposal fails or a snapshot
+ * replaces the state, the entry may or may not have been applied. Its transactions then reject, and
+ * only their caller can retry them.
+ *
+ * Transactions wait in the lanes of a `FairQueue`, which share the leader's time equally.
  */
 export class Executor implements Submitter {
   /** The number of event-loop turns in which transactions have run. */
@@ -153,7 +164,8 @@ export class Executor implements Submitter {
     this.#abandon(0, "unknown", "the leader changed");
     this.#toleratedDataBytes = null;
     this.#dependencies.storeClock.dropLocalLead();
-    // Entry IDs must never repeat. A term has one leader, and the random part covers terms that
+    // The predecessor check compares entry IDs, so a repeated ID could let an entry apply to a
+    // state that it did not read. A term has one leader, and the random part covers terms that
     // repeat after a forced recovery.
     this.#idPrefix = `${term.toString(36)}-${toHex(this.#dependencies.random.bytes(8))}-`;
   }
@@ -246,7 +258,8 @@ export class Executor implements Submitter {
       now = clock.now();
       const hasLargeRows = tx.bytes > largeRowBytes * tx.writes.length;
       const maxBytes = Math.min(maxEntryBytes, hasLargeRows ? largeEntryBytes : targetEntryBytes);
-      // A lane's quantum is `sliceMs` or one full entry, whichever it uses first.
+      // A cost of 1 ends a lane's turn in the fair queue. A lane reaches it after `sliceMs` or
+      // after one full entry, whichever comes first.
       const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(cost);
       if (tx.writes.length > 0) {
@@ -319,6 +332,9 @@ export class Executor implements Submitter {
       queued.result = error;
       queued.hasThrown = true;
     }
+    // A timeout of `Handlers.guard` may have interrupted the transaction's bookkeeping. Its undo
+    // log could then leave a write in the overlay, where later transactions would read it. So
+    // rebuild the overlay from the entries in flight.
     if (tx.isTorn) {
       tx.rollBack(0);
       this.#rebuildOverlay();
@@ -336,6 +352,9 @@ export class Executor implements Submitter {
    * Returns why the data cannot grow by `stepBytes`, or null if it can. Adds `growthBytes`, the
    * running transaction's earlier growth, and that of the entries in flight, so that concurrent
    * commands cannot overshoot the quota together.
+   *
+   * A full store still accepts small steps, up to a total of `maxToleratedGrowthBytes`. Reserved
+   * lanes get that allowance twice; see `reservedLane`.
    */
   #getNoSpaceReason(lane: string, growthBytes: number, stepBytes: number): string | null {
     let pendingBytes = growthBytes;

@@ -72,8 +72,8 @@ export class Handlers {
   readonly #dependencies: GuardDependencies;
   /**
    * Caches whether a handler may create promises, judging by its source text or an earlier call.
-   * Only those are monitored on every call, because the hook slows down all promises in the
-   * process.
+   * Outside `guard`, only those run under `#forbidPromises`, because its V8 hook slows down all
+   * promises in the process.
    */
   readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
@@ -111,8 +111,13 @@ export class Handlers {
 
   /**
    * Runs `work` with protection against handlers that crash or hang the node: a handler fails if it
-   * runs too long, calls `process.exit()` or creates a promise. The protection is slow, so it is
-   * used only to retry work during which another node stopped responding.
+   * runs too long, calls `process.exit()` or creates a promise. Without it, a retry would carry
+   * such a handler from node to node.
+   *
+   * The time limit has two stages. After `maxGuardedMs`, the handler's next access to a table
+   * throws. After twice that time, the watchdog, a thread of `node:vm`, terminates it at any
+   * statement. Starting that thread is slow, so a node uses the guard only to retry work during
+   * which another node stopped responding.
    */
   guard<T>(work: () => T): T {
     const wasGuarding = this.#isGuarding;
@@ -137,7 +142,8 @@ export class Handlers {
   shareWatchdog(tx: Transaction, runNext: () => boolean): void {
     let savepoint = 0;
     const runCommands = (): void => {
-      // The commands also share an async context. Stop if one leaves a value in it for the next.
+      // The commands under one watchdog also share an async context. If a handler calls
+      // `AsyncLocalStorage.enterWith()`, the next command would see its value, so stop there.
       const hasContextChanged = watchAsyncContext();
       do savepoint = tx.writes.length;
       while (runNext() && !hasContextChanged());
@@ -164,7 +170,9 @@ export class Handlers {
     const runContained = this.#dependencies.runContained || ((run: () => void) => run());
     this.#isSharingWatchdog = true;
     try {
-      // The end of this observer also removes the one that a terminated handler leaves behind.
+      // A terminated handler skips the `finally` block that removes its deadline check from `tx`,
+      // so every later access would throw. This empty observer ends outside the watchdog, and
+      // restores `tx` to its state without that check.
       tx.observe(
         () => undefined,
         () => runDetached(runContained, work, 2 * maxGuardedMs),
@@ -190,7 +198,8 @@ export class Handlers {
     } finally {
       this.#isGuardingQueries = false;
       stop();
-      // These promises reject if they use the closed context, which must not end the process.
+      // A handler's async code continues after its context has closed, and throws if it uses a
+      // table. Catch those rejections, because an unhandled one would end the process.
       for (const promise of promises) promise.catch(() => undefined);
     }
   }
@@ -353,7 +362,8 @@ export class Handlers {
       const result = this.#isGuardingQueries
         ? call(subject, run)
         : this.#callDetached(tx, subject, checked);
-      // The handler called reject(), but neither returned nor threw the rejection.
+      // The handler called reject(), but neither returned nor threw the rejection. Throw it here,
+      // or a forgotten `return` would commit a command that was meant to fail.
       if (rejection !== undefined) throw rejection;
       return result;
     } finally {
@@ -368,7 +378,8 @@ export class Handlers {
     // As in `guardQueries`, no async context may be entered under a watchdog.
     const detach = this.#isSharingWatchdog ? runInPlace : runDetached;
     if (tracing === undefined || parent === undefined) return detach(call, subject, run);
-    // The span ends outside `run`, which must not create promises as an exporter does.
+    // Ending a span may call an exporter that creates promises. Inside `run`, those would count as
+    // the handler's and fail it, so the span wraps `run`.
     return detach(() =>
       tracing.trace({ name: subject, kind: "command", parent }, (context) => {
         tx.traceContext = context ?? parent;
@@ -408,7 +419,8 @@ export class Handlers {
     const end = (): void => {
       stop();
       if (promises.length > 0) this.#mayBeAsync.set(handler, true);
-      // These promises reject if they use the closed context, which must not end the process.
+      // A handler's async code continues after its context has closed, and throws if it uses a
+      // table. Catch those rejections, because an unhandled one would end the process.
       for (const promise of promises) promise.catch(() => undefined);
       this.#endPromiseCheck = null;
     };

@@ -15,7 +15,10 @@ export interface RowSource {
   readonly skippedRows?: number;
   /** The value of the row at `timeOffsetKey`, if the source has cached it. */
   readonly timeOffsetMs?: number | undefined;
-  /** Returns cached structures. Without it, they are read each time, and rows are validated. */
+  /**
+   * Returns a table's cached structures, which are the lists of field names that its rows refer to.
+   * Without this method, they are read each time, and rows are validated.
+   */
   getStructures?(table: string): Structures;
 }
 

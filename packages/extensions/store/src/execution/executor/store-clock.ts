@@ -71,9 +71,10 @@ export class StoreClock {
   }
 
   /**
-   * Called on a new leader. If its log time is well ahead of the cluster time, goes back to the
-   * time of the last applied entry. A partitioned node follows its own clock, which may be fast,
-   * and must not commit that error to the log.
+   * Called on a new leader. While a node is partitioned it follows its own clock, which may be
+   * fast. Log time never decreases, so one entry with that time would move the whole cluster ahead.
+   * If the local log time is well ahead of the cluster time, this therefore goes back to the time
+   * of the last applied entry.
    */
   dropLocalLead(): void {
     if (this.measureLead() > maxStandstillMs) this.#time = this.#machine.head.time;

@@ -56,9 +56,15 @@ export interface Transaction extends ReadTransaction {
    * The part of `growthBytes` from `ignoresQuota` commands, which {@link attemptIfSpace} ignores.
    */
   exemptBytes: number;
-  /** The totals of the deduplication records. A change is lost unless a row is written too. */
+  /**
+   * The totals of the records with which `runBatch` detects retries. The executor copies them to
+   * the log entry only if the transaction also writes a row.
+   */
   requests: RequestSummary;
-  /** If set, the executor discards the transaction, and fails it with `UNAVAILABLE`. */
+  /**
+   * Set if a timeout of `Handlers.guard` may have interrupted the transaction's own bookkeeping.
+   * The executor then discards the transaction, and fails it with `UNAVAILABLE`.
+   */
   isTorn: boolean;
   /** Undoes all but the first `count` writes. */
   rollBack(count: number): void;

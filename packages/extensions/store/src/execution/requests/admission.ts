@@ -38,7 +38,16 @@ const lastStartFraction = 0.8;
 const windowMs = 2_000;
 const checkIntervalMs = 50;
 
-/** Tracks the batches that wait in each lane, and refuses those that would not finish in time. */
+/**
+ * Refuses the batches that would not finish within their timeout. Under overload, they would
+ * otherwise use the node's time and still time out, with an unknown outcome for commands. A refusal
+ * is `BUSY`, and guarantees that the refused calls did not run.
+ *
+ * Each caller's batches wait in a queue of their own, called a lane. This class measures how many
+ * calls each lane runs per millisecond, and estimates from the calls ahead of a batch when it will
+ * finish. A batch needs no admission to run: most finish before `decideAfterMs`. An admitted batch
+ * is not estimated again, but is still refused at `lastStartFraction`.
+ */
 export class Admission {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
@@ -93,7 +102,8 @@ export class Admission {
   }
 
   #check(lane: Lane, now: number): void {
-    // If nothing ran, the log has stalled. That says nothing about the speed after the stall.
+    // If no lane ran a call, the node has stalled, for example on its log. Counting that time would
+    // make the lane look slow and cause refusals after the stall, so leave it out.
     if (this.#hasRun) lane.elapsedMs += now - lane.measuredAt;
     lane.measuredAt = now;
     if (lane.elapsedMs > windowMs) {

@@ -41,7 +41,10 @@ export interface Batch {
   readonly isSuspect?: boolean | undefined;
 }
 
-/** How far a node has applied the log: the fields of the same names in its `Head`. */
+/**
+ * How far a node has applied the log: the store's revision, and the number of applied entries. A
+ * causal session compares positions to detect a node that is behind.
+ */
 export interface StatePosition {
   readonly revision: number;
   readonly entries: number;

@@ -1,6 +1,9 @@
 import type { Batch } from "./batch.js";
 
-/** A response whose end can be observed without another promise, which every write would cost. */
+/**
+ * A pending response that reports its end through a callback. Calling `then` instead would allocate
+ * one more promise for every batch of commands.
+ */
 export interface ObservableResponse<Response> {
   readonly response: Promise<Response>;
   /** Calls `listener` when the response is settled, or at once if it already is. */
@@ -12,8 +15,9 @@ export const getResponse = <Response>(
 ): Promise<Response> => ("response" in pending ? pending.response : pending);
 
 /**
- * Gives an attempt of a batch the response of the attempt that `run` is already serving, if there
- * is one. A hedge then adds no work.
+ * Wraps `run` so that concurrent attempts of one batch share one response. A caller sends a slow
+ * batch again without cancelling the first attempt, and both may reach this node. The second then
+ * adds no work. For commands, safety depends on this too: see `QueuedBatch`.
  */
 export function joinDuplicates<Args extends [Batch, ...unknown[]], Response>(
   run: (...args: Args) => Promise<Response> | ObservableResponse<Response>,

@@ -20,7 +20,10 @@ import { encodeError } from "./wire-error.js";
 /** Runs the handler of a command in a transaction. */
 export type RunCommand = (tx: Transaction, name: string, input: unknown) => unknown;
 
-/** How consecutive calls share work: `runAll` in a first attempt, and a watchdog in a retry. */
+/**
+ * Lets consecutive calls share a fixed cost. In a first attempt, calls of one command can run
+ * together through its `runAll`. In a retry, they share the watchdog of `Handlers.guard`.
+ */
 export type Sharing = Partial<Pick<Handlers, "findRunAll" | "shareWatchdog">>;
 
 /** The results that a batch has after one of its transactions. */
@@ -80,8 +83,14 @@ export function writeRecord(
  * Runs the commands of a batch at most once. Their results are recorded in one row, in the same log
  * entry as their writes, and a retry gets the recorded results.
  *
- * A missing record could also mean that it has expired. A batch is therefore refused unless it is
- * newer than every deleted record. This prevents duplicates even if clocks are wrong.
+ * Records expire, so a missing record does not prove that a batch is new. They are keyed by the
+ * time that the caller gave the batch, and deleted in that order. `keptFrom` in `tx.requests` is
+ * later than every deleted record, and an older batch gets null results instead of running. A wrong
+ * clock can thus cause a refusal, but never a second execution.
+ *
+ * One transaction may run only the first calls. Once the caller has received their results, it
+ * sends the other calls in a batch with a new ID. Resuming the old batch after that would run them
+ * twice.
  * @param isResumed - Whether to run the calls after the recorded ones. Unless `run` only
  *   throws, that is safe only if no attempt has responded with the record, or can do so before this
  *   transaction.
@@ -169,7 +178,11 @@ function runCalls(
   return results;
 }
 
-/** Other built-in commands may take long or change the node's state, and must not be terminated. */
+/**
+ * Whether a call may run under `Handlers.shareWatchdog`, which can terminate it at any statement.
+ * That is true of the application's commands and two built-ins. The other built-in commands may
+ * take long, or change state outside the transaction, which a rollback would not undo.
+ */
 function canShareWatchdog(call: Call | undefined): boolean {
   if (call === undefined) return false;
   const [name] = call;
@@ -233,6 +246,7 @@ export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
   for (const { key, value } of entries) {
     records.delete(key);
     bytes -= getRecordSize(value);
+    // A retry of this batch would now look new. Raising `keptFrom` makes `runBatch` refuse it.
     keptFrom = Math.max(keptFrom, key[0] + 1);
   }
   tx.requests = [bytes, keptFrom];
@@ -242,7 +256,9 @@ export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
 const getRecordSize = (results: readonly Result[]): number =>
   results.reduce<number>((sum, result) => sum + getSize(result), rowOverheadBytes);
 
-/** Runs in place of each command of a batch that another process claimed and has not released. */
+/**
+ * Runs in place of each command of a batch that may have crashed two leaders. See `BatchClaims`.
+ */
 export const refuseCommand: RunCommand = (_tx, name) => {
   throw new StoreError(
     "OCTOPII_UNAVAILABLE",

@@ -54,8 +54,9 @@ export function importRows(
   validateBatch(definition, batch);
   const { rows, source } = batch;
   const isBehind = source !== undefined && mayRepeatIds(tx, source);
-  // A skip would renumber the earlier commands of this transaction. After this error, the caller
-  // sends the command again at the start of a new one.
+  // Imported rows may contain revisions of their source, which this store must not issue again, so
+  // it skips past them. That would renumber the earlier commands of this transaction. After
+  // `TOO_LARGE`, `runBatch` leaves the import for the start of a new one.
   if (isBehind && tx.writes.length > 0)
     throw new StoreError("OCTOPII_TOO_LARGE", "The import needs a transaction of its own.");
   const counts = { added: 0, replaced: 0, unchanged: 0, existing: 0, expired: 0 };

@@ -24,7 +24,8 @@ export function observeReplay(
 ): void {
   const store = machine as StoreMachine;
   const isSelected = createRangeFilter(range);
-  // A skipped entry makes the replay apply earlier entries again.
+  // If an operator has skipped an entry, the replay restores a snapshot and applies the earlier
+  // entries again. Track the last revision, so that their changes are reported only once.
   let reported = 0;
   store.subscribe({
     onRestored: () => undefined,

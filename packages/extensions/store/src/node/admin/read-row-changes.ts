@@ -25,8 +25,8 @@ const maxSteps = 32;
 const aTableName = text("the name of a table without $", /^[a-zA-Z][\w.-]{0,63}$/);
 
 /**
- * Implements `AdminClient.readChanges` on a node. A query does not know its caller, so the resume
- * window applies to every role.
+ * Implements `AdminClient.readChanges` on a node. Only the `admin` role may read changes older than
+ * `resumeWindowMs`. A query does not know its caller, so here that limit applies to all roles.
  */
 export function readRowChanges(
   view: ReadTransaction,

@@ -44,7 +44,8 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
   if (given.members !== undefined) return options;
   const { id, cluster, members, join, discovery, certificates, credentials, dev } = options;
   const secret = options.secret ?? options.secretFile;
-  // A node that was meant for a cluster must never start alone and accept writes.
+  // If a cluster's member lacks one variable and started as a single node, it would accept writes
+  // that the cluster never sees. So it starts alone only if no option suggests a cluster.
   if (
     [
       id,

@@ -5,7 +5,11 @@ import { StoreError } from "../../definition/errors.js";
 
 const getPath = (directory: string): string => join(directory, "production");
 
-/** Whether the rules of production apply. The file covers cron and sudo, which drop `NODE_ENV`. */
+/**
+ * Whether the rules of production apply to a data directory. Cron and sudo drop `NODE_ENV`, so a
+ * script that they start would follow the rules of development, where any process may run the node.
+ * A process in production therefore leaves a marker file, which counts like `NODE_ENV`.
+ */
 export const isProductionDirectory = (directory: string): boolean =>
   process.env.NODE_ENV === "production" || existsSync(getPath(directory));
 
@@ -29,7 +33,10 @@ export function findUserConflict(directory: string): StoreError | undefined {
   return new StoreError("OCTOPII_UNAVAILABLE", message);
 }
 
-/** SMB, and NFS with squashed users, give all files to one user, regardless of the creator. */
+/**
+ * Returns the user who owns a file that this process creates. SMB, and NFS with squashed users,
+ * give all files to one user, so comparing only the process's user would report a false conflict.
+ */
 function getOwnerOfNewFiles(directory: string): number | undefined {
   try {
     const probe = mkdtempSync(join(directory, "probe-"));

@@ -20,7 +20,8 @@ export async function serveDirectory(
   { directory, isSingleNode, run }: DirectoryOptions,
   dependencies: TransportDependencies,
 ): Promise<void> {
-  // With a name of its own, a run that closes late cannot remove the socket of the next one.
+  // A node removes its socket when it closes, which may be after the next node has started. With a
+  // fixed name, it would remove that node's socket, so each start chooses a random one.
   const name = `owner.${randomUUID().slice(0, 8)}.sock`;
   const path = resolve(directory, name);
   const tcp = await createTransport({ transport: "tcp", credentials: run.node }, dependencies);

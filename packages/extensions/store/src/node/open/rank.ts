@@ -46,7 +46,8 @@ export const hasNewerCode = (a: Code, b: Code): boolean =>
 /** Positive if `a` outranks `b`. */
 function compare(a: Server, b: Server): number {
   return (
-    // The lower version wins, because a migration would stop the server that has it.
+    // The lower version wins. The higher one would migrate the data, and the older server's calls
+    // would then fail. The migration thus waits until the older servers have exited.
     b.version - a.version ||
     Number(b.hasFailed) - Number(a.hasFailed) ||
     a.release - b.release ||

@@ -32,9 +32,14 @@ import { decodeError, isRefusal } from "../../execution/requests/wire-error.js";
 export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchResponse>;
 
 /**
- * The outcome of queries is never `unknown`. The store's own commands, such as keep-alives, are
- * retried if the leader refuses them. So are background commands. Those are sent one batch at a
- * time, which keeps their order, and their timeouts restart whenever one of them gets its result.
+ * Selects a batcher's retry rules.
+ *
+ * `queries` change nothing, so their outcome is never `unknown`. `commands` fail with `BUSY` if the
+ * leader refuses them for overload. `ownCommands`, such as keep-alives and the calls of jobs, are
+ * retried instead.
+ *
+ * `background` commands are retried too. They are sent one batch at a time, which keeps their
+ * order, and their timeouts restart whenever one of them gets its result.
  */
 type CallKind = "queries" | "commands" | "ownCommands" | "background";
 
@@ -108,7 +113,10 @@ const correctedTimeDelayMs = 50;
 const hedgeDelayMs = 2_000;
 /** A failed attempt is replaced after this long if another one is still in flight. */
 const replacementDelayMs = 250;
-/** The delay of a refusal at the limits on pending calls, so that retry loops yield. */
+/**
+ * A call beyond the limits on pending calls rejects after this delay. If it rejected at once, a
+ * loop that retries it would never yield to the I/O that completes the pending calls.
+ */
 const excessDelayMs = 50;
 /** The delay of a waiting call doubles, to leave the leader time for the work that it waits for. */
 const firstBacklogDelayMs = 250;
@@ -117,7 +125,16 @@ const maxRetryMarginMs = 250;
 
 /**
  * Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. This
- * is the only retry loop of a store call. It is safe because the leader deduplicates batches.
+ * is the only retry loop of a store call, because only the origin knows all earlier attempts.
+ *
+ * An attempt without a response may have run. The leader recognizes a retry by the batch's ID and
+ * time (see `runBatch`), so from then on the batch is repeated unchanged, and an error has the
+ * outcome `unknown`. Calls move to a new batch only if they are known to have had no effect: every
+ * attempt failed, or a response shows that they did not run.
+ *
+ * A slow batch is also sent again while its first attempt is pending, which is called a hedge. A
+ * hedge, or a retry after a lost attempt, is marked `isSuspect`, because one of its calls may have
+ * crashed or blocked a node.
  */
 export class Batcher {
   readonly #send: SendBatch;
@@ -224,8 +241,9 @@ export class Batcher {
   }
 
   /**
-   * A group that waits to be sent accepts further calls. Otherwise small batches would pile up
-   * here, where the leader cannot refuse them. Such a call loses up to 1 % of its timeout.
+   * Whether a call may join a group. A group that waits to be sent still accepts calls. Otherwise
+   * small batches would pile up here, where the leader cannot see the overload and refuse them. A
+   * call shares its group's deadline, so it joins only during the first 1 % of the timeout.
    */
   #hasRoom(group: Group, bytes: number): boolean {
     if (group.count >= maxBatchCalls || group.bytes + bytes > this.#maxBytes) return false;
@@ -236,7 +254,8 @@ export class Batcher {
 
   #openGroup(timeoutMs: number): Group {
     const group = this.#createGroup(timeoutMs, () => this.#timeOut(group));
-    // A later call with another timeout must not join an earlier group, and overtake this one.
+    // Background commands must run in order. With the timeouts A, B, A, the third call would join
+    // the first one's group and overtake the second, so close the earlier groups.
     if (this.#kind === "background") this.#open.clear();
     this.#open.set(timeoutMs, group);
     this.#scheduler.nextTurn(() => this.#enqueue(group));
@@ -355,7 +374,8 @@ export class Batcher {
     if (delayMs === null) return this.#end(group, toStoreError(error, outcome));
     if (this.#kind === "queries" && group.lostAttempts > 1)
       return this.#end(group, createLostError(error));
-    // The leader refuses only a batch that has waited, so a loop that retries at once cannot spin.
+    // Pass a refusal for overload on without a delay. The leader refuses a batch only after it has
+    // waited there, so an application that retries at once cannot spin.
     if (outcome === "failed" && isOverloadRefusal(error) && !retriesRefusals(this.#kind))
       return this.#end(group, error);
     this.#retry(group, delayMs);
@@ -395,10 +415,14 @@ export class Batcher {
       if (group === oldest) this.#respondedAt = this.#clock.now();
     }
     this.#timeOffset = time - this.#clock.now();
+    // Null results mean that this attempt ran nothing. Another one in flight may still run, and a
+    // new batch would then repeat its commands, so wait for it.
     if (results === null && group.attempts > 0) return;
     this.#stopSending(group);
     if (results === null) {
       if (this.#kind === "queries") return this.#enqueue(group);
+      // The leader cannot detect duplicates at the batch's time. A corrected time makes it a new
+      // batch, which is safe only if no earlier attempt can have run.
       if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));
       else this.#retry(group, correctedTimeDelayMs);
       return;
@@ -468,7 +492,8 @@ export class Batcher {
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;
     group.timer.cancel();
-    // A group that ends between two attempts frees no room, but the next one has waited for it.
+    // Only the oldest background group may be sent. If it ends between two attempts, it is not in
+    // `#sending`, so `#stopSending` would not start the next one.
     if (this.#kind === "background") this.#scheduler.nextTurn(() => this.#sendWaiting());
     this.#stopSending(group);
     for (const { reject, stopListening } of group.calls) {

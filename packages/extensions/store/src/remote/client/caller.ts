@@ -87,8 +87,8 @@ export function createInputTooLargeError([name, input]: Call, maxBytes: number):
 }
 
 /**
- * Returns null for most built-in calls. A worker's own calls would otherwise join the trace of
- * whichever request woke it.
+ * Returns the name of a call's span, or null if it is not traced. Most built-in calls are not,
+ * because a worker's own calls would join the trace of whichever request woke it.
  */
 function getSpanName(kind: "commands" | "queries", name: string): string | null {
   if (name[0] !== "$") return `${kind}.${name}`;
@@ -133,7 +133,8 @@ export class Caller {
     const caller = toHex(dependencies.random.bytes(8));
     const send: typeof sendRequest = (request, timeoutMs) =>
       sendRequest({ ...request, caller }, timeoutMs);
-    // The leader has separate lanes for each caller ID.
+    // The leader queues each caller ID separately. With an ID of their own, background commands
+    // never queue ahead of this caller's other commands.
     const sendInBackground: typeof sendRequest = (request, timeoutMs) =>
       sendRequest({ ...request, caller: `${caller}/background` }, timeoutMs);
     const frameBytes = this.#maxInputBytes + safeBatchBytes;
@@ -150,7 +151,8 @@ export class Caller {
     this.#batchers = {
       command: new Batcher(send, "commands", frameBytes, dependencies, idPrefix),
       job: new Batcher(send, "ownCommands", frameBytes, dependencies),
-      // The leader holds polls, so they must not share a batch with other commands.
+      // The leader delays its response to an idle worker's poll while there are no jobs. A batch
+      // has only one response, so polls must not share one with other commands.
       poll: new Batcher(send, "ownCommands", frameBytes, dependencies),
       reserved: new Batcher(
         (batch, timeoutMs) => send({ ...batch, isReserved: true }, timeoutMs),
@@ -260,8 +262,9 @@ export class Caller {
   /**
    * Makes a stale read, and repeats it as a linearizable one if the node was behind the session.
    *
-   * It does not wait for the session's position, because a token comes from a browser and no node
-   * may ever reach it. A linearizable read includes every real token.
+   * The session's position comes from a token, which a browser may have forged. Waiting for the
+   * node to reach it could therefore take forever. A linearizable read sees every committed write,
+   * so it satisfies any genuine token.
    */
   async #queryIfCurrent(
     call: Call,

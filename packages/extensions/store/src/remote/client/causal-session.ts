@@ -5,11 +5,20 @@ import { createCallers } from "./create-callers.js";
 /** No node reaches this position, so a session that needs it reads linearizably. */
 const unknown: StatePosition = { revision: Infinity, entries: Infinity };
 
-/** A restore skips revisions but may repeat counts of entries, so the revision decides first. */
+/**
+ * Orders two states. The revision decides first, because a restore from a backup moves it forward,
+ * whereas the count of entries may go back. The count breaks ties, because a write to system tables
+ * alone, such as a new job, does not raise the revision.
+ */
 const isBefore = (a: StatePosition, b: StatePosition): boolean =>
   a.revision < b.revision || (a.revision === b.revision && a.entries < b.entries);
 
-/** Tracks the oldest state that a causal session may read. */
+/**
+ * Tracks the oldest state that a causal session may read. The session's queries run on any node,
+ * and one that lags could hide a write that the session has made or seen. Each response therefore
+ * carries its node's position. If `accept` rejects that, `Caller` repeats the query as a
+ * linearizable read. The token carries the position from one session to the next.
+ */
 export class SessionPosition {
   /**
    * What the token claims, until a command or a linearizable read has made it unnecessary. A token

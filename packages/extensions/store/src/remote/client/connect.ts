@@ -205,7 +205,8 @@ export function openLink(
   const isByDirectory = options?.directory !== undefined;
   const addressRule = isByDirectory ? absent : addresses;
   checkArgument("connect()", "options.addresses", options?.addresses, addressRule);
-  // An attached process has all rights, so a certificate would only seem to limit them.
+  // A client that connects through `directory` has all rights of the node's process. Refuse
+  // credentials beside it, because their role would appear to limit the client, but be ignored.
   for (const name of isByDirectory ? (["certificates", "credentials", "transport"] as const) : [])
     checkArgument("connect()", `options.${name}`, options[name], absent);
   checkDependencies("connect()", dependencies, { transport: aTransport });
@@ -316,7 +317,11 @@ function findOwnerTransport(
   return createOwnerTransport({ directory }, { ...(logger && { logger }), ...background });
 }
 
-/** Returns a `SendBatch` that sends a hedge through a member with no attempt of its batch. */
+/**
+ * Returns a `SendBatch`. The batcher sends a slow batch again while an attempt is pending, which is
+ * called a hedge. That attempt's member may have lost power, so a hedge goes through a member that
+ * has no attempt of this batch, if there is one.
+ */
 function createSender(
   opening: Promise<Client>,
   store: string | undefined,

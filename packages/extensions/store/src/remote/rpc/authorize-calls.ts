@@ -61,8 +61,9 @@ export function getAccess(commands: Commands, name: string): Access | "audited" 
 }
 
 /**
- * Checks and audits the commands of a batch. Replaces each denied call with one that only fails, so
- * that it reads no result of an idempotency key, and the other calls still run.
+ * Checks and audits the commands of a batch. A denied call is replaced with one that only fails, so
+ * that the other calls still run. The replacement has no idempotency key: with it, the caller could
+ * receive the result that an authorized caller stored under that key.
  */
 export function authorizeCalls(
   store: AuthorizingStore,
@@ -72,6 +73,8 @@ export function authorizeCalls(
   const { cluster, commands } = store;
   return calls.map((call) => {
     const [name, input] = call;
+    // `$jobs.complete` runs the command that its input names. Check the access of that command, or
+    // a worker could use a completion to run a restricted one.
     const isCompletion = name === "$jobs.complete";
     const command = isCompletion ? String(Object(unpack(input)).command) : name;
     const access = retriesRestrictedTimer(store, call) ? "admin" : getAccess(commands, command);
@@ -90,7 +93,11 @@ export function authorizeCalls(
   });
 }
 
-/** Whether a call retries a timer's dead letter, unless its command is known to be `read-write`. */
+/**
+ * Whether a call retries a failed timer whose command is not known to be `read-write`. Such a timer
+ * is kept as a dead letter, and retrying it runs its command. Any `read-write` client may retry
+ * jobs, and could thus run a restricted command, so this call needs the role `admin`.
+ */
 function retriesRestrictedTimer(
   { commands, findJobName }: AuthorizingStore,
   [name, packed]: Call,

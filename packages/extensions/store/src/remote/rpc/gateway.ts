@@ -133,7 +133,8 @@ export class Gateway {
       if (consistency === undefined) {
         const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
         if (local.isExecuting()) return local.execute(batch, timeoutMs, context);
-        // Forward the original request, because the leader's code decides about access.
+        // In `batch`, the calls that this node's code denies are already replaced. During a deploy,
+        // the leader's code may differ, and it decides about access. So forward `request`.
         const forward = (limits: ForwardOptions) =>
           this.#runOnLeader(commandMethod, request, limits, async (leftMs) => {
             await local.waitUntilExecuting(leftMs);
@@ -151,8 +152,10 @@ export class Gateway {
   }
 
   /**
-   * Cancels the poll when its worker disconnects, so that it claims no job, and when this node
-   * closes, which would wait for it. A retry gets the jobs that it has already claimed.
+   * Forwards an idle worker's poll, which the leader holds while there are no jobs. It is cancelled
+   * if the worker disconnects, or it would claim jobs that no worker runs. It is also cancelled if
+   * this node closes, which would otherwise wait for it. If the poll has already claimed jobs, the
+   * worker's retry gets them from the recorded result.
    */
   async #forwardPoll(
     options: ForwardOptions,
@@ -246,7 +249,9 @@ export class Gateway {
         }
         const run = this.#local.getQueryRunner(release, isSuspect);
         const position = this.#local.getPosition();
-        // A causal session checks the position of a stale read, so all results must share it.
+        // A response has one position, by which a causal session decides whether a stale read is
+        // new enough. If an entry was applied since the last slice, the new position would
+        // overstate the earlier results. Respond with those alone; the caller resends the rest.
         const hasMoved = consistency === "stale" && response && response.position !== position;
         if (run === null || hasMoved) break;
         response = { time: 0, results, position };
@@ -278,7 +283,8 @@ export class Gateway {
       if (bytes >= maxQueryResponseBytes || this.#clock.now() >= deadline) break;
     }
     this.#admission.advance(waiter, calls.length - results.length);
-    // Without this, the share would count the batch as other work.
+    // `TimeShare` counts the time after its last step as the process's other work, and lengthens
+    // its slices to match. Mark the end of these queries, so that they do not count.
     void this.#share.step();
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
     return bytes >= Math.min(largeResponseBytes, this.#local.maxEntryBytes);
@@ -302,7 +308,8 @@ export class Gateway {
     try {
       return packResult(name, run(name, unpack(input)), this.#local.maxEntryBytes);
     } catch (error) {
-      // The rows are damaged. Failing the batch makes the caller retry it.
+      // `UNAVAILABLE` means that this node's rows are damaged. As one query's result, the error
+      // would be final. Fail the whole batch instead, which the caller retries.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
       return [encodeError(error)];
     }

@@ -81,7 +81,8 @@ export function checkStoreName(expected: string | undefined, name: string): void
  * @throws {RpcError} for an error that the store shares with core, so that a client can fail over.
  */
 export function toErrorReply(error: unknown): Uint8Array {
-  // Every member would forward the batch to the leader that has refused it.
+  // An RPC error makes a client try another member. That cannot help with the store's `BUSY`,
+  // because every member forwards to the same overloaded leader, so it is sent as a reply.
   const converted = isStoreError(error, "OCTOPII_BUSY") ? error : toRpcError(error);
   if (converted !== error) throw converted;
   return encodeError(error);

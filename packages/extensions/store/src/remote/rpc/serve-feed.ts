@@ -82,7 +82,8 @@ export function serveFeed(
   ): AsyncGenerator<FeedCommand> {
     for await (const request of requests) {
       checkStoreName(request.store, name);
-      // The flag is never cleared, because a member may be forwarding the request of a client.
+      // Without the `admin` role, a watch may read only the changes within `resumeWindowMs`. A flag
+      // that is already set stays set, because a member may be forwarding a client's request.
       const isRecentOnly = request.type === "open" && !mayEdit(cluster, peer);
       yield isRecentOnly ? { ...request, isRecentOnly } : request;
     }

@@ -1,4 +1,5 @@
-// A named import would fail in a runtime without the export, before it can be reported as such.
+// In a runtime without `promiseHooks`, a named import would fail while the module loads, before
+// `checkRuntime` can report that the runtime is unsupported.
 import v8 from "node:v8";
 
 /**

@@ -26,7 +26,8 @@ export class StoreCopy {
     const { time = 0, revision = 0 } = readValue<Head>(engine, headKey) ?? {};
     this.#engine = engine;
     this.#maxBytes = maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
-    // The last entry of an idle store can be old.
+    // The last entry of an idle store can be old, and at its time, expired rows would look live.
+    // Use the time of the copy if that is later.
     this.#now = Math.max(time, copiedAt + (readValue<number>(engine, timeOffsetKey) ?? 0));
     this.#revision = revision;
   }

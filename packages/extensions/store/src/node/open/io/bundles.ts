@@ -11,11 +11,14 @@ interface Bundle {
 }
 
 /**
- * Decides whose code a store runs during development: that of the bundle that loaded it last.
+ * Decides whose code a store runs during development. A framework such as Next.js loads the
+ * definition in several bundles of one process, and the bundle that loaded it last normally wins.
  *
- * Next.js reloads a bundle only for a request, and only if it differs. After an edit and its undo,
- * a bundle that missed both is current without a reload. A bundle that is used after another's edit
- * therefore gets the node, but only once, so that two current bundles do not keep restarting it.
+ * Next.js reloads a bundle only for a request, and only if its code differs. Suppose that bundle A
+ * loads an edit, the edit is undone, and the next request goes to bundle B. B is current without a
+ * reload, so the node would keep running the undone edit. A bundle that is used after another's
+ * edit therefore restarts the node with its own code. It does so only once per edit, so that two
+ * current bundles do not keep restarting it.
  */
 export class Bundles {
   readonly shared: SharedStore;

@@ -65,8 +65,9 @@ const successorPollMs = 20;
 const retryMs = 2_000;
 const pingTimeoutMs = 5_000;
 /**
- * The applications that have run beside a process that has, or may have, newer code. This outlives
- * a candidate, because a call during the process's exit creates another one.
+ * The applications that have run beside a process that has, or may have, newer code. Their node
+ * does not count as a rollback; see `#startNode`. The set outlives a `Candidate`, because a call
+ * during the process's exit creates another one.
  */
 const superseded = new WeakSet<Application>();
 
@@ -77,6 +78,13 @@ export const holdProcess = (): (() => void) =>
 /**
  * Runs the node of a data directory while {@link getStanding} allows it, and otherwise attaches to
  * the process that does. It keeps its own process alive only while it starts or closes.
+ *
+ * Several processes may open one directory, but only one can run its node. Each server publishes
+ * its `version` and `release` in the `ServerRegistry`, and all processes rank those entries in the
+ * same way. A process that is not outranked tries to take the directory's lock, and starts the
+ * node. It keeps comparing, and closes the node once it is outranked. The others send it their
+ * calls, and compete again when it stops responding. The rank only selects the process: the lock is
+ * what prevents two nodes.
  */
 export class Candidate {
   /** The options, completed from the environment. */
@@ -183,8 +191,9 @@ export class Candidate {
     } catch (error) {
       const code = getErrorCode(error);
       if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
-      // Only a node of `startNode` locks the log alone, and it closes for no other process.
-      // That node does not register its release, so it may be newer.
+      // `ELOCKED` means that another candidate holds the registry's lock. If only the log is
+      // locked, a process has called `startNode` directly. Its node closes for no other process, so
+      // attach to it. It does not register its release either, so assume that it is newer.
       if (code !== "ELOCKED") superseded.add(this.#application);
       if (standing === "tied" || code !== "ELOCKED") return this.#attach(error);
       await this.#wait(error);
@@ -262,7 +271,8 @@ export class Candidate {
     const lock = await this.#registry.lockNode();
     try {
       await lock.confirm();
-      // A server may have declared itself since the comparison, and a migration would stop it.
+      // Compare again under the lock. A server with an older `version` may have registered
+      // meanwhile, and this node would migrate the data past that version.
       if ((await this.#declare()) === "outranked") return;
       this.#enter("starting", null);
       await this.#supersedeOlder();
@@ -273,9 +283,10 @@ export class Candidate {
   }
 
   /**
-   * An older server that is attached or paused may never see this one's entry. If it took over
-   * while this one restarts, it would treat that as a rollback. This server therefore marks the
-   * older ones before its node declares anything. One that starts later sees the entry.
+   * Marks the servers with older code as superseded, before this one's node changes the schema. A
+   * server that is attached or paused does not read the registry, and may never see this one's
+   * entry. If it took over while this one restarts, it would treat that as a rollback (see
+   * `#startNode`). A server that starts later sees the entry, and needs no mark.
    */
   async #supersedeOlder(): Promise<void> {
     for (const other of await this.#registry.listOthers())
@@ -292,15 +303,19 @@ export class Candidate {
       if (!role.timers) dependencies = { ...dependencies, runsTimers: false };
       if (!role.migrations) {
         checkVersion(definition.version, await this.#registry.readDataVersion());
-        // The check gives a clearer error, but the directory may not have recorded its version.
+        // `checkVersion` passes if the directory has not recorded its version yet. Remove the
+        // migrations too, so that the script cannot migrate the data in that case either.
         definition = { ...definition, migrations: {} };
       }
     }
-    // Only a server that has never run beside newer code is a rollback.
+    // Older code that starts the node normally counts as a rollback, which drops the indexes, TTLs
+    // and job types of newer releases. But a script, or a server that has run beside newer code,
+    // may only be filling in while the newer server restarts. Its node therefore keeps them.
     const isServer = role.kind === "server" || this.#getReloadTime() > 0;
     if (!isServer || superseded.has(this.#application) || this.#registry.isSuperseded())
       dependencies = { ...dependencies, keepsNewerReleases: true };
-    // Only members use QUIC, and a node warns if a bundle lacks its binary.
+    // QUIC is used only between members, so a single node does not need it. Choose TCP, or the node
+    // would warn if the application's bundle lacks the QUIC binary.
     if (isSingleNode(this.options) && !this.options.transport)
       options = { ...options, transport: "tcp" };
     if (!dependencies.runtime) dependencies = { scheduler: backgroundScheduler, ...dependencies };
@@ -343,7 +358,9 @@ export class Candidate {
     const recorded = await this.#registry.readDataVersion();
     const { version = 0, cursor } = readSchema(rows) ?? {};
     const needed = cursor === undefined ? version : version + 1;
-    // Until the node executes commands, its rows may be behind its log.
+    // Until the node executes commands, its rows may be behind its log and show an old version.
+    // Recording that would give the node to a server that cannot use the data, so until then the
+    // recorded version only rises.
     if (needed > recorded || (needed < recorded && node.isExecuting))
       await this.#registry.writeDataVersion(needed);
   }
@@ -364,7 +381,10 @@ export class Candidate {
   }
 }
 
-/** A script could become a cluster's leader, which would stop the timers of all members. */
+/**
+ * Refuses `startAlone()` on a member of a cluster. Only the leader runs timers, and by default a
+ * script's node runs none. If it were elected, the timers of the whole cluster would stop.
+ */
 function checkScript({ members, join, discovery }: StartOptions): void {
   if (members?.length === 1 && !join && !discovery) return;
   const message = `startAlone() cannot run a member of a cluster. Start this member's server, or use connect() to reach the others.`;
@@ -377,7 +397,11 @@ function checkVersion(version: number, storedVersion: number): void {
   throw new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details: { storedVersion } });
 }
 
-/** A session in this process has no connection whose loss would end it when the node closes. */
+/**
+ * Wraps `link.open` so that its streams of watches and live queries end when `ended` aborts. A
+ * remote stream ends with its connection, and then resumes on the next node. One in the node's own
+ * process has no connection to lose.
+ */
 function endSessionsWith(link: Link, ended: AbortSignal): Link["open"] {
   return async function* (commands, signal) {
     ended.throwIfAborted();

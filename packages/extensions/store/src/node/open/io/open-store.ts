@@ -98,7 +98,9 @@ function findOrCreate(application: Application): Bundles {
 
 function addListeners(): void {
   process.on("beforeExit", suspendAll);
-  // Run first and only once, because other libraries also end the process only if they are alone.
+  // Like `onSignal`, some libraries end the process only if the signal has no other listener. If
+  // each saw the other, neither would end it. This listener therefore runs first, and is removed
+  // before theirs run.
   for (const signal of signals) process.prependOnceListener(signal, onSignal);
 }
 
@@ -114,16 +116,19 @@ function suspendAll(): void {
 
 function onSignal(signal: NodeJS.Signals): void {
   if (process.listeners(signal).some((listener) => !(passiveListener in listener))) {
-    // The application may be finishing its requests, and a stream of results would never finish.
+    // The application handles the signal, and may need the store to finish its requests. Keep it
+    // open, but end the watches and live queries: a response that streams one would never finish.
     for (const store of started) void store.stopBackgroundWork();
     return;
   }
-  // A terminal, npm and a supervisor may each send the signal. Closing has its own timeouts.
+  // A terminal, npm and a supervisor may each send the signal, and a second one would kill the
+  // process while it closes. Ignore repeats; closing has its own timeouts.
   process.on(signal, () => undefined);
   void Promise.all([...started].map((store) => store.close())).finally(() => {
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
-    // The first process of a container ignores its own signals.
+    // PID 1, as in a container, survives a signal for which it has no handler. Exit with the status
+    // that a shell reports for that signal.
     process.exit(128 + constants.signals[signal]);
   });
 }

@@ -18,9 +18,13 @@ interface RegisteredServer extends Server {
 }
 
 /**
- * The servers of a data directory. Each one locks the folder `processes/ID`, which shows that it is
- * alive even while it is paused. It then creates an empty file whose name has its ID and its
- * declaration, so that no process reads half of one.
+ * The servers of a data directory, as files in its folder `processes`. `Candidate` uses them to
+ * decide which process runs the node.
+ *
+ * Each server locks the folder `processes/ID`. A heartbeat could not distinguish a paused server
+ * from one that has ended, but the lock lasts as long as the process. The server then creates its
+ * entry, an empty file named `ID.VERSION.RELEASE.RELOADED_AT.HEALTH`. Another process could read a
+ * file's contents half written, whereas a name appears and changes atomically.
  */
 export class ServerRegistry {
   readonly #path: string;

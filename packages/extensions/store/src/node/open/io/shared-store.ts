@@ -35,9 +35,11 @@ const startPollMs = 20;
 const closedMessage = "The store is closed.";
 
 /**
- * The store behind all `openStore` calls with one name. It retries calls and resumes live queries
- * above the current node, so they continue when another node replaces it, and the new node
- * deduplicates the commands. Their timers keep the process alive.
+ * The store behind all `openStore` calls with one name and directory. Its node can restart or move
+ * to another process at any time (see `Candidate`), which would fail the calls that the node itself
+ * retries. This class therefore has its own `Caller` and feeds, and each of their attempts goes to
+ * the current node. A retried batch keeps its ID, so the new node does not run it again. The timers
+ * of pending calls keep the process alive.
  */
 export class SharedStore {
   readonly store: Store & {
@@ -51,7 +53,10 @@ export class SharedStore {
   readonly #release: { version: number; number: number };
   readonly #feeds: readonly [live: FeedClient, watches: FeedClient];
   readonly #jobs: JobService;
-  /** Starts the node outside the request that first uses it, whose context jobs would inherit. */
+  /**
+   * The async context in which the node starts. The first use of the store may be inside a request,
+   * and every job would otherwise inherit that request's `AsyncLocalStorage` values.
+   */
   readonly #scope = new AsyncResource("OctopiiStore");
   #application: Application;
   #candidate: Candidate | null = null;
@@ -238,7 +243,11 @@ export class SharedStore {
   }
 }
 
-/** The end of one node or connection is not the end of the store. */
+/**
+ * Converts `CLOSED` and `HALTED`, which would end a call, to `UNAVAILABLE`, which is retried. They
+ * concern only one node or connection, and another may replace it. The outcome is preserved,
+ * because the attempt may have run.
+ */
 function toRetryable(cause: unknown): unknown {
   const code = getErrorCode(cause);
   if (code !== "OCTOPII_CLOSED" && code !== "OCTOPII_HALTED") return cause;

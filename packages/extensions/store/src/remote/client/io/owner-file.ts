@@ -28,7 +28,11 @@ const fileName = "owner.json";
 /** Matches the name of the socket of a run. */
 export const socketName: RegExp = /^owner\.\w+\.sock$/;
 
-/** Returns an ID that differs in a copy, but not between containers that mount one volume. */
+/**
+ * Returns an ID that differs in a copy of the directory, but not between containers that mount one
+ * volume. A copy includes `owner.json`, whose port or pipe and credentials would connect a client
+ * of the copy to the original's node. `readOwnerFile` compares this ID to prevent that.
+ */
 async function getDirectoryId(directory: string): Promise<string> {
   const { dev, ino } = await stat(directory, { bigint: true });
   return `${dev}:${ino}`;
@@ -39,7 +43,8 @@ export async function writeOwnerFile(directory: string, owner: OwnerFile): Promi
   const path = join(directory, fileName);
   const text = JSON.stringify({ ...owner, directoryId: await getDirectoryId(directory) });
   await trackFileOperation(async () => {
-    // A file that a crash has left would keep its mode.
+    // The file contains a private key, and `mode` applies only to a new file. So remove any
+    // temporary file that a crash has left.
     await rm(`${path}.tmp`, { force: true });
     await writeFile(`${path}.tmp`, text, { flag: "wx", mode: 0o600 });
     await rename(`${path}.tmp`, path);
@@ -86,7 +91,8 @@ export function createOwnerTransport(
     return withShortPath(join(directory, address), (path) => transport.connect(path, limits));
   };
   return {
-    // A rejected identity means that the node has just restarted. This error is retried.
+    // If the node restarts after `owner.json` was read, it rejects the old credentials. The client
+    // would treat that as final, so every failure becomes a plain error, which it retries.
     connect: (address, limits) =>
       dial(address, limits).catch((cause: unknown) => {
         const message = `No node is running on ${directory}, or this process cannot connect to it: ${getErrorMessage(cause)}`;
