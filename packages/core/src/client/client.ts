@@ -319,7 +319,8 @@ class ClusterClient extends AdminBase implements Client {
       },
       onSlow: (address, requestBytes) => this.#tracker.onSlow(address, requestBytes),
       waitsForSilentServer,
-      // Check an idle connection first, because these calls do not leave a dead member once sent.
+      // Once sent, these calls keep waiting for a silent member. The member behind an idle
+      // connection may have died unnoticed, so request its status first.
       getProbe: (method) => (waitsForSilentServer(method) ? statusMethod.name : undefined),
     };
   }

@@ -117,7 +117,8 @@ export class LeaderTracker {
     slow.requestBytes = requestBytes;
     if (slow.isPinging) slow.silentMs += tickMs;
     if (now - slow.pingedAt >= quietMs || this.#isReplaced(slow)) void this.#ping(slow);
-    // A silent follower causes no election, so polls would report nothing.
+    // A poll returns early only after an election, and a silent follower causes none. Ping the
+    // other members instead, because `#isLost` needs a recent report of the leader.
     const needsReport = slow.silentMs > 0 && slow.ledTerm === 0;
     for (const other of this.#members) {
       if (other === slow) continue;
@@ -210,7 +211,8 @@ export class LeaderTracker {
     const { view, silentMs, roundTripMs } = member;
     const { leaderId = 0, leaderAddress } = reporter.view ?? {};
     if (leaderId === 0 || leaderId === view?.id || leaderAddress === member.address) return false;
-    // A member that responds in the newest term finishes its calls, as a leader does that closes.
+    // A member that still reports an old term, in a ping sent after the election was known, is cut
+    // off. One that reports the newest term can finish its calls, as a closing leader does.
     if (view !== null && view.term < Math.min(member.expectedTerm, this.#term)) return true;
     const travelMs = Number.isFinite(roundTripMs) ? 2 * roundTripMs : 0;
     if (silentMs <= travelMs) return false;
@@ -226,7 +228,9 @@ export class LeaderTracker {
     if (reporter === null || reporter === member || !this.#isLost(member, reporter)) return;
     if (this.#channel.preferredAddress === member.address && this.#members.includes(reporter))
       this.#channel.preferredAddress = reporter.address;
-    // A request that blocks a member's event loop must not bring down one member after another.
+    // The member may be silent because a request blocks its event loop. Abandoning the calls could
+    // move that request to one member after another, and block them all. Until a call succeeds,
+    // abandon calls at most once in `memoryMs`.
     const now = this.#clock.now();
     if (now - this.#abandonedAt < memoryMs) return;
     this.#abandonedAt = now;

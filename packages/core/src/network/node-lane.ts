@@ -136,7 +136,8 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       checkArgument("sendStream()", "source", source, anAsyncIterable);
       checkArgument("sendStream()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = options;
-      // A stream cannot resume, so it must not depend on a second connection.
+      // A stream can be read only once, so it could not be sent again if the bulk TCP connection
+      // failed. Send it on the member's main connection.
       return withStream(source, async () =>
         lane.sendStream((await findRoute(connect, member, options)).shared, source, sendOptions),
       );

@@ -198,7 +198,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   ): Promise<Uint8Array> {
     const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
-    // The query runs later, and may continue after its timeout.
+    // Copy the request. The caller may reuse its buffer after a timeout, when the state machine may
+    // still be reading it.
     const copy = copyBytes(request);
     const wasAccepted = this.#isAccepting;
     const retry = this.#createRetryContext(options);

@@ -10,6 +10,10 @@ import type { Forwarder } from "../rpc/forwarder.js";
 /**
  * Runs the steps of `close()` that need a running Raft group: the application's `beforeClose`, the
  * handover, and the wait for pending calls. They share the handover's deadline. Never rejects.
+ *
+ * A leader that simply stopped would leave the cluster without one until an election, and its
+ * pending calls with unknown outcomes. The other members may be closing too, however, so each wait
+ * ends early once this node can no longer get a write committed.
  */
 export async function drainNode(
   context: HandoverSettings & Settings<"beforeClose">,
@@ -36,7 +40,8 @@ export async function drainNode(
     // Leave time for the transfer, since this node's disk may be what the application waits for.
     const until = clock.now() + (handover.deadline - clock.now()) / 3;
     const isDrained = await handover.wait(finished, () => clock.now() < until && canCommit());
-    // The application serves remote calls until the abort, so they do not wait for the probe.
+    // Choosing a successor takes a round trip. Do it before the abort, while the application still
+    // serves remote calls, so that those calls pause only for the transfer itself.
     if (isDrained) await handover.prepare();
     controller.abort();
   }

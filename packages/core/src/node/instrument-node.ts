@@ -47,8 +47,8 @@ export function instrumentNode(
     const running = getRunning();
     if (running === null) return sampleStatus(status);
     const raft = running.group.raft.status();
-    // Raft keeps its last role after it stops, and counts the entries that a halted replica
-    // ignores.
+    // Raft keeps its last role after it stops, and counts the entries that a halted replica ignores
+    // as applied. Its metrics would look healthy, so override them with the node's status.
     const { leaderId, appliedIndex } = status;
     const stopped = status.role === "stopped" && { role: "follower" as const, progress: [] };
     recorder.raft.sample({ ...raft, leaderId, appliedIndex, ...stopped });

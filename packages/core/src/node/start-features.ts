@@ -47,7 +47,8 @@ export function startFeatures(
     backup,
   });
   const alarmMonitor = new AlarmMonitor(context, group.alarms, parts.bootstrap);
-  // The reports follow the features whose results they carry.
+  // These run in order. `reports` sends the results of earlier features, so it must come after
+  // them.
   const features: readonly Feature[] = [
     stateChecker,
     removal,

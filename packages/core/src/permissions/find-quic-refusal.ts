@@ -6,6 +6,9 @@ import type { Permissions } from "./permissions.js";
 /**
  * Returns null if `peer` is a member with an unrevoked certificate, and otherwise why it may not
  * use QUIC. A node that has no membership yet uses `initialMembers`.
+ *
+ * The QUIC engine has open security advisories that any peer with a certificate could exploit. With
+ * the transport `auto`, only members therefore reach it, and other peers use TCP.
  */
 export function findQuicRefusal(
   { group }: Permissions,

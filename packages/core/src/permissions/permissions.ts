@@ -89,6 +89,11 @@ const learnerOperations: readonly NodeOperation[] = ["addLearner", "updateAddres
 /**
  * Decides what a peer may do. Nothing is cached per connection, so a membership change takes effect
  * with the next operation.
+ *
+ * A client's role is in its certificate. A node's role comes from the membership, because a node
+ * certificate stays valid after a removal. `permittedRoles` decides first, and the application's
+ * `authorize` can only deny more. A forwarded call names its original caller without proof, so
+ * `getCaller` limits who may forward an administrative request.
  */
 export class Permissions {
   /** Null until the group has opened. Until then no node is a member. */
@@ -132,7 +137,9 @@ export class Permissions {
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
-    // The sender may be the leader, added by an entry that this node has lost or not received yet.
+    // A recovering node has an incomplete membership. The sender may even be the leader, added by
+    // an entry that this node has lost or not received yet. Callers do not retry a denial, so
+    // return an error that they do retry.
     if (role === "non-member" && !roles.includes(role) && this.group?.raft.isRecovering)
       return new CoreError(
         "OCTOPII_UNAVAILABLE",

@@ -24,13 +24,16 @@ const sampleIntervalMs = 20;
 const barrierBytes = 64 * 1024 + 1;
 
 /**
- * Sends the calls to one member over its bulk TCP connection while they are under load, because a
- * busy process reads only 32 datagrams in a turn. Otherwise they use the shared connection, so that
- * occasional calls neither open TCP nor keep it open. The load counts both directions.
+ * Chooses between the two connections to one member: the shared one, which normally uses QUIC and
+ * also carries Raft's heartbeats, and a bulk TCP connection that is dialed on demand. Calls use TCP
+ * while they are under load, because a busy process reads only 32 datagrams in a turn. Otherwise
+ * they use the shared connection, so that occasional calls neither open TCP nor keep it open. The
+ * load counts both directions.
  *
  * A call on the new connection could overtake those that still wait on the old one. The route
- * therefore sends a barrier after them, and holds further calls until it returns or fails. It never
- * sends a call twice: those in flight on a failed connection fail, and their callers decide.
+ * therefore sends a barrier, a call that does nothing, on the old connection. It holds further
+ * calls until that returns or fails. It never sends a call twice: those in flight on a failed
+ * connection fail, and their callers decide whether to retry.
  */
 export class CallRoute implements CallTarget {
   readonly #shared: Connection;
@@ -213,7 +216,8 @@ export class CallRoute implements CallTarget {
       const waitedMs = Math.max(minWaitedMs, clock.now() - startedAt);
       start(timeoutMs === undefined ? options : { ...options, timeoutMs: timeoutMs - waitedMs });
     };
-    // A timer may fire slightly early, and the call would then be sent ahead of its turn.
+    // A timer may fire slightly early. The call would then have a little time left, and be sent
+    // ahead of the calls before it. Count the full delay, so that it expires instead.
     const timer = scheduler.setTimer(delayMs, () => run(delayMs));
     const stopListening = onAbort(signal?.aborted ? undefined : signal, () => run(0));
     return () => run(0);

@@ -71,9 +71,12 @@ export function encodeOpen(): Uint8Array {
 }
 
 /**
- * Opens a session whose ID depends on the cluster ID. Log indexes repeat in two
- * clusters that were restored from one backup, and a client cannot tell these clusters apart. The
- * base is logged because a forced recovery changes the cluster ID and then replays the log.
+ * Encodes the entry that opens a session, whose ID is a base plus the entry's index.
+ *
+ * Two clusters that were restored from one backup use the same indexes, and a client cannot tell
+ * them apart. With the index alone as its ID, it could end up in another client's session, and
+ * receive that client's results. The base is therefore derived from the cluster ID. It is stored in
+ * the entry, because a forced recovery changes the cluster ID and then replays the log.
  * @param clusterId - An unsigned 32-bit integer, so that session IDs are safe integers.
  */
 export const encodeOpenInCluster = (clusterId: number): Uint8Array =>

@@ -45,6 +45,10 @@ export function findCallOptionsError(options: CallOptions): Error | null {
  * Decides, for one call, whether a failed attempt is retried and whether the call's outcome is
  * `failed` or `unknown`. Only the node or client where a call was made can know that, because
  * only it sees every attempt.
+ *
+ * An attempt whose response was lost may have taken effect, even if the next one is refused. If the
+ * call reported that refusal as `failed`, the application could repeat a write. After one `unknown`
+ * attempt, the outcome of the call therefore stays `unknown`.
  */
 export class RetryState {
   /** Whether an earlier attempt may have taken effect, or may still do so. */
@@ -146,7 +150,8 @@ export class RetryContext {
           if (delayMs === null || retry === false) throw this.#explain(error, previous);
           if (this.#clock.now() + maxRetryDelayMs >= this.#deadline)
             throw this.#explain(deadlineError(error), previous);
-          // The old leader's rejection may arrive after the new leader is known.
+          // Finding a leader ends the current sleeps, but the old leader's rejection may arrive
+          // after that. If a leader was found during the attempt, retry without a delay.
           if (wakeCount === this.#retryTimers.wakeCount)
             await this.#retryTimers.sleep(delayMs, signal);
         }

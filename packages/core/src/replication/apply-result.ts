@@ -9,8 +9,9 @@ import {
 } from "./session-table.js";
 
 /**
- * The outcome of one command: a result, a rejection, a session error, a refusal of a command
- * that was screened after a dropped one, or a state machine that has halted or is damaged.
+ * The outcome of one command: a result, a rejection, a session error, the refusal of an orphan (see
+ * `CommandScreen`), or a state machine that has halted or is damaged. In the last two cases, the
+ * entry is committed and may be applied elsewhere or later, so the caller's outcome is `unknown`.
  */
 export type ApplyResult =
   | CachedResult

@@ -21,10 +21,16 @@ const maxNonces = 256;
 const recordBytes = 24;
 
 /**
- * Identifies the log for a continuous backup. A leader replicates a random nonce before it uploads
- * anything, and the backup names the nonce and an index in its term. A copy of a data directory
- * continues in a new term, so it lacks either the nonce or that entry. This is replicated state, so
- * the test needs no log.
+ * Lets a leader check that its log continues the one in a continuous backup.
+ *
+ * A cluster that was started from a copy of the data directories has the same cluster ID as the
+ * original, but writes other entries. If both uploaded, the backup would mix two logs. A leader
+ * therefore replicates a random nonce before it uploads anything. The backup's head, which records
+ * how far the backup has got, names that nonce and an index in its term. A leader continues the
+ * backup only if it has both. A copy continues in a new term, so it lacks either the nonce or that
+ * entry once the original has uploaded more.
+ *
+ * The nonces are replicated state, so the check also works after the log has been compacted.
  */
 export class BackupNonces {
   /** The last cluster ID that has owned a backup of this state; 0 if none, or if turned off. */
@@ -38,7 +44,8 @@ export class BackupNonces {
   }
 
   apply({ index, term }: Entry, { nonce, headNonce, ownerId }: NonceEntry): void {
-    // A rebuild of the state machine applies entries again.
+    // A repair or a skip replays old entries, but does not roll the nonces back. Ignore an entry
+    // that has been applied before.
     if (index <= getEnd(this.#nonces)) return;
     if (nonce === backupOffEntry.nonce) {
       // The nonces stay, so that a backup that is turned on again continues its history.
@@ -47,7 +54,8 @@ export class BackupNonces {
     }
     this.ownerId = ownerId || this.ownerId;
     if (this.getLastIndex(nonce) === 0) this.#nonces.push({ nonce, term, lastIndex: index });
-    // No later head can name a nonce before that of the head which the leader has seen.
+    // `headNonce` is the nonce that the leader found in the backup's head. The head only moves
+    // forward, so no later check needs the nonces before that one.
     const seenAt = this.#nonces.findIndex((one) => one.nonce === headNonce);
     this.#nonces.splice(0, Math.max(0, seenAt));
     if (this.#nonces.length > maxNonces) this.#nonces.splice(1, 1);

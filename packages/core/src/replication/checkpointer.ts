@@ -40,7 +40,10 @@ export interface StoredCheckpoint {
 /** The dependencies of {@link Checkpointer}. */
 export interface CheckpointerDependencies {
   readonly scheduler: Scheduler;
-  /** Identifies the cluster, the data directory and the log. The checksum covers it. */
+  /**
+   * Identifies the cluster, the data directory and the log. An index means nothing in another log,
+   * so the checksum covers this value, and a checkpoint from elsewhere fails the check.
+   */
   getScope(): string;
   /** The index before the log's first entry. */
   getCompactedIndex(): Index;
@@ -51,8 +54,15 @@ export interface CheckpointerDependencies {
 }
 
 /**
- * Decides when a state machine persists its state. It calls `persist()` one at a time, and only
- * between two batches of entries, when the state matches an index.
+ * Decides when a state machine with `persistence` writes its state to disk, so that a restart need
+ * not replay the log. Each `persist()` stores a checkpoint together with the writes. The checkpoint
+ * holds the last applied index and core's own replicated state, such as the sessions.
+ *
+ * A restart continues after that index. If the stored state had more or fewer commands than the
+ * checkpoint says, they would be applied twice or never. This class therefore calls `persist()` one
+ * at a time, and writes a checkpoint only between two batches of entries. It writes none while the
+ * state machine is halted or damaged, and stores an empty one before the state is replaced. Losing
+ * a checkpoint is safe, because the snapshot and the log can rebuild the state.
  */
 export class Checkpointer {
   readonly #persistence: StatePersistence;
@@ -178,7 +188,8 @@ export class Checkpointer {
    * node that crashes before the next checkpoint then rebuilds the state instead of trusting it.
    */
   async invalidate(): Promise<void> {
-    // No batch ends a repair, so the flag would stay set.
+    // Block checkpoints until Raft's next `afterApply`. A repair runs outside Raft, so no such call
+    // ends it, and the flag would stay set. `#isSuspended` blocks checkpoints in that case.
     if (!this.#isSuspended) this.#isApplying = true;
     await this.#persisting;
     await this.#persist(new Uint8Array(0));

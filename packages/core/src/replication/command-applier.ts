@@ -66,7 +66,10 @@ export class CommandApplier {
   readonly #machine: StateMachine & Partial<Screened>;
   readonly #damage: Damage;
   readonly #onHalt: (halt: Halt, error: unknown) => void;
-  /** Ends the batch, because a digest must see the state after this command, and committed. */
+  /**
+   * Set when `digest()` must be sampled after the last command. It ends the batch, because the
+   * digest must see that command's writes committed, and none of the next command's.
+   */
   #isDigestDue = false;
 
   constructor(machine: StateMachine, damage: Damage, onHalt: (halt: Halt, error: unknown) => void) {
@@ -90,6 +93,7 @@ export class CommandApplier {
     const ended = andThen(applied, () => {
       const failure = this.#findFailure(work);
       if (failure === null) return batch.commit();
+      // The rollback also undoes the batch's earlier commands, so they must not report success.
       work.results.fill(failure, start);
       return batch.rollback();
     });
@@ -124,6 +128,8 @@ export class CommandApplier {
         if (envelope.kind === "skip") return;
         this.receivedIndex = entry.index;
       }
+      // Revocations and backup nonces do not touch the state machine, so a halted or damaged
+      // replica still applies them. It would otherwise keep serving a revoked certificate.
       const isExempt = envelope.kind === "revoke" || envelope.kind === "backup";
       const failure = isExempt ? null : this.#findFailure(work);
       const result = failure ?? this.#applyOne(entry, envelope);
@@ -150,7 +156,8 @@ export class CommandApplier {
 
   /** @param signal - Aborted if the command found the state damaged. */
   #haltAt({ index, term }: Entry, error: unknown, signal: AbortSignal): ApplyResult {
-    // The fault is this node's, not the entry's.
+    // A command that throws on a damaged state may succeed on the other replicas. Do not halt,
+    // because the repair applies the entry again.
     if (signal.aborted) return { damage: this.#damage.description as string };
     const reason = `${describeForStatus(error)}. If the command is the cause, every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
     this.halt = { index, term, reason, needsRestart: false };
@@ -160,7 +167,9 @@ export class CommandApplier {
 
   #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult | Promise<ApplyResult> {
     const chain = this.#machine[chainKey];
-    // The session must not record the refusal, because a retry has the same sequence.
+    // Refuse a command that the leader screened after one that was dropped (see `CommandScreen`).
+    // Do so before the session table sees it. The client retries with the same sequence, and would
+    // receive a recorded refusal every time.
     if (chain !== undefined && "command" in envelope && chain.isOrphan(envelope.command))
       return { isOrphan: true };
     switch (envelope.kind) {

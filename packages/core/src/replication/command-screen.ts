@@ -14,12 +14,18 @@ import type { SessionTable } from "./session-table.js";
 const sliceMs = 50;
 
 /**
- * Passes proposals through a {@link Screened} hook, which must see the commands that `apply`
- * will see. After an election or a failed proposal those are unknown, so callers retry until the
- * leader has applied its whole log.
+ * Screens commands: the leader runs each one before it logs it, and logs a rejection instead if the
+ * command throws. Such a command would otherwise halt every replica. Only the state machines of
+ * `defineStateMachine` have the `Screened` hook for this. Other proposals go straight to Raft.
  *
- * The hook runs the command, so a burst of slow ones would delay heartbeats until the leader is
- * deposed. After {@link sliceMs}, proposals therefore wait for the next turn, in order.
+ * The hook runs a command on the state that the earlier commands will produce, so it must have seen
+ * exactly the commands that are still to be applied. After an election or a failed proposal, those
+ * are unknown. Proposals then fail with a retryable error until the leader has applied its whole
+ * log. A command that was already screened after a dropped one is an orphan. Replicas recognize it
+ * by the position that the hook has added, and refuse it.
+ *
+ * A burst of slow commands would delay heartbeats until the leader is deposed. After `sliceMs` of
+ * screening, proposals therefore wait for the next event loop turn, in order.
  */
 export class CommandScreen {
   readonly #screen: Screened[typeof screenKey] | undefined;
@@ -96,7 +102,9 @@ export class CommandScreen {
     { clock, scheduler, logger }: BaseDependencies,
   ): Promise<ApplyResult> {
     const { role, currentTerm, appliedIndex, lastIndex } = raft.status();
-    // Raft rejects these. A candidate, however, may lead by the time that Raft takes the proposal.
+    // Raft rejects a proposal in these states, so pass it on unscreened to get that error. A
+    // candidate is not included: it may lead by the time that Raft takes the proposal, and would
+    // then log an unscreened command.
     if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
       return raft.propose(data, limits);
     limits.signal?.throwIfAborted();
@@ -113,8 +121,10 @@ export class CommandScreen {
     if ("command" in envelope) {
       const startedAt = clock.now();
       const header = data.subarray(0, data.length - envelope.command.length);
-      // Log only the header of a command that is a duplicate or has no open session. A pending
-      // entry may open that session, and the command would then be applied unscreened.
+      // A duplicate, or a command without an open session, should not reach the state machine, so
+      // the hook must not count it. A pending entry may still open that session, however, and the
+      // command would then be applied unscreened. Log only its header, which is all that the
+      // session table needs to respond.
       entry =
         inSession && !this.#sessions.isNew(envelope)
           ? header

@@ -8,8 +8,13 @@ export interface DamageObserver {
 }
 
 /**
- * Records whether a replica's state is damaged. A repair runs beside Raft's applier, so this class
- * also keeps it from overlapping with the installation of a snapshot or the roll-back for a skip.
+ * Records whether a replica's state is damaged, which means that the state machine has reported
+ * corruption, or that a majority of the voters has another state. `StateRepairer` repairs it.
+ *
+ * Three operations replace the state: a repair, the installation of a snapshot, and the rollback
+ * for a skipped entry. Raft runs the last two in order, but does not know about a repair, so two of
+ * them could write to the state at once. This class runs one at a time. Raft's operations abort a
+ * running repair, and a repair starts only while none of them runs.
  */
 export class Damage {
   readonly #observer: DamageObserver;
@@ -27,7 +32,10 @@ export class Damage {
     return this.#description;
   }
 
-  /** Aborts when the state that is being built has become useless. */
+  /**
+   * Aborts at the next report of damage, or when `preempt` interrupts a repair. A new signal then
+   * replaces it, so read this property before the work that it guards.
+   */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }

@@ -1,4 +1,7 @@
-/** Bounds the responses that are being built before the memory budget can count them. */
+/**
+ * The most queries that run at once. The RPC memory budget counts a response only when it is
+ * complete, so this limit bounds the memory of those that are still being built.
+ */
 const maxReaders = 64;
 
 type Task<Result> = () => Result | Promise<Result>;
@@ -6,6 +9,10 @@ type Task<Result> = () => Result | Promise<Result>;
 /**
  * A readers-writer lock that keeps queries apart from changes of the state. Tasks start in order of
  * arrival, so neither kind starves. A synchronous task that need not wait allocates no promise.
+ *
+ * A query that has timed out may keep running, and would block every command if it kept the lock.
+ * `cancel` therefore frees its slot, and the caller discards its result. `drain` still waits for
+ * such a query, so that the state is not replaced or closed while the query reads it.
  */
 export class MachineLock {
   readonly #waiting = new Map<Task<unknown>, { weight: number; start(): void }>();

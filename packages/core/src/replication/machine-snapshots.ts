@@ -24,7 +24,8 @@ export async function restoreMachine(
   }
   const watched = watchChunks();
   const restored = machine.restore?.(watched);
-  // Only an empty snapshot can be restored synchronously.
+  // The chunks arrive asynchronously, so a `restore()` that returns no promise cannot have finished
+  // reading them. Accept that only if it read nothing and the snapshot is empty.
   if (typeof restored?.then !== "function" && (hasRead || (await watched.next()).done !== true)) {
     throw new TypeError(
       "restore() must return a Promise that resolves after it has read the snapshot. Make it an async function that uses for await.",
@@ -86,7 +87,8 @@ export function toRaftSnapshot(
     await persisted;
   }
   if (isView(source)) return { chunks: read(source.chunks), release: () => source.release?.() };
-  // An array may hold the state's own buffers. Copying them is faster than waiting for the disk.
+  // An array may hold the state's own buffers, which later commands modify. Commands would
+  // therefore have to wait until the snapshot is written. A copy lets them continue at once.
   if (Array.isArray(source) && source.every((chunk) => chunk instanceof Uint8Array))
     return { chunks: read(source.map((chunk) => new Uint8Array(chunk))) };
   return readUntilAborted(read(source), damaged);

@@ -145,7 +145,8 @@ export class ReplicatedStateMachine {
     const { digests, hashes, halt, isInTransaction } = this.#applier;
     if (!this.#isWhole || halt !== null) return digests.failure;
     digests.startRound(hashes.count);
-    // In an idle cluster, all replicas sample the same state here.
+    // Commands trigger the other samples, so an idle state would never be checked again. Sample it
+    // now too. Idle replicas have applied the same commands, so their samples are comparable.
     if (!this.lock.isWriting && !isInTransaction) digests.sample(hashes.count, hashes.index);
     return digests.failure;
   }
@@ -300,14 +301,16 @@ export class ReplicatedStateMachine {
         const end = getEnd();
         if (applied >= 0 && (await this.#replay(applied + 1, end, signal))) {
           applied = end;
-          // A replay waits for the disk, so under steady load it would never reach a moving end.
+          // Raft keeps passing entries during a repair, which moves the end. A replay waits for the
+          // disk, so under steady load it would never catch up. Hold back new entries for the rest.
           this.damage.pauseEntries();
           continue;
         }
         // If the log was compacted during the replay, start again from the newer snapshot.
         const from = await this.#rollBackBefore(index, signal);
         if (from === null) return this.#awaitRestart(Math.min(index, end));
-        // The snapshot is the leader's, and Raft is about to install it.
+        // A snapshot beyond the last entry that Raft has passed came from the leader. Raft is about
+        // to install it, which replaces the state, so there is nothing to replay.
         if (from > getEnd()) return;
         if (from === start)
           throw new Error(`Cannot rebuild the state: entry ${from + 1} is missing from the log.`);
@@ -370,7 +373,8 @@ export class ReplicatedStateMachine {
       while (work.results.length < commands.length) await this.#applier.applyBatch(work);
       signal.throwIfAborted();
       next += entries.length;
-      // Empties the state machine's write buffer.
+      // A state machine buffers its writes until `persist()`, so a long replay would pile them up
+      // in memory. Persist them with an empty checkpoint, because the state is not complete yet.
       if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     }
     return true;
@@ -393,7 +397,8 @@ export class ReplicatedStateMachine {
       return machine.snapshot();
     });
     return andThen(captured, (source) => {
-      // A repair does not wait for Raft, so it may have changed the state during the capture.
+      // A repair does not wait for Raft, so it may have changed the state during the capture. The
+      // snapshot would then not match its index. Fail it if any damage was reported meanwhile.
       const persisted = damaged.aborted ? Promise.reject(damaged.reason) : flushed;
       return toRaftSnapshot(head, source, persisted ?? this.#checkpointer?.flush(), damaged);
     });

@@ -16,7 +16,7 @@ export class RevokedCertificates {
   /** Revocations that this node proposed as the leader, which may still be committed. */
   readonly proposed: Set<string> = new Set();
   readonly #applied = new Set<string>();
-  /** Also has the revocations that were in the log at startup. */
+  /** The serial numbers that this node refuses: the applied ones, and those passed to `expect`. */
   readonly #rejected = new Set<string>();
 
   has(serialNumber: string): boolean {
@@ -38,8 +38,9 @@ export class RevokedCertificates {
   }
 
   /**
-   * Records a revocation found in the log at startup, which would otherwise lapse until it is
-   * replayed. It counts even if it is not known to be committed, since the commit index may be old.
+   * Enforces a revocation that was found in the log at startup. The node accepts connections before
+   * it has replayed its log, and would serve the revoked certificate until then. The entry counts
+   * even if it is beyond the stored commit index, because that index may be out of date.
    */
   expect(serialNumber: string): void {
     this.#rejected.add(serialNumber);

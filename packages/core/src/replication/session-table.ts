@@ -43,10 +43,24 @@ export const maxResultBytes: number = 16 * 1024 * 1024;
 const resultOverheadBytes = 64;
 const formatVersion = 1;
 const encoder = new TextEncoder();
-/** Keeps a byte order mark, because a result must have the same size on every replica. */
+/**
+ * By default, a decoder drops a leading byte order mark. A rejection would then be shorter on a
+ * replica that has restored a snapshot. Sizes decide which sessions are evicted, so the replicas
+ * could diverge. This decoder keeps the mark.
+ */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** The client sessions and the results of their recent commands. Part of the replicated state. */
+/**
+ * The client sessions and the results of their recent commands. Part of the replicated state.
+ *
+ * A client that loses a response cannot know whether its command was applied. It sends the command
+ * again, so the log may contain it twice. Each command therefore carries a session ID and a
+ * sequence number. The table keeps the first result, and returns it for a duplicate.
+ *
+ * Each command also carries the lowest sequence that its client still waits for, and the table
+ * drops the results below that. It then cannot tell whether a command with a lower sequence is a
+ * duplicate, so it refuses the command. The same holds for all commands of an evicted session.
+ */
 export class SessionTable {
   /** Ordered from least to most recently used. */
   readonly #sessions = new Map<number, Session>();

@@ -27,7 +27,16 @@ class LoggedSkips {
   }
 }
 
-/** Reads the log at startup, and decides whether the state is resumed or rebuilt. */
+/**
+ * Reads the log at startup, and decides whether the state is resumed or rebuilt.
+ *
+ * A state machine with `persistence` resumes from its checkpoint (see `Checkpointer`) if the log
+ * continues from that entry and no snapshot is newer. Otherwise the state is reset, and Raft
+ * rebuilds it from the snapshot and the log.
+ *
+ * A skip entry comes after the entry that it skips, so a replay would halt again before it reached
+ * the skip. The loader therefore registers the committed skips before anything is applied.
+ */
 export class StateLoader {
   /** Set by {@link load} if the node continues from a persisted state. */
   resumePoint: ResumePoint | null = null;
@@ -62,7 +71,8 @@ export class StateLoader {
     const checkpointer = this.#checkpointer;
     const checkpoint = this.#checkpoint;
     this.#checkpoint = null;
-    // The stored commit index may lag behind the checkpoint.
+    // The stored commit index may lag behind the checkpoint. Only committed entries are applied, so
+    // every entry up to the checkpoint is committed too.
     const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
     for (const index of this.#skips.committedBy(commitIndex)) replicated.expectSkipped(index);
     for (const serialNumber of this.#skips.revoked) replicated.revoked.expect(serialNumber);
@@ -74,7 +84,8 @@ export class StateLoader {
     this.resumePoint = {
       index: checkpoint.index,
       membershipEntries: this.#membershipEntries,
-      // If the restart has interrupted a snapshot, another one is due.
+      // The checkpoint counts bytes from the start of the last snapshot. If that snapshot was never
+      // completed, the count is too low, so report a size that makes another one due.
       bytesSinceSnapshot:
         checkpoint.snapshotIndex > snapshotIndex ? Infinity : checkpoint.bytesSinceSnapshot,
     };

@@ -91,6 +91,9 @@ interface ForwardedCall {
  * Runs a call on this node if it leads, and otherwise forwards it to the leader. Proposals, admin
  * operations and the calls of a store all pass through it. It sends a call at most once, and never
  * forwards a forwarded call, which could loop while the nodes disagree about the leader.
+ *
+ * It never retries, because only the node or client where a call was made knows whether an earlier
+ * attempt may have run (see `RetryState`).
  */
 export class Forwarder {
   /**
@@ -134,8 +137,9 @@ export class Forwarder {
   async waitForLeader(limits: AttemptLimits, context?: RpcContext): Promise<AttemptLimits> {
     const { dependencies } = this.#context;
     const { retryTimers } = this.#running;
-    // A client abandons a node that is in an old term, and the outcome of a held call is then
-    // unknown. A node that has had no leader since its start therefore holds no remote call.
+    // A node that has had no leader since its start (`wakeCount` is 0) may be in an old term. A
+    // client abandons such a node (see `LeaderTracker`), and a call that was waiting here would end
+    // with the outcome `unknown`. Do not wait, so that the call fails and can be retried elsewhere.
     if (context !== undefined && retryTimers.wakeCount === 0) return limits;
     const startedAt = dependencies.clock.now();
     const holdMs = Math.min(maxHoldMs, limits.timeoutMs / 2);
@@ -185,7 +189,8 @@ export class Forwarder {
   ): Promise<Response> {
     const options = { ...limits, metadata: encodeForwarded(context?.peer) };
     const { memberCalls } = this.#running;
-    // An admin operation may change the leader's address, which closes the bulk connection.
+    // Only admin operations use `wait`. One may change the leader's address, which closes the bulk
+    // connection (see `CallRoute`) and would lose the response. They use the shared connection.
     const target =
       onLeaderChange === "wait"
         ? memberCalls.requireClient(leaderId)
@@ -222,8 +227,9 @@ export class Forwarder {
     const { config, dependencies } = this.#context;
     this.#fail("abandon");
     if (raft.leaderId === 0 || this.#inFlight.size === 0) return;
-    // A live predecessor responds once it has applied the new leader's first entry, which a read
-    // waits for too.
+    // Failing a call to the old leader makes its outcome unknown, so give that leader time to
+    // respond. If it is alive, it does so once it has applied the new leader's first entry. A read
+    // index waits for the same entry, so the remaining calls fail shortly after that.
     await raft.readIndex({ timeoutMs: config.electionTimeoutMs }).catch(() => undefined);
     if (this.#inFlight.size === 0) return;
     this.#drainTimer?.cancel();

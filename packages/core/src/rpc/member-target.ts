@@ -47,7 +47,8 @@ export function createMemberTarget(
         const error = toMemberError(cause);
         const isSafe = canResend && (idempotent || isUnknownCaller(cause));
         if (isSafe && isRetryable(error, idempotent)) throw error;
-        // The retry loop would convert the handler's own `RpcError` to a `CoreError`.
+        // Return the error instead of throwing it. The caller must receive the handler's own
+        // `RpcError`, which the retry loop would convert to a `CoreError`.
         return { error };
       }
     };
@@ -55,7 +56,8 @@ export function createMemberTarget(
     if ("error" in result) throw state.mayHaveRun ? withUnknownOutcome(result.error) : result.error;
     return result.value;
   }
-  // A node that is removed keeps its connection, and would go on receiving an open stream.
+  // A node that is removed keeps its connection, and would go on receiving an open stream. Check
+  // the membership at each message. The handler may have run by then, so the outcome is unknown.
   function checkStream(): void {
     try {
       checkMember();

@@ -60,7 +60,9 @@ export function createNodeRouter(
     if (known !== undefined) return known as Handler<Input, Result>;
     const operation = getOperation(method);
     const isAudited = isAdministrative(operation);
-    // An application's handler acts for `context.peer`, so no other identity may pass the check.
+    // A forwarded call is checked against the caller that it names. An application's handler,
+    // however, acts for `context.peer`, so a learner could gain rights by naming an administrator.
+    // For those handlers and for administrative methods, only the sender's own identity counts.
     const isForwardable = !isAudited && !services.has(method);
     const wrapped: Handler<Input, Result> = (input, context) => {
       const denial =
@@ -93,7 +95,9 @@ export function createNodeRouter(
       const handler = getRouter(method)?.findOneWay(method);
       if (handler === undefined || getOperation(method) !== "internal")
         return guard(handler, method);
-      // A node that is catching up does not know all members yet, so this is not an error.
+      // A node that is catching up does not know all members yet, so their periodic reports fail
+      // the check. Drop such a message quietly, because a denial would be logged as a handler's
+      // error.
       return (message, context) =>
         permissions.findDenial(context.peer, "internal") === null
           ? handler(message, context)

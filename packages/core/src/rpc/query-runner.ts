@@ -97,7 +97,8 @@ export class QueryRunner {
     const controller = new AbortController();
     let isAbandoned = false;
     const query = (): Response => {
-      // A query that waited for a later turn may have lost the lock meanwhile.
+      // A query may time out while it waits for a later turn, which releases its lock. It must not
+      // start after that, because it could see a half-applied command.
       if (isAbandoned) throw controller.signal.reason;
       return machine.query(request, controller);
     };

@@ -4,7 +4,11 @@ import type { Logger } from "@octopii/interfaces";
 export const screenKey: unique symbol = Symbol.for("octopii.screen");
 export const chainKey: unique symbol = Symbol.for("octopii.chain");
 
-/** The internal hooks of the state machines that `defineStateMachine` creates. */
+/**
+ * The internal hooks of the state machines that `defineStateMachine` creates.
+ *
+ * `CommandScreen` explains how they work together.
+ */
 export interface Screened {
   /**
    * Keeps a command that would halt the replicas out of the log. The leader calls it for each new

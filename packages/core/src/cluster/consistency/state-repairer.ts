@@ -72,6 +72,8 @@ export class StateRepairer {
       this.#isExhausted = false;
       const outvoting = this.#detector.listOutvoting();
       // A difference that returns after every repair comes from the code, as in a rolling deploy.
+      // Marking the state as damaged with no attempts left would take the node out of service for
+      // good. It keeps serving instead, with the alarm `stateDiverged`.
       this.#sources = this.#hasAttemptsLeft() ? outvoting : [];
       if (this.#sources.length === 0) integrity.scrub();
       else stateMachine.damage.report("it differs from that of a majority of the voters");
@@ -117,7 +119,8 @@ export class StateRepairer {
       if (!isDamage(error) || this.#sources.length === 0) return raft.fail(error);
       dependencies.logger.error({ error }, "Cannot rebuild the state from this node's files");
     }
-    // Raft would still send its older snapshot to followers. It logs a failure itself.
+    // Raft does not know about a copied snapshot, and would still send followers its older one,
+    // which may be corrupt or diverged. Take a new snapshot to replace it. Raft logs any failure.
     if (stateMachine.damage.description === null && snapshotIndex > raft.status().snapshotIndex)
       raft.snapshot().catch(() => undefined);
   }
@@ -143,7 +146,8 @@ export class StateRepairer {
       await writer?.commit();
     } catch (error) {
       if (!signal.aborted) logger.warn({ error, source }, "Failed to copy a member's snapshot");
-      // Waiting for a member costs nothing, but a transfer does.
+      // Count the attempt only if a transfer began. A member that is merely unreachable would
+      // otherwise use up all attempts within seconds.
       if (index > 0) this.#countAttempt();
       return false;
     } finally {

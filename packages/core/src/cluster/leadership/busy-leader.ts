@@ -33,7 +33,15 @@ interface Sample {
   readonly leaderWorkMs: number;
 }
 
-/** Moves the leadership from a node that is busy with other work to an idle voter. */
+/**
+ * Moves the leadership from a node that is busy with other work to an idle voter.
+ *
+ * The leader shares its event loop with the application, so a busy application delays every write
+ * in the cluster. A handover helps only if the load stays behind. Work that any leader would have
+ * to do (`measureLeaderWork`) therefore does not count. Other load may follow the leader too, and
+ * would move the leadership in circles, so the members report their handovers to each other and
+ * keep `minIntervalMs` between them.
+ */
 export class BusyLeaderRelief implements Feature {
   readonly #context: Context;
   readonly #parts: Parts;
@@ -111,7 +119,8 @@ export class BusyLeaderRelief implements Feature {
     });
     // Probe the voters during the measurement, because each message also takes a slow turn.
     void handover.prepare();
-    // One long pause also raises the utilization, but the turns after it are short.
+    // One long pause also raises the utilization, but needs no handover. The turns after it are
+    // short, so continue only if the next turn is slow too.
     if ((await this.#measureTurn()) < slowTurnMs) return;
     // A load that appears soon after a handover has followed the leader, and would follow it again.
     if (clock.now() < this.#settlesAt) this.postpone(minIntervalMs);

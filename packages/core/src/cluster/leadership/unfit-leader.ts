@@ -52,7 +52,9 @@ export class UnfitLeaderRelief implements Feature {
     const { group, memberCalls } = this.#parts;
     const options = { timeoutMs: this.#context.config.electionTimeoutMs / 2 };
     const status = await memberCalls.callNow(voter, statusMethod, undefined, options);
-    // A transfer refuses proposals while its target catches up, which this node may never achieve.
+    // The leader refuses proposals while the target of a transfer catches up. A leader that cannot
+    // read its log or take a snapshot may never bring it up to date, so each attempt would only
+    // block writes. Choose a voter that already has the entries.
     if (status.lastIndex < own.appliedIndex) return false;
     // A voter that has not reached the failing entry may still halt there too.
     if (status.appliedIndex < (group.stateMachine.halt?.index ?? 0)) return false;

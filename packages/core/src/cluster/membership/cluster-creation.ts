@@ -50,8 +50,9 @@ export class ClusterCreation {
   }
 
   /**
-   * The first call that gets that far starts the check of the backup. Only a member that is about
-   * to create a cluster calls this, so one that joins or is repaired never depends on the backup.
+   * Whether neither the discovered replicas nor the backup hold data. The check of the backup
+   * starts here, once the replicas have passed. Only a member that is about to create a cluster
+   * calls this, so an unreachable backup never delays one that joins or is repaired.
    */
   mayCreateCluster(): boolean {
     const { discovery, backup } = this.#config;

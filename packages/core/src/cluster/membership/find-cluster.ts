@@ -41,7 +41,9 @@ export async function findCluster(
       cause = isUsed ? null : (findRestored(others) ?? findGap(results, discovery));
       creation.recordProbe(!isUsed && cause === null);
       if (isUsed) bootstrap.reportExistingCluster();
-      // A leader that a restored node finds may belong to the old cluster.
+      // A node that was restored from a backup must form a new cluster with the other restored
+      // nodes. A leader that it finds before then may belong to the old cluster, so it does not
+      // join.
       if (!bootstrap.isRestoring) await requestToJoin(deps, results);
     } catch (error) {
       if (deps.signal.aborted) return;
@@ -55,7 +57,10 @@ export async function findCluster(
   }
 }
 
-/** A replica that was restored from a backup has a term, but still waits for the bootstrap. */
+/**
+ * Whether a replica's status shows that a cluster already exists. A term alone does not: a replica
+ * that was restored from a backup has one while it still waits for the bootstrap.
+ */
 function hasData({ term, isRecovering, waitingFor }: NodeStatus): boolean {
   return isRecovering || (term > 0 && waitingFor.length === 0);
 }

@@ -146,8 +146,10 @@ export function getJoinState(
   id: NodeId,
   own: Pick<RaftStatus, "lastIndex" | "leaderId">,
 ): "member" | "listed" | "removed" | "absent" | "unknown" {
-  // A seed that has just started or is partitioned is stale. Under load it always lags its current
-  // commit index, so compare with the previous one.
+  // A seed that has just started or is partitioned has an old member list, from which this node
+  // could wrongly conclude that it was removed. Trust the list only if the seed has a leader and
+  // has applied its committed entries. Under load it always lags its current commit index, so
+  // compare with the one in its previous response.
   const isCurrent = leaderId !== 0 && appliedIndex >= (committed ?? commitIndex);
   if (members.some((member) => member.id === id)) {
     // The log stays empty while the leader is still sending a large snapshot.

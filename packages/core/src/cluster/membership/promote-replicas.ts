@@ -38,7 +38,10 @@ export async function promoteReplicas(
 const unlistedWarning =
   "Learner not promoted, because this node does not list it at its address; list it, promote it, or demote it to keep it a learner";
 
-/** Reads only this node's options, because a joining node chooses its replicated address. */
+/**
+ * Returns the member that this node's options list under `id`. The replicated address would prove
+ * nothing, because any holder of a node certificate can join with an address of its choice.
+ */
 function findListed({ discovery, members }: NodeConfig, id: NodeId): Member | undefined {
   return discovery === null ? members.find((one) => one.id === id) : getReplica(discovery, id);
 }

@@ -37,6 +37,11 @@ const toleranceMs = 250;
  * Estimates the time from the wall clocks of the voters. The estimate runs on the local monotonic
  * clock. It moves forward only to a time that a majority has reached, and back only to a time that
  * a majority has not passed. A minority therefore cannot move it, even while other voters are down.
+ *
+ * All times are kept as offsets to the monotonic clock. A report gives a range for its sender's
+ * clock, because its delay is known only within a bound. A voter without a recent report may have
+ * any time. These ranges yield the earliest and the latest time that a majority allows, and the
+ * estimate is clamped between the two.
  */
 export class ClusterClock {
   readonly #id: NodeId;
@@ -102,7 +107,9 @@ export class ClusterClock {
   }
 
   setGroup({ voters, leaderId }: ClockGroup): void {
-    // A node that replays its log may be the only voter of a configuration that has ended.
+    // A node that replays its log may pass through an old configuration with a single voter. That
+    // one clock would count as a majority, and could move the estimate anywhere. Count the clock of
+    // a single voter only while that voter leads.
     const isReplaying = voters.length === 1 && leaderId !== voters[0];
     this.#group = { voters: isReplaying ? [] : voters, leaderId };
     this.#update(true);
@@ -141,8 +148,9 @@ export class ClusterClock {
     const gapMs = now - this.#updatedAt;
     const stepMs = Math.abs(wallOffset - this.#wallOffset);
     this.#updatedAt = now;
-    // Readings are offsets to the monotonic clock, which may have jumped. If the wall clock has
-    // stepped, the monotonic clock may have stood still instead, as on a suspended machine.
+    // Readings are offsets to the monotonic clock, so they are wrong once that clock has jumped or
+    // stood still. A long gap may be such a jump. A step of the wall clock may mean that the
+    // monotonic clock stood still, as on a suspended machine. Discard the readings in both cases.
     const isInterrupted = gapMs > maxGapMs || stepMs > toleranceMs;
     if (isInterrupted) {
       this.#readings.clear();
@@ -171,7 +179,9 @@ export class ClusterClock {
     const index = ranges.length >> 1;
     this.#earliest = ranges.map(([one]) => one).sort((a, b) => b - a)[index] ?? -Infinity;
     this.#latest = ranges.map(([, one]) => one).sort((a, b) => a - b)[index] ?? Infinity;
-    // Without an estimate, take the earliest time: late timers do no lasting damage.
+    // Without an estimate, take the earliest time that the readings allow. A time that is behind
+    // only delays timers and expiries, whereas one that is ahead fires them early, which is
+    // permanent.
     const offset = clamp(this.#offset ?? -Infinity, this.#earliest, this.#latest);
     if (offset > -Infinity) this.#offset = offset;
     if (this.#latest - this.#earliest <= toleranceMs) this.#isConfirmed = true;

@@ -56,7 +56,10 @@ export class Timekeeper implements Feature {
       void this.#requestReports();
     }
     if (this.#hasWaited) return time;
-    // A leader keeps waiting, because a lease that it renews at an outdated time expires early.
+    // After a pause, the estimate may still be the time before the pause. A lease that the leader
+    // renewed at that time would expire as soon as the estimate caught up. A leader therefore
+    // returns null until its estimate is current, whereas a follower waits only for the running
+    // request.
     const isLeader = this.#group.raft.leaderId === this.#context.config.id;
     return this.#request !== null || (isLeader && !this.#clock.isCurrent) ? null : time;
   }

@@ -1,4 +1,5 @@
 import { ChunkReader, concatBytes, hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
+// The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
 import {
   type ApplyContext,
@@ -22,8 +23,6 @@ const encoder = new TextEncoder();
 const maxFieldBytes = 2 ** 30;
 /** The target size of a snapshot chunk. */
 const snapshotChunkBytes = 256 * 1024;
-
-// The package's main entry has only a CommonJS default export, which loaders treat differently.
 
 /** An in-memory store with string keys and byte values. Use it through {@link keyValueClient}. */
 export interface KeyValueStore extends Restorable {

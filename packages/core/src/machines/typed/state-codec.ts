@@ -125,8 +125,10 @@ const isRecord = (value: unknown): value is Record<string, unknown> =>
 const initialObjects = new WeakSet<object>();
 
 /**
- * Adds the properties that the initial state has gained since a snapshot, as a replica that replays
- * the whole log has them too. A property that a command has deleted or replaced stays as it is.
+ * Adds the properties that the initial state has gained since a snapshot was taken. A replica that
+ * replays the whole log starts from the new release's initial state. One that restores an older
+ * snapshot would lack the new properties, and the two would diverge. A property that a command has
+ * deleted or replaced stays as it is.
  * @param known - The result of {@link listInitialFields} at the snapshot.
  */
 export function addNewFields(state: unknown, known: unknown, initial: unknown): void {

@@ -90,7 +90,15 @@ class PendingCommands {
 
 type Snapshot = [state: EncodedState, initialFields: Uint8Array, applied: number];
 
-/** Creates one replica of a `defineStateMachine` definition. */
+/**
+ * Creates one replica of a `defineStateMachine` definition.
+ *
+ * The leader screens each command: it runs the command before logging it (see `CommandScreen`).
+ * States are immutable, so that leaves the applied state unchanged, and the leader's `apply` reuses
+ * the result. The logged command carries its position among all screened commands. If an earlier
+ * one is dropped, it would run on a state for which it was never checked. Its position then does
+ * not match, and every replica refuses it.
+ */
 export function createTypedReplica(
   name: string,
   initial: EncodedState,
@@ -192,12 +200,15 @@ function encodeRejection(error: unknown): Uint8Array {
 type Call = [name: string, input: unknown];
 
 function run(handlers: Handlers, state: object, [key, input]: Call): unknown {
-  // With a Rejection, an older release would drop a command that a newer one has acknowledged.
+  // During a deploy, a newer leader may commit a command that this release lacks. A `Rejection`
+  // would make this replica drop an acknowledged write and continue. A plain error halts it
+  // instead.
   if (!Object.hasOwn(handlers, key))
     throw new Error(`This release has no handler ${JSON.stringify(key.slice(0, 64))}`);
   const result = handlers[key]?.(state as never, input as never);
   if (!(result instanceof Promise)) return result;
-  // Its later use of the draft fails, and an unhandled rejection would end the process.
+  // The handler continues after its draft has been revoked, so its promise may reject. Ignore that,
+  // because an unhandled rejection would end the process.
   result.catch(() => undefined);
   throw new TypeError(`${key}() returned a promise. A handler must be synchronous.`);
 }
@@ -210,7 +221,8 @@ function decodeCall(request: Uint8Array): Call {
     if (typeof key === "string") return [key, input];
     if (key === null && typeof input === "string") message = input;
   } catch {
-    // The decoder's message may differ between versions, and a rejection must not.
+    // A rejection is a result, which must be equal on all replicas. The decoder's message may
+    // differ between releases, so use the fixed one.
   }
   throw new Rejection(message);
 }

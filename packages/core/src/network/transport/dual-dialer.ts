@@ -17,7 +17,8 @@ import { quicRefusals } from "./quic-refusals.js";
  */
 const graceMs = 250;
 /**
- * The grace period is a series of timers, so that a blocked event loop uses up only one of them.
+ * A blocked event loop would use up a single timer while the QUIC handshake makes no progress, and
+ * TCP would win. The grace period is therefore a series of timers, of which a pause costs only one.
  */
 const graceSteps = 10;
 /** How long the result of a dial affects later dials of the same address. */
@@ -234,7 +235,11 @@ export class DualDialer {
     });
   }
 
-  /** A refusal usually means that the process is down, but it may be a slow peer without TCP. */
+  /**
+   * Lets a QUIC handshake continue after the dial has failed because TCP was refused. That usually
+   * means that the process is down, but a slow peer without TCP would fail every dial in this way.
+   * If the peer responds after all, the next dial waits for QUIC.
+   */
   #probe(route: Route, quic: Promise<Attempt>): void {
     route.isProbing = true;
     void quic.then((attempt) => {

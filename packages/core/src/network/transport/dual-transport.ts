@@ -80,7 +80,7 @@ export class DualTransport implements RotatingTransport {
 
   async connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
     checkOptions("connect()", options, { signal: aSignal, timeoutMs: aNumber });
-    // Loading must not count against QUIC in the race.
+    // Load the native engine before the dials start, or TCP would win the race while it loads.
     await this.#load();
     options.signal?.throwIfAborted();
     if (!this.#hasQuic) return this.tcp.connect(address, options);
@@ -94,7 +94,8 @@ export class DualTransport implements RotatingTransport {
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const copy = { ...credentials };
     await this.tcp.replaceCredentials(copy);
-    // QUIC must not keep the old certificate, or keep trusting the old authorities.
+    // If QUIC rejects credentials that TCP has accepted, it would keep the old certificate and keep
+    // trusting the old authorities. Disable it in that case.
     if (this.#hasQuic)
       await this.#quic.replaceCredentials(copy).catch((error: unknown) => this.#disableQuic(error));
   }

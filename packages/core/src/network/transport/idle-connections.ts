@@ -6,10 +6,12 @@ const maxIdleMs = 1_000;
 const maxIdlePerNode = 4;
 
 /**
- * Keeps the TCP connections of nodes from a listener until they open a stream, so that neither the
- * loser of a dial's race nor a member's liveness connection counts against the listener's limits.
- * Each node may keep a few idle connections. Any other is passed on after {@link maxIdleMs}, so
- * that the limits cannot be bypassed.
+ * Withholds a node's incoming TCP connection from the listener until it opens a stream.
+ *
+ * Nodes open TCP connections that never carry a stream: one that loses the race against QUIC (see
+ * `DualDialer`), and one that only detects the death of the peer's process. These would use up the
+ * listener's connection limits. Each node may therefore keep a few idle connections. Any other is
+ * passed on after `maxIdleMs`, so that the limits cannot be bypassed.
  */
 export class IdleConnections {
   readonly #scheduler: Scheduler;

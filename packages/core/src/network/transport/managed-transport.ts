@@ -85,7 +85,8 @@ export class ManagedTransport {
     await this.transport.replaceCredentials(credentials);
     this.credentials = credentials;
     this.serialNumber = readCertificate(credentials.certificate).serialNumber;
-    // A closed node must not write to its data directory.
+    // `onRotated` writes to the data directory. If the node has closed meanwhile, it no longer
+    // holds the directory's lock, so stop here.
     if (this.#isClosed) return;
     this.#expiryWatch.cancel();
     this.#expiryWatch = watchExpiry(credentials.certificate, this.#dependencies);

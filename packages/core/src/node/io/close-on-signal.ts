@@ -63,7 +63,8 @@ export function closeOnSignal(
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  // Log rotation and renewal hooks send it, and systemd does not restart a process that it ended.
+  // Ignore SIGHUP, which log rotation and certificate renewal hooks send. By default it would end
+  // the process, and systemd would treat that as a clean exit and not restart it.
   if (signal === "SIGHUP") return;
   const now = performance.now();
   signalledAt ??= now;
@@ -92,7 +93,7 @@ async function closeAndExit(): Promise<void> {
 function killProcess(signal: NodeJS.Signals): never {
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
-  // The first process of a container ignores its own signals.
+  // Reached only as PID 1 of a container, which ignores the signals that it sends to itself.
   process.abort();
 }
 

@@ -52,7 +52,8 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
     logger: withMethods("a logger", "warn"),
   });
   const { variables = process.env, names = [], logger } = settings;
-  // A failed `$(age-keygen -y …)` or a missing secret must not turn off the encryption.
+  // A failed `$(age-keygen -y …)` or a missing secret leaves this variable empty. Treating it as
+  // unset, like other empty variables, would upload the backup unencrypted, so refuse it.
   if (variables.OCTOPII_BACKUP_PUBLIC_KEY?.trim() === "" && variables.OCTOPII_BACKUP !== "")
     throw configurationError([
       "OCTOPII_BACKUP_PUBLIC_KEY is empty. Set the key, or unset it for an unencrypted backup",

@@ -42,6 +42,13 @@ type Peer = Record<Kind, Comparison> & Pick<HashReport, "hasMajority">;
  * Compares this replica's hashes with those of the other members, and maintains the `stateDiverged`
  * alarm. A difference lasts until the member is removed, or agrees at that index or a later one. A
  * member that is down or replaying its log therefore does not clear the alarm.
+ *
+ * A nondeterministic state machine or a corrupt disk can give replicas different states although
+ * their logs are equal, and Raft cannot detect that. Members therefore exchange hashes of their
+ * results (`ResultHashes`) and states (`DigestSamples`), and compare those that were taken after
+ * the same number of commands. A difference does not show which side is wrong. A replica is
+ * outvoted only if a member that differs from it reports that a majority of the voters agrees with
+ * that member.
  */
 export class DivergenceDetector {
   readonly #id: NodeId;
@@ -95,7 +102,8 @@ export class DivergenceDetector {
     const agrees = (peer: Peer | undefined): boolean =>
       peer !== undefined &&
       listDifferences(peer).length === 0 &&
-      // There is no result before the first command.
+      // Before the first command, there are no results to compare, and `equalIndex` is -1. That
+      // must count as agreement at index 0.
       Math.max(peer.results.equalIndex, 0) >= index &&
       (!hasDigest || peer.digests.equalIndex >= index);
     const agreeing = voters.filter((id) => id === this.#id || agrees(this.#peers.get(id)));

@@ -57,7 +57,8 @@ export async function revokeOnLeader(
     throw new CoreError("OCTOPII_UNAVAILABLE", "No leader is known to revoke a certificate.");
   if (caller?.nodeId === null && parseSerialNumber(caller.serialNumber) === serialNumber)
     throw reject("it is the caller's own certificate. Use another admin certificate");
-  // Applies the revocations of earlier leaders.
+  // A new leader may not have applied the revocations of its predecessors yet, and would count a
+  // revoked voter toward the quorum below. The read index waits until it has.
   await raft.readIndex(limits);
   if (revoked.has(serialNumber)) return;
   const patientMs = limits.timeoutMs / 2;
@@ -77,8 +78,9 @@ export async function revokeOnLeader(
   // A voter that did not respond may only be slow.
   if (!hasQuorum() && patientMs > timeoutMs)
     inUse = await fetchSerialNumbers(leader, { ...limits, timeoutMs: patientMs - timeoutMs });
-  // After a revocation, peers without a serial number are rejected. The leader may learn its own
-  // only from another voter, so it can be unknown if it is the only one.
+  // Once any certificate is revoked, peers without a serial number are rejected, so the caller and
+  // the voters must have one. With a custom transport, the leader learns its own only from another
+  // voter. If none has responded, null proves nothing, and only the caller is checked.
   const serialNumbers = [
     ...(inUse.size > 1 ? inUse.values() : []),
     ...(caller ? [parseSerialNumber(caller.serialNumber)] : []),
@@ -98,7 +100,9 @@ export async function revokeOnLeader(
     const message = `Cannot revoke ${serialNumber}: fewer than a quorum of the voters responded with a valid certificate. Check the members and retry.`;
     throw new CoreError("OCTOPII_UNAVAILABLE", message);
   }
-  // Concurrent revocations must not each count on the node of the other.
+  // Two concurrent revocations could each count on the voter that the other one revokes, and
+  // together destroy the quorum. Record this one before the next `await`, so that the other sees
+  // it.
   revoked.proposed.add(serialNumber);
   unwrapResult(await raft.propose(encodeRevoke(serialNumber), limits));
 }

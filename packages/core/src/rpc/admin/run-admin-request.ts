@@ -63,12 +63,14 @@ export async function runAdminRequest(
   const problem = findAdminRequestError(request);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
   const { type: operation, ...rest } = request;
-  // A peer can add any field to a request.
+  // A peer can add any field to a request, and could flood the audit log with it. Record only the
+  // known arguments, and only short values.
   const known = Object.entries(rest).filter(
     ([name, value]) => argumentNames.includes(name) && String(value).length <= 300,
   );
   const sender = context?.peer;
-  // The sender is responsible until it is known that it may name another caller.
+  // A forwarded call names its original caller, but any peer could forge that name. The audit
+  // record therefore names the sender until `getCaller` has accepted the claim.
   let call: AuditedCall = { operation, arguments: Object.fromEntries(known), caller: sender };
   let isAudited = false;
   try {
@@ -124,7 +126,9 @@ function runChange(
   if (request.type === "turnOffBackup") return turnOffBackup(node, running, limits);
   if (request.type === "revoke")
     return revokeOnLeader(running, request.serialNumber, caller, limits);
-  // A member's request may be queued behind its own removal, and must not undo that.
+  // A member may call `addLearner` for itself to update its address. If that request is queued
+  // behind the member's removal, it would add the node again, although a removed node may not
+  // rejoin. `membersOnly` makes Raft reject it in that case.
   const membersOnly =
     request.type === "addLearner" &&
     request.id === caller?.nodeId &&

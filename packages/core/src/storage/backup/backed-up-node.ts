@@ -31,8 +31,10 @@ export async function prepareBackup(context: BackupSettings, signal: AbortSignal
   const { config, dependencies } = context;
   const { backup, directory } = config;
   await backup?.prepare(dependencies, signal);
-  // No member can dial a port that the system chooses, so this node is certain to bootstrap. It
-  // fails at once, which leaves the directory empty for a restore.
+  // A new cluster must not start over an existing backup, which `ClusterCreation` checks once the
+  // directory is open. A single node on port 0 cannot be dialed by any member, so with an empty
+  // directory it is certain to create a cluster. Check its backup now: the start then fails while
+  // the directory is still empty, as a restore requires.
   const isAlone =
     config.members.length === 1 && !config.join && config.listenAddress.endsWith(":0");
   if (!isAlone) return;

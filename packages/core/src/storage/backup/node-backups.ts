@@ -108,7 +108,8 @@ export class NodeBackups {
         const running = this.#deps.expectReady();
         const { info, chunks, first } = await this.#holdCopies(running, async () => {
           const backup = await this.#open(running, time, signal);
-          // The first chunk opens the file, which then stays until `chunks` is closed.
+          // A temporary snapshot may be removed as soon as this callback returns. Read the first
+          // chunk now, because that opens the file and keeps it until `chunks` is closed.
           return { ...backup, first: await backup.chunks.next() };
         });
         try {
@@ -145,7 +146,8 @@ export class NodeBackups {
     if (snapshotIndex >= appliedIndex)
       return openSnapshotBackup(context, running, { index: snapshotIndex, time });
     let index = 0;
-    // The call may join a snapshot that began before the last write.
+    // A snapshot that another backup has started may lack the last writes. Repeat until one has
+    // them.
     while (index < appliedIndex) {
       this.#copying ??= this.#holdCopies(running, async () => {
         await expectSpaceForSnapshot(context, running);

@@ -32,11 +32,12 @@ export async function takeSnapshot(
 ): Promise<number> {
   const { raft } = running.group;
   const { appliedIndex } = raft.status();
-  // `snapshotStallMs` limits each chunk, and a slow capture raises an alarm.
+  // A large snapshot may take any time, so set no deadline. A hang is still noticed, because
+  // `snapshotStallMs` limits each chunk and a slow `snapshot()` raises an alarm.
   const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
   await expectSpaceForSnapshot(context, running);
   let { index } = await raft.snapshot(limits);
-  // The call may have joined a snapshot that began before the last write.
+  // If a snapshot was already running, the call returned that one, which may lack the last writes.
   while (index < appliedIndex) ({ index } = await raft.snapshot(limits));
   return index;
 }
@@ -85,8 +86,9 @@ async function* getEmptyState(): AsyncGenerator<Uint8Array, void, void> {
 }
 
 /**
- * Waits until a majority of the voters has confirmed the state at an index. The absence of an alarm
- * is not enough: it comes late, and a restart clears it.
+ * Waits until a majority of the voters has reported the same hashes as this node at an index, so
+ * that a diverged state is not backed up. The absence of the alarm `stateDiverged` is not enough:
+ * it is raised only after the next exchange of hashes, and a restart clears it.
  * @returns False after a timeout.
  * @throws {CoreError} `UNAVAILABLE` if a majority has another state.
  */

@@ -34,12 +34,16 @@ interface Parts {
 }
 
 /**
- * Measures the disk once per round until Raft stops, and decides whether the data may grow. It
- * keeps its own timer, so that a disk that hangs delays no other feature.
+ * Measures the disk once a second until Raft stops, and decides whether the data may grow. It keeps
+ * its own timer, so that a disk that hangs delays no other background work.
  *
- * Space is checked before a proposal, because replicas must apply every committed entry alike. A
- * low disk is reported outside the log, which it may be unable to write. The quota counts only the
- * state machine's data, because the files do not shrink when data is deleted.
+ * A full disk fails the next append, which stops the node. A replica cannot reject a committed
+ * command for lack of space, because it would diverge from those that apply it. Commands that may
+ * grow the data are therefore rejected before they are proposed, while this node or any voter is
+ * low on space. A node reports that by RPC, because it may be unable to write to the log.
+ *
+ * The quota counts only the state machine's data. Files do not shrink when data is deleted, so
+ * deleting could not bring a cluster back below a quota on their size.
  */
 export class DiskMonitor {
   usage: DiskUsage | null = null;
@@ -141,7 +145,8 @@ export class DiskMonitor {
     const position = `${durableIndex} ${snapshotIndex} ${compactedIndex}`;
     this.#idleRounds = position === this.#logPosition ? this.#idleRounds + 1 : 0;
     this.#logPosition = position;
-    // Checkpoints and the removal of files follow a change of the log, hence the second round.
+    // The state is persisted, and old files are removed, shortly after the log changes. List the
+    // directory once more in the next round, to see their effect.
     return this.#isLow || this.#idleRounds <= 1 || this.#idleRounds % idleListingRounds === 0;
   }
 
@@ -155,7 +160,7 @@ export class DiskMonitor {
     this.#isLow = lacksBytes || (usage.freeInodes !== null && usage.freeInodes < minInodes);
     if (this.#isLow) {
       group.alarms.raise({ type: "diskLow", message: describeLowDisk(config.id) });
-      // Reclaiming creates files before it removes any.
+      // Reclaiming creates files before it removes any, so it cannot work without a free inode.
       if (lacksBytes && usage.freeInodes !== 0 && dependencies.stateMachine.snapshot !== undefined)
         void this.#reclaimer.run(usage, minFreeBytes);
     } else {

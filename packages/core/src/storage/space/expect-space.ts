@@ -74,7 +74,8 @@ export async function expectSpaceForFile(
 ): Promise<void> {
   const space = await getSpace(context, directory);
   if (space === null) return;
-  // File systems have no portable identity. Mistaking another one for the data volume is safe.
+  // The margin applies only on the data volume. File systems have no portable identity, so compare
+  // their sizes. Mistaking another one for the data volume only demands more free space.
   const dataSpace = await getSpace(context, context.config.directory);
   const isDataVolume = dataSpace?.totalBytes === space.totalBytes;
   const marginBytes = isDataVolume ? getMinFreeBytes(context.config, space.totalBytes) : 0;

@@ -8,8 +8,10 @@ const maxCheckIntervalMs = 60 * 60 * 1000;
 /**
  * Keeps entries from staying in the log for longer than `logRetentionMs`, until the node closes.
  * Twice in that time, it takes a snapshot and purges the log up to the snapshot before it, so that
- * the last half of the period can still be replayed. The time is that of an empty file, so that it
- * survives restarts. An idle node writes nothing.
+ * the last half of the period can still be replayed.
+ *
+ * A timer alone would never fire on a node that restarts often. The period therefore begins at the
+ * modification time of the empty file `unpurged-since`. An idle node writes nothing.
  */
 export function expireLog(
   context: PurgeSettings & Settings<"scheduler" | "logger">,

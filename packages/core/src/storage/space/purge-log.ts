@@ -76,7 +76,8 @@ export async function purgeLog(
   }
   await expectSpaceForSnapshot(context, running, "purge");
   const compaction = keepsPrevious ? "previous" : "unretained";
-  // A call may join a snapshot that began before `committed`.
+  // If a snapshot is already running, `snapshot()` returns that one, which may be older than
+  // `committed` and still hold deleted values. Repeat until a snapshot is new enough.
   for (let taken = 0; taken < committed; ) taken = (await raft.snapshot(limits, compaction)).index;
   await waitUntil(
     async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
@@ -87,7 +88,8 @@ export async function purgeLog(
   const { lastSegment } = walrus.status();
   await walrus.sync();
   await walrus.reclaim(true);
-  // Otherwise a power loss could bring the removed files back.
+  // A removal is durable only after an fsync of the directory. Without it, a power loss could bring
+  // back the files with the deleted values.
   for (const path of [snapshotsPath, walrus.status().directory])
     await dependencies.fileSystem.syncDirectory(path);
   if (walrus.status().firstSegment > lastSegment) return index;
