@@ -55,7 +55,10 @@ function parseAlternativeNames(text: string | undefined, prefix: string): string
     .map((entry) => entry.slice(prefix.length));
 }
 
-/** A second Octopii URI makes the role ambiguous, even if it is malformed, quoted or upper-case. */
+/**
+ * Returns the identity in the certificate's only Octopii URI. With two URIs, the role would depend
+ * on which one is read, so the result is null. A malformed, quoted or upper-case URI counts too.
+ */
 function findSubject(alternativeNames = ""): CertificateSubject | null {
   const [entry, ...others] = alternativeNames
     .split(", ")
@@ -65,7 +68,7 @@ function findSubject(alternativeNames = ""): CertificateSubject | null {
 
 /** Returns the last (most specific) common name, or null if it is missing or not a valid name. */
 function parseCommonName(subject: string | undefined): string | null {
-  // Node.js escapes both separators inside values.
+  // Node.js escapes both separators inside values, so a value cannot forge a `CN=` part.
   const names = (subject ?? "").split(/\n| \+ /).filter((part) => part.startsWith("CN="));
   const name = names.at(-1)?.slice("CN=".length);
   return isName(name) ? name : null;

@@ -38,7 +38,10 @@ export interface ReloadOptions extends ReadCertificatesOptions {
   readonly logger?: Logger;
 }
 
-/** Polling, unlike a file watch, follows the symbolic link that the kubelet swaps. */
+/**
+ * Kubernetes updates a mounted secret by swapping a symbolic link, which a watch on the file does
+ * not follow. The files are therefore polled.
+ */
 const reloadIntervalMs = 2_000;
 
 const reloadRules = {
@@ -117,7 +120,9 @@ async function poll(
   } = options;
   let current = credentials;
   let lastError: string | null = null;
-  // The versions before the last two reads. A second change may not have got a new timestamp.
+  // The results of `readVersion` before the last two reads. Timestamps are coarse, so a file that
+  // changes again just after a read can keep its version, and that change would never be loaded. A
+  // version is therefore skipped only after it has been read twice.
   let versions: (string | null)[] = [null];
   for (;;) {
     await sleep(scheduler ?? backgroundScheduler, reloadIntervalMs, signal);

@@ -30,7 +30,10 @@ const hourMs = 60 * 60 * 1000;
 const dayMs = 24 * hourMs;
 /** Long enough for a weekly check to notice. */
 const maxWarningMs = 30 * dayMs;
-/** Less than the last third, at whose start issuers such as cert-manager renew. */
+/**
+ * The final share of its lifetime in which a certificate is `expiring`. Issuers such as
+ * cert-manager renew when a third remains, so a renewal on schedule causes no warning.
+ */
 const warningShare = 1 / 4;
 
 /**

@@ -44,7 +44,7 @@ export async function createPiscinaPool(
   workers: number,
   onFailure: (error: unknown) => void,
 ): Promise<WorkerPool> {
-  // Next.js fails on a missing package unless its import has this comment.
+  // Next.js fails on a missing package unless its import is marked for webpack to ignore.
   const { Piscina } = await import(/* webpackIgnore: true */ "piscina").catch((cause: unknown) => {
     const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Run "pnpm add piscina".`;
     throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { cause });
@@ -83,7 +83,9 @@ async function callWorker(
   pool: PiscinaPool,
   { module, name, input, transfer, signal }: WorkerCall,
 ): Promise<CallOutcome> {
-  // Piscina's errors have no code. The thread sets this flag just before it sends the outcome.
+  // Piscina rejects both when a thread exits and when its result cannot be cloned, and its errors
+  // have no code. The thread sets this flag just before it sends the outcome, so a rejection with
+  // the flag set is a failure to clone.
   const hasReturned = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   try {
     return await pool.run(

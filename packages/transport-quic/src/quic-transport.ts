@@ -171,7 +171,8 @@ class QuicTransport
     if (this.#engine !== null) return this.#engine;
     const loading: Promise<EngineContext> = this.#createContext(this.#credentials).then(
       (context) => {
-        // The credentials may have been replaced in the meantime.
+        // If `replaceCredentials` finished during the load, this context has the old credentials,
+        // and must not overwrite the new one.
         if (this.#engine === loading) this.#current = context;
         return context;
       },
@@ -253,9 +254,9 @@ class QuicTransport
   }
 
   /**
-   * Closes an unused socket after a delay, because it would keep the process alive. Until then the
-   * socket can retransmit a lost CONNECTION_CLOSE or serve the next dial. The delay restarts each
-   * time the socket becomes unused.
+   * An open socket keeps the process alive, so an unused one must close. This closes it after a
+   * delay, during which it can retransmit a lost CONNECTION_CLOSE or serve the next dial. The delay
+   * restarts each time the socket becomes unused.
    */
   #linger(endpoint: Endpoint): void {
     if (this.isClosed) return;

@@ -26,5 +26,5 @@ export function createTcpTransport(
   );
 }
 
-/** The host names of a custom transport may be known only to it, or to its proxy. */
+/** Skips the DNS lookup, because only a custom transport or its proxy may know its host names. */
 const keepHost: ResolveHost = async (host) => [{ host, family: 4 }];

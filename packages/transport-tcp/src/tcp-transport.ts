@@ -33,7 +33,10 @@ const listenerClosed: ConnectionClose = {
 /** One listener and the connections that it accepted. */
 interface ListenerState {
   readonly connections: Set<TcpConnection>;
-  /** Those that never opened, oldest first. A rejected peer stays until its socket closes. */
+  /**
+   * The connections that have not opened, oldest first. They count against `maxPendingHandshakes`.
+   * A rejected peer still holds a socket, so it stays here until that closes.
+   */
   readonly pending: Set<TcpConnection>;
   /** Null after the listener is closed. */
   onConnection: ((connection: Connection) => void) | null;

@@ -37,7 +37,9 @@ export async function loadDevCertificates(
   checkArgument("loadDevCertificates()", "directory", directory, aPath);
   checkDependencies("loadDevCertificates()", dependencies);
   const now = (dependencies.clock ?? systemClock).wallTime();
-  // A renewal adds a file instead of replacing one, so concurrent renewals agree without a lock.
+  // Several processes may find the file expired at once. If each replaced it, they would hold
+  // different authorities and reject each other. A renewal therefore adds the next numbered file,
+  // which only one process can create, and all of them read that file.
   for (let generation = 1; ; generation++) {
     const path = join(directory, `dev-${generation}.pem`);
     try {

@@ -23,7 +23,17 @@ export interface ChannelState extends PoolSettings {
   readonly slowCalls: SlowCalls;
 }
 
-/** The deadline and the retry rules of one call or stream, across its attempts. */
+/**
+ * The deadline and the retry rules of one call or stream, across its attempts.
+ *
+ * A retry must not run a handler twice. An error with the outcome `failed` proves that the attempt
+ * had no effect. After any other error, the request is sent again only if the caller has declared
+ * it idempotent.
+ *
+ * The final outcome must cover all attempts. If an earlier one may have run and the last was never
+ * sent, the last error alone would claim that the call had no effect. `#mayHaveRun` remembers the
+ * earlier attempt, and turns the outcome into `unknown`.
+ */
 export class Attempts {
   /** Whether the call failed with an error that every server would return. */
   isRequestError = false;
@@ -57,7 +67,8 @@ export class Attempts {
   }
 
   protected getRemainingMs(): number {
-    // Rounding must not lift the result above the limit.
+    // The deadline is a floating-point sum, so the difference can slightly exceed the timeout. The
+    // client rejects a timeout above `maxTimeoutMs`, so the result is capped.
     return Math.min(this.#deadline - this.channel.clock.now(), this.channel.maxTimeoutMs);
   }
 
@@ -106,7 +117,8 @@ export class Attempts {
     // A server that refuses every call is skipped like one that cannot be dialed.
     if (retry === false && failure.kind !== "refused") throw reported;
     this.#mayHaveRun ||= mayHaveRun;
-    // Only a server that this call has already tried needs time to recover.
+    // A backoff gives a failed server time to recover. The next server does not need that, so the
+    // call fails over without a delay until it has made one attempt per address.
     if (this.#failovers++ < pool.addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
       this.#previous = reported;
     else if (!link.isAbandoned) await this.#backOff(reported);
@@ -122,7 +134,8 @@ export class Attempts {
   #addHistory(error: RpcError): RpcError {
     const { status, details, cause } = error;
     const outcome = this.#mayHaveRun ? "unknown" : error.outcome;
-    // The last attempt may have had too little time to find the cause.
+    // An attempt that starts just before the deadline only times out, which would hide why the call
+    // was retried. The message therefore includes the previous error.
     const message =
       status === "DEADLINE_EXCEEDED" && this.#previous !== null
         ? `${error.message} The previous attempt failed: ${getErrorMessage(this.#previous)}`
@@ -139,14 +152,16 @@ export class Attempts {
 
   async #classify(error: unknown, link: Link, sentAt: number): Promise<Failure> {
     const { clock, scheduler, policy, connectTimeoutMs } = this.channel;
-    // A closing connection fails its calls one turn before it reports why.
+    // A closing connection fails its calls one turn before it reports why. The policy classifies by
+    // that reason, so wait for it. The wait ends after a turn, because the connection may stay
+    // open.
     if (isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") && link.close === null)
       await Promise.race([
         link.client.connection.closed,
         new Promise<void>((resolve) => scheduler.nextTurn(resolve)),
       ]);
-    // A full send queue rejects a call without any I/O. If the caller retried in the same turn, the
-    // queue would never drain.
+    // A full send queue rejects a call without any I/O. A caller that retries in a loop would never
+    // yield to the event loop, so the queue would never drain. Delay the error by one turn.
     if (isRpcError(error, "OCTOPII_RPC_RESOURCE_EXHAUSTED"))
       await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
     const failure = policy.classify?.({
@@ -184,7 +199,7 @@ export class Attempts {
 
   /**
    * Runs an operation until it ends, the call is cancelled or the channel closes. Returns null if
-   * another address is assigned first.
+   * `Channel.preferredAddress` is changed first, so that the call tries that address at once.
    */
   async #wait<Value>(start: StartOperation<Value>): Promise<Value | null> {
     let stops: (() => void)[] = [];

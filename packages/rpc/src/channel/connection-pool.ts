@@ -22,9 +22,12 @@ export const minBackoffMs = 50;
 export interface Link {
   readonly address: string;
   readonly client: ConnectionClient;
-  /** The responses of the calls that `abandon` leaves running. */
+  /**
+   * The calls that `abandon` leaves running, identified by their response promises: unary calls
+   * with the `address` option, and those that the policy's `waitsForSilentServer` selects.
+   */
   readonly keptCalls: WeakSet<object>;
-  /** The responses of the calls that round robin retries elsewhere if the server is frozen. */
+  /** The response promises of the calls that `leaveIfFrozen` may retry on another server. */
   readonly movableCalls: WeakSet<object>;
   isPinging: boolean;
   isAbandoned: boolean;
@@ -68,10 +71,14 @@ interface Backoff {
 }
 
 /**
- * A channel's connections, and the address to use next. New calls to an address share one
- * connection, its dial and its backoff.
+ * A channel's connections, and the address to use next.
  *
- * With a backoff only per call, a busy client would dial a restarting server continuously.
+ * New calls to an address share one connection, its dial and its backoff. With a backoff only per
+ * call, a busy client would dial a restarting server continuously. A call with the `address` option
+ * is "pinned": it uses only that address, and ignores the backoff.
+ *
+ * Closing a connection makes the outcome of its running calls unknown. To leave a server, the pool
+ * therefore "retires" the connection, which gets no new calls and closes once it is idle.
  */
 export class ConnectionPool {
   preferred: string;
@@ -217,12 +224,17 @@ export class ConnectionPool {
   #onServerClosing(link: Link): void {
     if (!this.#isCurrent(link)) return;
     this.#retire(link, "the server is closing");
-    // On QUIC, a dial to a server that has stopped listening gets no response.
+    // On QUIC, a dial to a server that has stopped listening gets no response, so the next call
+    // would wait for it in vain. Prefer the next address now.
     this.failOverFrom(link.address);
     this.#paceRedial(link, () => Promise.reject(new Error("The server is closing.")));
   }
 
-  /** A server that accepts connections only to close them must not be dialed in a loop. */
+  /**
+   * A server may accept connections only to close them. Each dial then succeeds, so the pool would
+   * dial in a loop. A connection that ends without a successful call therefore counts as a failed
+   * dial, and only one that had such a call resets the backoff.
+   */
   #paceRedial(link: Link, replay: Backoff["replay"]): void {
     if (link.usedAt !== null) this.#backoffs.delete(link.address);
     else this.#backOff(link.address, replay);
@@ -310,7 +322,8 @@ export class ConnectionPool {
       });
       return link;
     } catch (error) {
-      // A rejected identity is not retried, and the next call must see a renewed certificate.
+      // A backoff would repeat an identity rejection even after the certificate was renewed. Calls
+      // do not retry that error, so it needs no backoff.
       if (getIdentityRejection(error) === null) this.#backOff(address, () => Promise.reject(error));
       throw error;
     }

@@ -24,8 +24,9 @@ interface Name {
 }
 
 /**
- * The addresses that a channel fails over between: each configured one, followed by its records if
- * it has several. The name stays listed, so a call never waits for {@link ServerList.refresh}.
+ * The addresses that a channel fails over between: each configured one, followed by its DNS records
+ * if they belong to several servers. The name itself stays listed and can be dialed, so a call
+ * never waits for {@link ServerList.refresh}.
  */
 export class ServerList {
   addresses: readonly string[];
@@ -80,7 +81,8 @@ export class ServerList {
     // One address of each family, as `localhost` has, is one server.
     const isOneServer = ipv6Count <= 1 && found.length - ipv6Count <= 1;
     const current = isOneServer && name.records.length === 0 ? [] : found;
-    // Known records keep their order, although DNS rotates them, so that failover reaches each.
+    // DNS may rotate the records between lookups. Failover moves to the next address in the list,
+    // and could miss a server if the order kept changing. Known records therefore keep their order.
     const kept = name.records.filter((one) => current.includes(one) || !this.#owner.release(one));
     name.records = [...new Set([...kept, ...current])];
     this.addresses = [...new Set(this.#names.flatMap((one) => [one.address, ...one.records]))];

@@ -4,7 +4,10 @@ import type { ChannelPolicy } from "./policy.js";
 
 /** When a call counts as slow, and how often it is reported. */
 const slowMs = 100;
-/** More than the keep-alives and acknowledgements of one interval add up to. */
+/**
+ * A server that sends this much between two checks is transferring data, and is not reported.
+ * Keep-alives and acknowledgements alone add up to less.
+ */
 const minTransferBytes = 2 * 1024;
 
 /**

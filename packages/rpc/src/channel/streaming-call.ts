@@ -107,7 +107,9 @@ export class StreamingCall<Request, Response>
       if (address === undefined) policy.onResponse?.(link.address, this.method);
       return first;
     } catch (error) {
-      // A stream without a deadline may wait for hours before its first response.
+      // A stream without a deadline still has one for connecting. If it fails after waiting hours
+      // for its first response, that deadline has long passed and would prevent a reconnection, so
+      // it restarts. After a quick failure it does not, or the retries would never end.
       if (timeoutMs === undefined && clock.now() - sentAt >= connectTimeoutMs)
         this.restartDeadline(defaultTimeoutMs);
       await this.recover(error, link, sentAt, !this.#isConsumed);

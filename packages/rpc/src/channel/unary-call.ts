@@ -7,7 +7,10 @@ import { Attempts, type ChannelState } from "./attempts.js";
 import type { Link } from "./connection-pool.js";
 import type { ChannelCallOptions } from "./types.js";
 
-/** More than keep-alives and acknowledgements add up to. */
+/**
+ * A server that sends this much between two checks counts as alive, because it may be sending a
+ * large response. Keep-alives and acknowledgements alone add up to less.
+ */
 const minTransferBytes = 16 * 1024;
 
 /**
@@ -15,6 +18,10 @@ const minTransferBytes = 16 * 1024;
  *
  * It also watches for a silent server, as an entry of the channel's deadline queue. A machine that
  * loses power closes no connections, and the transport may take a whole deadline to notice.
+ *
+ * The queue therefore calls `expire` twice per `connectTimeoutMs`. If the server is silent, later
+ * calls go to the next address. This call keeps waiting, because its handler may be running, unless
+ * `ConnectionPool.leaveIfFrozen` can safely retry it.
  */
 export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   /** When to check for silence next. */
@@ -62,7 +69,9 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
       this.#bytesReceived === null ||
       responses > this.#responses ||
       bytesReceived - this.#bytesReceived >= minTransferBytes;
-    // The first check leaves the count, so that a server has a whole timeout for one response.
+    // The first check, after half of `connectTimeoutMs`, only records the received bytes. It keeps
+    // the count of responses from the time of sending, so that the second check accepts any
+    // response within the whole timeout.
     if (this.#bytesReceived !== null) this.#responses = responses;
     this.#bytesReceived = bytesReceived;
     if (isAlive) this.#watch(this.channel.clock.now());
@@ -99,7 +108,9 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
 
   #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
     const { signal, metadata, address, idempotent, retry } = this.options;
-    // Only the first attempt moves, or a request that blocks its server would block them all.
+    // Round robin retries an idempotent call elsewhere if its server is frozen. The request itself
+    // may have blocked that server, and would then block each of the others in turn. Only the first
+    // attempt, before `#link` is set, may therefore be moved.
     const isMovable =
       this.channel.loadBalancing === "round-robin" &&
       this.#link === null &&

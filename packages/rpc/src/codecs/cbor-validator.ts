@@ -3,7 +3,10 @@
 // extensions for regular expressions, errors, shared and cyclic references, packed values and
 // record definitions.
 
-/** 8,192 bits. Converting a byte string to a bigint takes quadratic time. */
+/**
+ * 8,192 bits. Converting a byte string to a bigint takes quadratic time, so without a limit one
+ * message could block the event loop.
+ */
 export const maxBigIntegerBytes = 1_024;
 
 const majorTypes = { bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
@@ -145,6 +148,7 @@ class CborValidator {
       return "A CBOR array or map is truncated.";
     if (this.#remaining.length >= this.#maxDepth)
       return `The CBOR item nests deeper than ${this.#maxDepth} levels.`;
+    // One more, because `run` next subtracts the container's own head from this entry.
     this.#remaining.push(items + 1);
     return null;
   }

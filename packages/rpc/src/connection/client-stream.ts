@@ -24,7 +24,15 @@ export interface ClientStreamOwner {
   readonly onServerClosing: (() => void) | null;
 }
 
-/** The client side of an RPC stream. Sends requests and receives responses. */
+/**
+ * The client side of an RPC stream. Sends requests and receives responses.
+ *
+ * This class decides the outcome of a call that ends without a response. Callers retry after
+ * `failed`, so a wrong `failed` can run a handler twice. It is reported only with proof: the
+ * request was never completely written to the stream, or the server has sent GOAWAY, which follows
+ * the responses to all requests that it ran. Every other outcome is `unknown`, even after CANCEL,
+ * which may arrive too late.
+ */
 export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   readonly #endpoint: Endpoint;
   readonly #owner: ClientStreamOwner;
@@ -148,7 +156,9 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
       };
     }
     const call = this.#pending.get(callId);
-    // A server that is short of memory rejects a large request before all of it is written.
+    // A server cannot have run a request that is not completely written, so a response to it is
+    // ignored. The exception is an error for a partly written request, because a server that is
+    // short of memory rejects a large request as soon as it starts to arrive.
     if (call === undefined || (call.unsent && (body === null || call.frameState !== "started"))) {
       if (call === undefined && this.#wasIssued(callId)) counters.lateResponses += 1;
       else counters.ignoredFrames += 1;
@@ -209,8 +219,9 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   }
 
   /**
-   * Removes a pending call, sends CANCEL if its request was already written, and returns its
-   * outcome.
+   * Removes a pending call and returns its outcome. A request that is still queued is dropped, and
+   * has failed. Once any of it is written, the rest follows and the handler may run, so this sends
+   * CANCEL and returns `unknown`.
    */
   #cancel(call: OutboundCall, reason: number): Outcome {
     this.#forget(call);
@@ -252,8 +263,9 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   }
 
   /**
-   * Returns the next unused call ID. IDs increase and wrap around, so reuse is delayed as long as
-   * possible.
+   * Returns the next unused call ID. The response to a cancelled call may still arrive, and would
+   * be delivered to a new call with the same ID. IDs therefore increase, and are reused only after
+   * they wrap around at 2^32.
    */
   #allocateId(): number {
     do {

@@ -369,8 +369,8 @@ export class ConnectionClient implements RpcClient {
   }
 
   #hasRoom(stream: ClientStream, size: number): boolean {
-    // `hasRoom` may write and discover that the stream is lost, which would drop the frame
-    // silently.
+    // `hasRoom` may flush the queue and discover that the stream is lost. A lost stream drops new
+    // frames silently, so `open` is checked afterwards.
     const room = stream.frames.writer.hasRoom(size) && stream.open;
     if (!room) this.#needsDrain = true;
     return room;

@@ -19,7 +19,8 @@ export interface FrameStreamOwner extends FrameSink {
   onLost(reason: string, code: number | undefined): void;
   /**
    * Called before each read. Returning false applies back-pressure until the next write completes
-   * or the owner calls `read()`. Clients omit it, because pausing on both sides would deadlock.
+   * or the owner calls `read()`. A server pauses until its client reads the responses. If the
+   * client could pause too, each might wait for the other forever, so clients omit this callback.
    */
   mayRead?(): boolean;
 }

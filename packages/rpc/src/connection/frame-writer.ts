@@ -81,8 +81,9 @@ export class FrameWriter {
   }
 
   /**
-   * Queues a frame, which is written in a microtask. The frames of a streaming call wait for the
-   * next turn instead, because an async iterator yields only one message per microtask.
+   * Queues a frame, which is written in a microtask. An async iterator yields only one message per
+   * microtask, so each message would get a write of its own. The frames of a streaming call
+   * therefore wait for the next turn instead.
    */
   send(frame: OutgoingFrame): void {
     if (this.#closed) return;
@@ -303,7 +304,10 @@ class FragmentQueue {
     return this.#frames.size;
   }
 
-  /** Whether a frame is large, or must stay behind a large frame with the same call ID. */
+  /**
+   * Whether a frame belongs in this queue: it is large, or a frame with its call ID is queued here.
+   * A small frame such as CANCEL or END would otherwise overtake the earlier frames of its call.
+   */
   accepts(frame: OutgoingFrame): boolean {
     if (frame.payload.length > fragmentBytes) return true;
     return this.#frames.size > 0 && this.#countsByCall.has(frame.callId);

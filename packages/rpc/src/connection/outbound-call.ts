@@ -67,8 +67,8 @@ export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   }
 
   /**
-   * Whether the request is not fully written yet. If so, the peer cannot have executed it or
-   * responded to it.
+   * Whether the request is not fully written yet. If so, the peer cannot have executed it, although
+   * it may already have rejected it for lack of memory.
    */
   get unsent(): boolean {
     return this.frameState !== "written";

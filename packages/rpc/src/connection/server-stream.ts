@@ -58,8 +58,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   readonly load: ConnectionLoad;
   readonly #frames: FrameStream;
   /**
-   * Requests with a running handler, including aborted ones. An ID stays in use until its handler
-   * settles.
+   * Requests with a running handler, by call ID. An aborted handler may keep running, so its ID
+   * stays in use, and it counts against the limits, until it settles.
    */
   readonly #requests = new Map<number, InboundCall>();
   readonly #oneWays = new Set<InboundCall>();
@@ -112,7 +112,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     )
       this.#skipRequest();
     if (this.#framesThisTurn >= maxFramesPerTurn) return false;
-    // Even rejections use memory, so a peer that does not read its responses must wait.
+    // Even a rejection is a response that uses memory until the peer reads it. Rejecting requests
+    // therefore cannot limit a peer that sends without reading, so the server stops reading too.
     if (frames.writer.blocked && !this.hasMemory()) return false;
     return frames.writer.queuedBytes < this.endpoint.config.maxQueuedBytes / 4;
   }
@@ -121,7 +122,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     this.memory.update();
     if (this.memory.hasRoom(ownBytes)) return true;
     this.#server.reclaimMemory();
-    // That may have reset this very stream.
+    // `reclaimMemory` resets slow streams, possibly including this one.
     return this.#frames.open && this.memory.hasRoom(ownBytes);
   }
 
@@ -256,8 +257,9 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   }
 
   /**
-   * Sends GOAWAY and ends the sending side. Every request that has run must have its response. A
-   * request can cross the end of the stream, and GOAWAY shows its caller that it did not run.
+   * Sends GOAWAY and ends the sending side. The client then reports all its pending calls as not
+   * run, and may retry them. Call this only when every request that has run has its response, or
+   * such a request could run twice. `RpcServer` describes the whole sequence.
    */
   end(): void {
     if (this.#hasSentGoAway) return;
@@ -443,7 +445,9 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   }
 
   #sendError(call: InboundCall, error: RpcError): void {
-    // The outcome of a nested call says nothing about the effects of the handler that made it.
+    // A handler may have an effect, then make a call that fails, and rethrow that error. Its
+    // outcome `failed` describes only the nested call. Passing it on would let the caller retry and
+    // repeat the effect. The error of a call has a `method`, so only one without it counts.
     const notExecuted = error.outcome === "failed" && error.method === null;
     call.frameType = frameTypes.error;
     call.flags = notExecuted ? frameFlags.notExecuted : 0;

@@ -15,19 +15,37 @@ const maxWaitMs = 10_000;
 /** The minimum time between two searches for such streams. */
 const reclaimIntervalMs = 1_000;
 
-/** The server side of an endpoint. Owns all incoming RPC streams. */
+/**
+ * The server side of an endpoint. Owns all incoming RPC streams.
+ *
+ * When a stream just ends, its client cannot know whether the requests in transit ran, and cannot
+ * safely retry them. A close with `waitForPeers` avoids that in three steps:
+ *
+ * 1. The server sends DRAINING, so that channels send new calls elsewhere. It rejects the requests
+ *    that still arrive, without running them.
+ * 2. Once the running handlers have responded, it sends GOAWAY. A request without a response at
+ *    that point has not run, and never will.
+ * 3. It waits until each client has ended its side, which shows that it has read all responses.
+ *
+ * At the deadline, the server aborts the remaining handlers, and their outcome is unknown.
+ */
 export class RpcServer implements ServerStreamOwner {
   readonly endpoint: Endpoint;
   readonly router: RpcRouter;
   readonly #streams = new Set<ServerStream>();
   /**
-   * After DRAINING, a channel disconnects once it has no pending call. The handler of a cancelled
-   * call may still be using resources that are closed next, so `close()` also waits for these.
+   * Streams that were lost during the close while their handlers were running. After DRAINING, a
+   * channel disconnects once it has no pending call. The handler of a cancelled call may still be
+   * using resources that the application closes next, so `close()` also waits for these handlers.
    */
   readonly #disconnected = new Set<ServerStream>();
   readonly #loads = new WeakMap<Connection, ConnectionLoad>();
   #drain: Drain | null = null;
-  /** New streams are then accepted, because a reset would not show that their calls did not run. */
+  /**
+   * Whether a close with `waitForPeers` is in progress. A new stream may already carry requests,
+   * and resetting it would leave their outcome unknown. The server therefore accepts the stream,
+   * and rejects each request as not run.
+   */
   #isAwaitingPeers = false;
   #nextReclaimAt = Number.NEGATIVE_INFINITY;
 

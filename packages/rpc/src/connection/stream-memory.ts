@@ -14,7 +14,17 @@ export interface ConnectionLoad {
   streams: number;
 }
 
-/** Counts the memory of one incoming stream against the endpoint's `maxMemoryBytes`. */
+/**
+ * Counts the memory of one incoming stream against the endpoint's `maxMemoryBytes`.
+ *
+ * Limits per connection do not bound a server with many connections, so all streams share this
+ * budget. It covers incomplete frames, the payloads of running handlers, and unsent responses. One
+ * connection may use a quarter of it, which leaves room for the others. Beyond either limit,
+ * `ServerStream` rejects requests and responses above `smallPayloadBytes`.
+ *
+ * Peers that never complete a frame or never read could hold the whole budget forever. When it is
+ * used up, `RpcServer.reclaimMemory` therefore resets the streams that have waited too long.
+ */
 export class StreamMemory {
   /** The memory in the stream's buffers at the last {@link update}. */
   bufferedBytes = 0;

@@ -50,7 +50,8 @@ export class FrameDecoder {
 
   constructor(maxFrameBytes: number, sink: FrameSink, isNested = false) {
     this.#isNested = isNested;
-    // A peer must not be able to reserve much memory just by announcing a large frame.
+    // If the announced length were allocated at once, a peer could reserve `maxFrameBytes` by
+    // sending four bytes. Beyond `preallocateBytes`, the buffer grows only as data arrives.
     this.#reader = new FrameReader(maxFrameBytes, {
       minFrameBytes: headerBytes,
       maxPreallocateBytes: preallocateBytes,
@@ -125,7 +126,8 @@ export class FrameDecoder {
         this.#problem = { code: rpcStreamCodes.malformedFrame, reason: "Fragments are nested." };
       return;
     }
-    // The peer has paid for a buffer of this size, so its next one need not be grown by copying.
+    // Growing a buffer copies it. This peer has really sent a frame of this size, and not only
+    // announced it, so its next frame may allocate up to twice as much at once.
     if (this.#isNested)
       this.#reader.maxPreallocateBytes = Math.max(preallocateBytes, 2 * (end - start));
     this.#problem = this.#sink.onFrame(

@@ -33,7 +33,8 @@ export function compileService(call: string, service: Service): CompiledMethod[]
   return Object.entries(service.methods).map(([key, method]) => {
     const { kind, request, response, idempotent = false, cancelOnClose = false } = method;
     const name = `${service.name}.${key}`;
-    // The handler of a request stream may have acted on earlier messages.
+    // A single request is validated before its handler runs, so an invalid one has no effect. The
+    // handler of a request stream may have acted on earlier messages, so its outcome is unknown.
     const outcome = kind === "unary" || kind === "serverStream" ? "failed" : "unknown";
     return {
       key,

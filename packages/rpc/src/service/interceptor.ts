@@ -81,7 +81,8 @@ export class InterceptorChain {
         }),
     );
     try {
-      // `finished` settles first only by rejecting.
+      // `finished` cannot resolve before the stream has started. It wins the race only by
+      // rejecting, when an interceptor refuses the call, so any result is the scope.
       const scope = (await Promise.race([started, finished])) as AsyncResource;
       yield* open(scope);
     } catch (error) {
@@ -113,8 +114,9 @@ export class InterceptorChain {
 }
 
 /**
- * Marks the error of a client's interceptor as that of a call. A handler that rethrew it unmarked
- * would report that it had no effect, and its caller could run it again.
+ * Sets `method` on the error of a client's interceptor. A handler may have an effect, then make a
+ * call and rethrow its error. The server takes an error with the outcome `failed` and no `method`
+ * as the handler's own report that it had no effect, so its caller could run it again.
  */
 function addMethod(error: unknown, method: string): unknown {
   if (!isRpcError(error) || error.method !== null || error.outcome !== "failed") return error;

@@ -5,7 +5,15 @@ import { frameTypes, isValidStreamBody, rpcStreamCodes } from "../frames/frame-f
 import { MessageReceiver, type ReceiverLink } from "./message-receiver.js";
 import { MessageSender, type SenderLink } from "./message-sender.js";
 
-/** Both directions of a streaming call, on either side of the connection. */
+/**
+ * Both directions of a streaming call, on either side of the connection.
+ *
+ * All calls of a client share one transport stream, so pausing that stream for one slow reader
+ * would stall the other calls. Each direction of a call therefore has its own flow control. The
+ * sender starts with `streamWindowBytes` of credit, and spends it on each frame. The receiver
+ * returns it in CREDIT frames as the application reads. Any positive credit allows one more
+ * message, so a message that is larger than the window can still be sent.
+ */
 export class Duplex<Sent = unknown, Received = unknown> {
   readonly sender: MessageSender<Sent>;
   readonly receiver: MessageReceiver<Received>;

@@ -35,7 +35,7 @@ const done: Result<never> = Object.freeze({ done: true, value: undefined });
  * Messages are decoded on demand, so the buffer holds only the bytes that were charged.
  */
 export class MessageReceiver<Message> implements AsyncIterableIterator<Message> {
-  /** The cost of the buffered frames. */
+  /** The size of the buffered frames, plus `frameCostBytes` for each. */
   heldBytes = 0;
   readonly #link: ReceiverLink;
   readonly #codec: Codec<Message>;
@@ -57,7 +57,8 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     if (this.#credit <= 0) return false;
     this.#credit -= body.length + frameCostBytes;
     if (this.#isEnded) return true;
-    // A small view would keep a whole chunk of the transport alive.
+    // A small view would keep a whole chunk of the transport alive, although only its own length
+    // counts against the limits. Such a body is copied.
     const isWasteful = body.buffer.byteLength > 2 * body.length + frameCostBytes;
     this.#frames.push({ isBatch, bytes: isWasteful ? body.slice() : body, offset: 0 });
     this.#hold(body.length + frameCostBytes);
@@ -75,7 +76,9 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
 
   /** Discards the buffered messages and ends the iteration, with `failure` if given. */
   discard(failure: { readonly error: unknown } | null): void {
-    // A reader must not mistake a truncated stream for a complete one.
+    // The stream may already have ended normally, and `end` would then ignore `failure`. A reader
+    // whose unread messages are discarded would take the truncated stream for a complete one.
+    // Clearing the flag lets `end` replace the earlier result.
     if (this.#frames.length > 0 || failure === null) this.#isEnded = false;
     this.#frames.length = 0;
     this.#hold(-this.heldBytes);

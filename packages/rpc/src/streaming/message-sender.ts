@@ -101,10 +101,12 @@ export class MessageSender<Message> {
       const iterator = isAsync
         ? (source as AsyncIterable<Message>)[Symbol.asyncIterator]()
         : (source as Iterable<Message>)[Symbol.iterator]();
-      // This does not wait for a pending `next()`, because only `return()` may be able to end it.
+      // An idle source may settle its pending `next()` only when `return()` is called. Waiting for
+      // that `next()` first would hang, so `close` calls `return()` at once.
       const close = async (): Promise<void> => void (await iterator.return?.());
       let isInterrupted = false;
-      // A promise keeps the async context of this call for the source's cleanup.
+      // `stop()` may be called from any async context. It only resolves this promise, so that the
+      // source's cleanup runs in the context of `run`, with its `AsyncLocalStorage` values.
       const interrupted = new Promise<void>((interrupt) => {
         this.#interrupt = () => {
           isInterrupted = true;
@@ -131,7 +133,7 @@ export class MessageSender<Message> {
     return this.#credit <= streamWindowBytes;
   }
 
-  /** Stops sending and returns the source's iterator. Queued messages are still written. */
+  /** Stops sending and calls `return()` on the source. Queued messages are still written. */
   stop(): void {
     this.#isStopped = true;
     this.#interrupt?.();

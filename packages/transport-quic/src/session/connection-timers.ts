@@ -14,8 +14,10 @@ const shortCloseTimeoutMs = 1_000;
  */
 const ackDelayMs = 10;
 /**
- * Data that follows a pause of this length is probably a heartbeat. No further data would carry the
- * acknowledgement of its response, and a timer that fires costs more than one that is moved.
+ * Data that follows a pause of this length is probably a heartbeat, and its exchange is "quiet". No
+ * further data would carry the acknowledgement of the response, so delaying it would only fire a
+ * timer. A quiet exchange therefore acknowledges at once. It also moves an outdated timer, which
+ * costs less than letting it fire.
  */
 const quietMs = 75;
 
@@ -85,7 +87,9 @@ export class ConnectionTimers {
       engineTimeoutMs === null ? Number.POSITIVE_INFINITY : now + engineTimeoutMs + 1;
     const silenceAt = this.#getSilenceDeadline(now);
     const own = this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : silenceAt);
-    // The timer must still fire now and then, because it also checks the peer's certificate.
+    // In a quiet exchange (see `quietMs`), cancel the timer so that it moves to the later deadline.
+    // Regular heartbeats could postpone it forever, but it also rechecks the peer's certificate. It
+    // is therefore moved only if it has fired recently.
     if (now < this.#quietUntil && now - this.#timer.firedAt < this.#idleTimeoutMs / 10)
       this.#timer.cancel();
     this.#timer.setBy(Math.min(engineAt, own, this.#ackAt), now);
@@ -119,7 +123,9 @@ export class ConnectionTimers {
     if (this.#closeDeadline !== null || now < this.#getSilenceDeadline(now)) return null;
     if (this.#hasSentKeepAlive) return "timeout";
     this.#hasSentKeepAlive = true;
-    // If this process was paused, the peer still gets its full time to respond.
+    // If this process was paused, the idle timeout may already have passed without a keep-alive,
+    // and a healthy connection would close. Count as if the keep-alive were on time, so that the
+    // peer gets its full time to respond.
     this.#lastActivityAt = now - this.#keepAliveMs;
     return "keepAlive";
   }

@@ -22,7 +22,16 @@ const abortMarkBytes = Uint8Array.of(abortMark);
 /** The smallest stream window. Fewer unread bytes never pause the peer. */
 const pauseAtBytes = 16 * 1024;
 
-/** A QUIC stream. Received data stays in the engine while the application keeps reading. */
+/**
+ * A QUIC stream. Received data stays in the engine while the application keeps reading.
+ *
+ * Unread data in the engine uses up the connection's window, so one stream that is not read could
+ * block all others. `StreamReceiver.bufferIdleStreams` therefore moves its data into this object.
+ * The engine then grants the peer more credit, so a pause message on the control stream provides
+ * the back-pressure until the application has read the buffer.
+ *
+ * Each direction ends with a "mark" byte, which `endMark` in `wire/preamble.ts` explains.
+ */
 export class QuicStream extends BaseStream<QuicStreamOwner> {
   /** The start of an incoming preamble. Null once the preamble is complete. */
   partialPreamble: Uint8Array | null = null;
@@ -75,8 +84,9 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
       else this.#pausePeer(false);
     }
     if (chunk !== undefined) return chunk;
-    // The abort mark can arrive before the reset code. By then the engine may have freed the
-    // stream.
+    // A reset has two parts: the abort mark on this stream, and its code on the control stream.
+    // After the mark, the engine may have freed the stream, and a read would look like a protocol
+    // violation. `isWireReceiveDone` prevents that read while the code is still in transit.
     const bytes = this.isReceiveClosed || this.isWireReceiveDone ? null : this.owner.receive(this);
     if (bytes === null) {
       this.wantsReadable = true;

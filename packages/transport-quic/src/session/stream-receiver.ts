@@ -102,7 +102,8 @@ export class StreamReceiver {
         stream.buffer(bytes);
         room -= bytes.length;
       }
-      // The data may have arrived since the last `process`, which will no longer find it.
+      // `process` notifies the application only of data in the engine. Data that arrived since its
+      // last run has just left the engine, so the reader would wait forever without this event.
       if (!stream.wasRead) stream.scheduleReadable();
       stream.wasRead = false;
       if (!this.#owner.isOpen) return;

@@ -19,13 +19,15 @@ export class DuplexSocket extends Duplex {
   constructor(open: (signal: AbortSignal) => unknown) {
     super();
     this.#opened = this.#open(open).catch(this.#fail);
-    // The stream may stay half-open forever. TLS gets one turn to deliver the last bytes.
+    // After the peer has ended its side, a custom stream may stay half-open and never emit `close`.
+    // The socket therefore destroys itself, after one turn in which TLS delivers the last bytes.
     this.on("end", () => setImmediate(() => this.destroy()));
   }
 
   async #open(open: (signal: AbortSignal) => unknown): Promise<void> {
     const result = open(this.#abort.signal);
-    // A stream needs its error listener at once, so only a promise is awaited.
+    // An `error` event without a listener crashes the process, and could occur during an `await`. A
+    // stream therefore gets its listener synchronously, and only a promise is awaited.
     const stream = (aDuplex.accepts(result) ? result : await result) as Duplex;
     checkArgument("A custom transport", "stream", stream, aDuplex);
     this.#stream = stream.on("error", this.#fail);

@@ -71,7 +71,9 @@ export class NodeTlsSocket implements TlsSocket {
       return;
     }
     tls.on("data", (bytes: Uint8Array) => {
-      // If streams share this buffer, posting one's data to a worker must not detach the rest.
+      // One buffer can hold the data of several streams. If a reader freed it or transferred it to
+      // a worker, the others would lose their data. A buffer may therefore be freed only if all of
+      // it goes to one stream, and is otherwise made untransferable.
       if (!(this.isForOneStream?.(bytes.length) && markFreeable(bytes)))
         markAsUntransferable(bytes.buffer);
       this.onData?.(bytes);

@@ -39,7 +39,10 @@ const handshakeLimitMs = 24 * 60 * 60 * 1000;
 const backlog = 511;
 /** How long the `listen()` of a custom transport may take. */
 const listenTimeoutMs = 15_000;
-/** A custom listener's `close()` may wait for its streams, which are closed only after it. */
+/**
+ * How long to wait for a listener to close. A custom listener may wait for its streams, which are
+ * closed only after it, so an unlimited wait could deadlock.
+ */
 const closeTimeoutMs = 1_000;
 
 class NodeTlsContext implements TlsContext {
@@ -109,8 +112,9 @@ export class NodeTlsSockets implements TlsSockets {
       servername: serverName,
       ALPNProtocols: [applicationProtocol],
       minVersion: "TLSv1.3",
-      // The connection verifies the certificate before any data is sent, so that the peer can be
-      // sent the reason for a rejection.
+      // Node.js would drop a peer with a bad certificate without sending it the reason. OpenSSL
+      // still verifies the chain, and `onSecure` reports the result. `TcpConnection` checks that
+      // result and the server name before it sends or accepts any data.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     });
@@ -207,8 +211,10 @@ class TlsAcceptor {
     const queued = new QueuedSocket(tcp, this.#handshakes);
     this.#sockets.set(queued, socket);
     this.#tls.emit("connection", queued);
-    // TLS in Node.js copies its input, in a listener that runs before this one, and writes copies.
-    // The stream of a custom transport may keep the chunks.
+    // V8 counts buffers as heap growth, so freeing them early avoids full collections. That is safe
+    // only for their last user. TLS in Node.js copies its input, in a listener that runs before
+    // this one, and writes copies. The stream of a custom transport may keep its chunks, so buffers
+    // are freed only for a plain socket on Node.js.
     if (!(tcp instanceof Socket) || process.versions.bun !== undefined) return;
     queued.on("data", freeBytes);
     queued.onWritten = freeBytes;
@@ -231,7 +237,9 @@ class TlsAcceptor {
       handshakeTimeout: handshakeLimitMs,
     });
     tls.on("secureConnection", (socket) => {
-      // An untrusted peer stays limited until it is closed, because key updates take time too.
+      // `open()` takes the socket out of the queue that limits the time spent on handshakes. A peer
+      // with an untrusted certificate also completes TLS, and could then occupy the event loop with
+      // key updates. It therefore stays in the queue until it is closed.
       if (socket.authorized) this.#handshakes.current?.open();
       this.#getCurrent()?.completeHandshake(socket);
     });

@@ -40,7 +40,14 @@ const maxControlBytes = 4 * 1024 * 1024;
 /** The most rounds of calling the application and sending in one run. The rest waits a turn. */
 const maxRounds = 8;
 
-/** Drives one TLS socket from the handshake to the final frame. */
+/**
+ * Drives one TLS socket from the handshake to the final frame.
+ *
+ * A completed TLS handshake does not mean that either side accepts the other: the socket only
+ * reports a bad certificate, and `#onSecure` rejects it. A side that accepts its peer sends a hello
+ * frame and enters `confirming`. It becomes `open` on the peer's hello, so the application never
+ * sees a connection that either side has rejected.
+ */
 export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
   implements FramedStreamsOwner, ReceiverOwner
@@ -276,7 +283,9 @@ export class TcpConnection
     this.#timer?.cancel();
     this.#timer = null;
     this.state = "open";
-    // A dialer receives the connection through a promise, so it cannot set `onStream` in this turn.
+    // A dialer receives the connection through a promise, so it has not set `onStream` yet. Streams
+    // that arrived together with the hello would find no callback, so events wait for the next
+    // turn.
     if (!this.accepted) this.#defer();
     this.#keepAlive.start();
     this.#owner.onOpened(this);

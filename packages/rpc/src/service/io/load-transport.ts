@@ -63,7 +63,8 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
     dependencies,
   );
   if (dev || certificates === undefined) return created;
-  // A failed renewal is a warning, which `errorLogger` would discard.
+  // A failed renewal is a warning, which `errorLogger` would discard. Without a logger from the
+  // user, none is passed, so that the reload's default logger prints it.
   const reload = { certificates, credentials, ...(options.logger && { logger }) };
   return files.withCertificateReload(created, reload);
 }
