@@ -49,8 +49,9 @@ export interface HardState {
   /** The candidate that this node voted for in `currentTerm`; 0 for none. */
   readonly votedFor: NodeId;
   /**
-   * The last known commit index. It may lag: it speeds up restarts, and safety does not depend on
-   * it.
+   * The last known commit index. It may lag, because a change of it alone causes no fsync. Storage
+   * must still persist it like the other fields: it records that a membership change is committed,
+   * and a restart without that record would return to the previous configuration.
    */
   readonly commitIndex: Index;
   /**

@@ -90,7 +90,9 @@ export class BootstrapProtocol {
     const { initialIds, stateMachineHash, state } = options;
     const { storageId, clusterId, hasHistory, backup = "" } = state;
     const isJoining = initialIds.length === 0;
-    // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
+    // A joining node adopts the cluster ID of its first peer. If its options named the wrong
+    // cluster, it would reject the right one even after they were corrected. A restart therefore
+    // forgets the ID until the node has entries.
     const isUnbound = isJoining && !hasHistory && this.#isLogEmpty;
     // An empty node adopts the cluster ID of the first peer that has one, listed or not, because
     // the listed members may all have been replaced. An unlisted peer may instead belong to another
@@ -157,7 +159,9 @@ export class BootstrapProtocol {
       }),
     );
     host.peers.onRejected = (peer, error) => {
-      // A non-member could otherwise make every voter stop voting, with no leader to repair them.
+      // A `storageIdMismatch` makes this node stop voting until a leader has repaired it. A
+      // non-member could send one to every voter, and leave no leader to do that. A node with
+      // entries therefore accepts the rejection only from a member.
       if (!host.node.isMember(peer) && !this.#isLogEmpty) return;
       if (error === "storageIdMismatch") this.#run(() => this.#replaceStorageId());
     };
@@ -253,7 +257,8 @@ export class BootstrapProtocol {
     const bootstrapStorageIds = initialIds.map(
       (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
     );
-    // Copies of restored directories have the same storage IDs, but each set is another cluster.
+    // The cluster ID derives from the storage IDs, which copies of restored directories share. Two
+    // clusters started from such copies would accept each other's nodes, so the time is mixed in.
     const salt = state.backup === undefined ? "" : ` ${this.#host.clock.wallTime()}`;
     const clusterId = hashFnv1a(bootstrapStorageIds.join(" ") + salt);
     await this.#host.save({ clusterId, bootstrapStorageIds, bootstrapIds: initialIds });
@@ -267,17 +272,23 @@ export class BootstrapProtocol {
   }
 
   async #bootstrap(): Promise<void> {
-    // The cluster ID must be durable before the node votes.
+    // A quarantine takes a directory without a cluster ID for one that has never voted, and lets it
+    // bootstrap again. The ID must therefore be durable before the node votes.
     const { initialIds, state } = this.#options;
     const bootstrapIds = state.bootstrapIds ?? initialIds;
     await this.#host.save({ clusterId: this.#identity.clusterId, bootstrapIds });
     await this.#host.node.bootstrap();
-    // From now on the coordinator's report must not admit this node again, even if its log is lost.
+    // The coordinator keeps reporting this storage ID as one that may bootstrap. If the node lost
+    // its log, that report would let it vote without a repair. `hasHistory` rules that out.
     this.#record({ hasHistory: true });
     this.#host.logger.info({}, "Cluster bootstrapped");
   }
 
-  /** Handles a peer that has seen this node with a newer directory. */
+  /**
+   * Handles a peer that has seen this node with a newer directory. This directory lacks the votes
+   * and entries of that one, so the node needs a repair, and a new storage ID that peers accept. It
+   * durably stops voting first, or a crash could leave a voter with old data and an accepted ID.
+   */
   async #replaceStorageId(): Promise<void> {
     await this.#host.node.beginRecovery();
     const storageId = hashFnv1a(`${this.#identity.storageId} ${this.#host.clock.wallTime()}`);

@@ -1,7 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { StorageIdentity, StorageReport } from "../network/peers/known-peers.js";
 
-/** What a node that has never voted knows about itself and the other initial members. */
+/**
+ * What a node that has never voted knows about itself and the other initial members.
+ * `BootstrapProtocol` explains the protocol and its coordinator.
+ */
 export interface BootstrapView {
   readonly id: NodeId;
   /** Ascending, so the first is the coordinator. Empty on a joining node. */

@@ -182,7 +182,11 @@ export class DataDirectory {
     return this.#enqueue(() => this.#appliedMarker.write(this.logScope, index));
   }
 
-  /** Changes whenever the log may legitimately shrink: after a quarantine or a forced recovery. */
+  /**
+   * Identifies the log to which a recorded applied index belongs. A quarantine or a forced recovery
+   * may shorten the log, and an earlier index would then be mistaken for new data loss. Both change
+   * this value, which invalidates that index.
+   */
   get logScope(): string {
     return `${this.state.clusterId} ${this.state.storageId} ${this.expectedLogId}`;
   }

@@ -72,7 +72,8 @@ async function openWalrusLog(
   { limits, allowDataLoss, mayResume, onSync }: LogSettings,
 ): Promise<Walrus> {
   const { fileSystem, clock, scheduler, logger } = dependencies;
-  // A new log needs a unique ID, even if every start of every node uses the same random seed.
+  // A replaced log is detected by its random ID. A seeded `random` would give every new log the
+  // same one, so the node ID and the time are mixed in.
   const random = dependencies.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
   const { logPath, expectedLogId } = directory;
   const options = {
@@ -118,7 +119,9 @@ async function openCustomLog(
   await fileSystem.makeDirectory(directory.logPath);
   const lock = await fileSystem.lock(directory.logPath);
   const closers: (() => unknown)[] = [() => lock.release()];
-  // The other log may write on its own threads at any time, so an exit must keep the lock.
+  // An exiting process releases its locks unless a file operation is pending. The custom log may
+  // still be writing on its own threads when another process takes the lock, so it counts as a
+  // pending operation until it is closed.
   void trackFileOperation(() => new Promise<void>((resolve) => closers.push(resolve)));
   try {
     await lock.confirm();

@@ -79,7 +79,8 @@ export class Quarantine {
       await this.#createFolder();
       await this.#mark(this.#root, movingMarker);
     }
-    // The marker of a process that was killed may not be durable yet.
+    // A process that was killed may have created the marker without an fsync. A power failure
+    // during the move would then leave some of the files and no marker, so it is synced first.
     await fileSystem.syncDirectory(this.#root);
     const folder = `${this.#root}/${(await this.#listNumbers()).at(-1) ?? 1}`;
     for (const name of subdirectories)
@@ -88,7 +89,8 @@ export class Quarantine {
       await this.#move(`${this.#directory}/state`, `${folder}/state`, isStateFile);
     for (const { path, matches } of await this.#listTree(this.#directory, customLogFolder))
       await this.#move(`${this.#directory}/${path}`, `${folder}/${path}`, matches);
-    // After a crash, the data directory may already contain the new node.json.
+    // If a crash followed `writeIdentity`, the data directory already contains the new node.json.
+    // Moving that would overwrite the quarantined one, so the file is moved only once.
     if (!(await this.#list(folder)).includes(identityFile))
       await this.#move(this.#directory, folder, (name) => name === identityFile);
     await writeIdentity();
@@ -104,7 +106,8 @@ export class Quarantine {
     const folder = `${this.#root}/${(numbers.at(-1) ?? 0) + 1}`;
     if (numbers.length >= maxFolders) {
       // The oldest unrepaired folder may hold the last copy of the data. Newer ones hold only what
-      // an unfinished repair had received.
+      // an unfinished repair had received. A repaired folder is therefore reused first, and
+      // otherwise the newest.
       const unrepaired = await this.listUnrepaired();
       const all = numbers.map((number) => `${this.#root}/${number}`);
       const reused = all.find((one) => !unrepaired.includes(one)) ?? (all.at(-1) as string);

@@ -22,7 +22,8 @@ export async function addAddressBook<Result>(
     }
     onChange();
   }
-  // Raft restores no snapshot for a state machine that resumes, but the book needs it.
+  // Raft restores no snapshot for a state machine that resumes from its own files. Those files do
+  // not contain the book, so the addresses from compacted entries are read from the snapshot here.
   const newest = machine.resume && (await snapshots.list(0)).at(-1);
   if (newest) await read(snapshots.read(0, newest.index));
   return {

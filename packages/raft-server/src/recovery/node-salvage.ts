@@ -66,8 +66,9 @@ export class NodeSalvage {
   }
 
   /**
-   * Replaces the node's log by the usable part of that in `source`, and copies its snapshot. The
-   * log comes first, because its new ID keeps the node from starting with half of the data.
+   * Replaces the node's log by the usable part of that in `source`, and copies its snapshot. A
+   * crash between the two leaves half of the data. The log comes first, because it gets an ID that
+   * the directory has not recorded, so a starting node does not take it for intact storage.
    */
   async restore(source: string): Promise<void> {
     const { snapshot } = await this.#repair(source, { dryRun: false });

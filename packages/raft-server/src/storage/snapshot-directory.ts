@@ -42,13 +42,15 @@ export class SnapshotDirectory {
   #loading: Promise<void> | null = null;
   #preparing: Promise<void> | null = null;
   /**
-   * An fsync failed while creating the directory. It may vanish in a crash, and a later fsync would
-   * not report that.
+   * An fsync failed while creating the directory, which may therefore vanish in a crash with all
+   * its snapshots. A second fsync could succeed without making it durable, so `prepare()` keeps
+   * rejecting instead of retrying.
    */
   #syncFailed = false;
   /**
-   * Serializes publishing. A failed directory fsync can lose concurrent renames, whose own fsync
-   * would then succeed.
+   * Serializes publishing. A failed directory fsync can also lose another snapshot's concurrent
+   * rename. That snapshot's own fsync would then succeed, and the log would be compacted for a file
+   * that is not durable.
    */
   #publishing: Promise<unknown> = Promise.resolve();
   #entries: SnapshotEntry[] = [];
@@ -225,7 +227,10 @@ export class SnapshotDirectory {
     return `${this.#path}/${formatSnapshotName(name)}`;
   }
 
-  /** Deletion need not be durable: a file that reappears after a crash is still valid. */
+  /**
+   * Deletes a file without an fsync. If it reappears after a crash, it is still superseded or
+   * temporary, and is deleted again.
+   */
   async #deleteFile(path: string, group: GroupId): Promise<void> {
     try {
       const removal =

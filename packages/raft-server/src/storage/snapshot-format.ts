@@ -137,7 +137,9 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   const configurationLength = readU32(bytes, configurationLengthOffset);
   const end = configurationOffset + configurationLength;
   if (version !== snapshotFormatVersion && version !== 1) {
-    // If the checksum fits this release's version, the field itself is corrupt.
+    // A flipped bit in the version would look like another release's file, which is refused instead
+    // of repaired. If the checksum matches with this release's version in its place, the field is
+    // corrupt, and the checks below report that.
     const header = bytes.slice(0, end);
     writeU32(header, versionOffset, snapshotFormatVersion);
     if (!bytesEqual(bytes.subarray(end, end + checksumBytes), computeChecksum(header)))
@@ -291,7 +293,8 @@ export async function* encodeSnapshotFile(
     return concatBytes([length, data, checksum]);
   };
   const start = concatBytes([header, encodeChunk(first)]);
-  // Yield nothing before the first read, which keeps a newer snapshot from deleting the file.
+  // A stored snapshot is protected from deletion only once its first chunk is requested. A newer
+  // snapshot could delete it while the consumer handles the header, so `rest` is read first.
   for await (const data of rest) {
     if (extent.chunks === 1) yield start;
     yield encodeChunk(data);

@@ -139,7 +139,8 @@ export class WalLogStorage implements LogStorage {
     const first = entries[0];
     if (first !== undefined) {
       const topic = entryTopic(group);
-      // `bounds` includes queued records, so several appends may be in flight.
+      // Entries at existing indexes replace the end of the log. `bounds` includes queued records,
+      // so this check is also right while earlier appends are in flight.
       if (first.index < this.#wal.bounds(topic).next)
         operations.push({ topic, truncateBack: first.index });
       operations.push({ topic, append: entries.map(encodeEntry) });
@@ -189,7 +190,8 @@ export class WalLogStorage implements LogStorage {
       encodeBase({ index, term }),
       0,
     );
-    // Discard the whole old log, including entries after the snapshot.
+    // Raft installs a snapshot only if the log does not contain its last entry. Any entries after
+    // that index then conflict with the snapshot, so they are discarded too.
     operations.push(
       { topic, truncateBack: first },
       { topic, truncateFront: index + 1 },

@@ -24,8 +24,9 @@ const maxFailedElections = 3;
  */
 export function campaign(raft: RaftState, kind: CampaignKind, isForced: boolean): void {
   const obstacle = findCampaignObstacle(raft, kind);
-  // Remember the request regardless of the obstacle: the change may be the one that makes this node
-  // a voter.
+  // The target of a transfer must apply its membership changes before it campaigns, and
+  // `campaignIfRequested` then retries. The request is kept even if the obstacle is `notVoter`,
+  // because one of those changes may promote this node.
   raft.campaignRequested = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null)
     return raft.trace({ type: "campaignSkipped", obstacle, term: raft.currentTerm });
@@ -83,7 +84,10 @@ export function mayCampaign(raft: RaftState): boolean {
   );
 }
 
-/** A forced campaign keeps retrying, because voters inside a leader's lease do not respond. */
+/**
+ * A campaign is forced if the leader or the application requested it. Voters ignore it while their
+ * leader's lease lasts, so it is retried on each timeout, even if elections are disabled.
+ */
 const isRunningForcedCampaign = (raft: RaftState): boolean =>
   raft.isForcedCampaign && isCampaigning(raft);
 
@@ -196,8 +200,9 @@ export function leaseTicksRemaining(raft: RaftState): number {
 }
 
 /**
- * Carries the remaining lease into the next term. The old leader does not know of that term and may
- * still serve lease reads.
+ * A follower that enters a higher term forgets its leader, and would then be free to vote. The old
+ * leader may not know of that term and still serve lease reads, which would miss a new leader's
+ * writes. The follower therefore withholds its vote for the rest of the lease (see `Lease`).
  */
 export function carryLease(raft: RaftState): void {
   if (raft.config.leaseReads && raft.role === "follower")
@@ -210,8 +215,13 @@ function knownCommit({ log }: RaftState): { commitIndex: Index; commitTerm: Term
 }
 
 /**
- * Adopts the commit index of a vote message if the logs match there. A newly committed membership
- * change aborts this node's campaign.
+ * Adopts the commit index of a vote message. If a leader fails before every voter knows that a
+ * membership change is committed, the voters use different configurations and could reject each
+ * other indefinitely. The logs must match at that index, or this node would commit other entries
+ * than the sender did.
+ *
+ * If this commits a membership change, a running campaign is counting an obsolete quorum, so the
+ * node aborts it.
  */
 export function learnCommit(
   raft: RaftState,
@@ -253,7 +263,10 @@ export function handleRequestVote(raft: RaftState, message: RequestVote): void {
   raft.votedFor = message.from;
 }
 
-/** Responds to a vote request once the vote and the term are durable. */
+/**
+ * Responds to a vote request once the vote and the term are durable. A node that responded first
+ * and then crashed could vote again in the same term, and so elect a second leader.
+ */
 export function respondToVote(raft: RaftState, message: RequestVote, granted: boolean): void {
   traceVote(raft, "vote", message, granted);
   const { group, id: from, currentTerm: term } = raft;
@@ -363,8 +376,8 @@ function traceCount(raft: RaftState, message: RequestVoteResponse | PreVoteRespo
 }
 
 /**
- * Makes a follower forget its leader. Does nothing with `leaseReads`, because the lease relies on
- * followers remembering.
+ * Makes a follower forget its leader, so that it may vote at once. Does nothing with `leaseReads`,
+ * because that vote could elect a new leader while the old one still serves reads from its lease.
  */
 export function forgetLeader(raft: RaftState): void {
   if (raft.role !== "follower" || raft.leaderId === 0 || raft.config.leaseReads) return;

@@ -35,12 +35,16 @@ export function handleAppendEntries(raft: RaftState, message: AppendEntries): vo
   const fresh = firstNewEntry(raft, message.entries);
   const conflict = message.entries[fresh];
   if (conflict !== undefined) {
-    // Do not help to commit a membership change that this node cannot decode.
+    // A newer release may encode a membership change in a format that this node cannot decode. The
+    // node would ignore the change when applying it, and count other quorums than its peers. It
+    // therefore neither stores nor acknowledges the entries.
     if (message.entries.some(hasUnknownFormat)) return raft.drop(message, "unknownFormat");
     if (conflict.index <= log.lastIndex) replaceFrom(raft, conflict);
     raft.append(fresh === 0 ? message.entries : message.entries.slice(fresh));
   }
   const lastNewIndex = message.prevLogIndex + message.entries.length;
+  // The logs are known to match only up to `lastNewIndex`. Later local entries may be from a
+  // deposed leader, so the leader's commit index must not commit them.
   raft.commitTo(Math.min(message.leaderCommit, lastNewIndex));
   if (message.isCommitOnly !== true) acknowledge(raft, message.from, lastNewIndex);
 }
@@ -80,7 +84,11 @@ function replaceFrom(raft: RaftState, { index, term: newTerm }: Entry): void {
   raft.unappliedChangeIndexes = raft.unappliedChangeIndexes.filter((ahead) => ahead < index);
 }
 
-/** The response waits for this step's write (invariant: persist before acknowledging). */
+/**
+ * Acknowledges the entries up to `index`. The leader may commit them on this response, so a crash
+ * must not lose them afterwards. The response therefore waits for this step's write (invariant:
+ * persist before acknowledging).
+ */
 export function acknowledge(raft: RaftState, to: NodeId, index: Index): void {
   const { group, id: from, currentTerm: term } = raft;
   raft.sendAfterAppend({
@@ -138,14 +146,17 @@ export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
     term,
     readRound: message.readRound,
   } as const;
-  // A learner that replays the log may pass through old configurations in which its id was a voter.
+  // The leader promotes a learner only after it has reported that it applied the log. While
+  // replaying, a learner may pass through old configurations in which its ID was a voter, so a node
+  // with unapplied changes reports its progress too.
   const mayBeLearner = !raft.isVoter || hasUnappliedChange(raft, raft.log.lastIndex);
   if (mayBeLearner)
     Object.assign(response, {
       applyProgress: { appliedIndex: raft.log.appliedIndex, steps: raft.applyReports },
     });
-  // The response lets the leader promote this node or rely on its vote, so a crash must not return
-  // the node to the recovering state.
+  // After a recovery, this response shows the leader that it can promote this node or rely on its
+  // vote. A crash before the end of the recovery is durable would leave the node unable to vote, so
+  // the response waits for that write.
   if (raft.writes.isDurable(raft.recoveredSequence)) raft.send(response);
   else raft.sendAfterAppend(response);
 }
@@ -160,8 +171,9 @@ export function handleInstallSnapshot(raft: RaftState, message: InstallSnapshot)
   if (contradictsCommitted(raft, snapshot.index, snapshot.term))
     return handleContradiction(raft, message, snapshot.index, snapshot.index);
   const accepted = restoreSnapshot(raft, snapshot);
-  // An acknowledgement may get a joining node promoted, so it must first learn
-  // `nonVotingUntilIndex` from an append.
+  // A joining node cannot vote until an append has given it the leader's commit index (see
+  // joining.ts). An acknowledgement could get it promoted before that, and if the leader then
+  // failed, it could not help to elect another. It therefore sends none yet.
   if (raft.nonVotingUntilIndex === unknownIndex) return;
   acknowledge(raft, from, accepted ? raft.log.lastIndex : raft.log.committedIndex);
 }
@@ -181,7 +193,8 @@ function restoreSnapshot(raft: RaftState, snapshot: SnapshotMetadata): boolean {
   // The snapshot need not list this node: the change that adds it may follow in the log.
   if (!outcome.accepted) return ignored();
   if (log.matches(snapshot.index, snapshot.term)) {
-    // The log already contains the snapshot's entries.
+    // The log already contains the snapshot's entries. Replacing it would also discard the later
+    // entries, which this node may have acknowledged, so only the commit index advances.
     raft.trace({ type: "snapshot", phase: "fastForwarded", snapshot });
     raft.commitTo(snapshot.index);
     return false;
@@ -234,7 +247,8 @@ function handleContradiction(
   leaderCommit: Index,
 ): void {
   raft.drop(message, "contradictsCommitted");
-  // A single message from a non-member must not disable a node permanently.
+  // Divergence disables this node permanently. Any node that can reach it could cause that with one
+  // message, so only a member's message counts.
   if (index > leaderCommit || !raft.isMember(message.from)) return;
   raft.nonVotingUntilIndex = divergedIndex;
   raft.becomeFollower(raft.currentTerm, 0);

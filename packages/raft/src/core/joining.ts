@@ -15,8 +15,9 @@ import type { RaftState } from "./raft-state.js";
 export const unknownIndex: Index = Number.MAX_SAFE_INTEGER;
 
 /**
- * Records the first commit index received. It is persisted before any acknowledgement, and
- * therefore before this node can be promoted.
+ * Records the first commit index received as the point from which a joining node may vote. A node
+ * that was promoted without it could not help to elect a leader. It is part of the hard state, so
+ * it is durable before the first acknowledgement, which a promotion waits for.
  */
 export function recordLeaderCommit(raft: RaftState, leaderCommit: Index): void {
   if (raft.nonVotingUntilIndex === unknownIndex) raft.nonVotingUntilIndex = leaderCommit;

@@ -5,10 +5,20 @@
 const maxRounds = 64;
 
 /**
- * A leader's read lease. While it lasts no other leader can be elected, because a quorum ignores
- * vote requests. It starts when a heartbeat round is *sent*. It is shorter than the election
- * timeout by one tick, whose phase is unknown, and by the allowed clock drift. Times are in local
- * ticks. Source: thesis §6.4.1.
+ * A leader's read lease, during which it serves reads without a round trip. A follower that
+ * receives a heartbeat ignores vote requests for one election timeout. Once a quorum has confirmed
+ * a round of heartbeats, no other leader can be elected for that long.
+ *
+ * The lease must end before any of those followers votes again, or a read could miss the writes of
+ * a new leader. The leader cannot know when a heartbeat arrived, so the lease starts when the round
+ * is *sent*. It is one tick shorter than the election timeout, because the heartbeat may arrive
+ * just before the follower's next tick. It is also shortened by the allowed clock drift.
+ *
+ * A follower that restarts or enters a higher term forgets its leader, which still relies on it.
+ * `carriedLeaseTicks` makes it withhold its vote nevertheless. Only a leadership transfer overrides
+ * a lease, so a leader that has sent TimeoutNow uses no lease for the rest of its term.
+ *
+ * Times are in local ticks. Source: thesis §6.4.1.
  */
 export class Lease {
   readonly #lengthTicks: number;

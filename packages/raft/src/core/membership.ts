@@ -85,7 +85,12 @@ export function findChangeRejection(
   return findQuorumRejection(raft, outcome.membership.configuration.voters, request.probe);
 }
 
-/** Earlier responses can only speed up a rejection, because their sender may have crashed since. */
+/**
+ * Checks that a majority of the resulting `voters` is alive. Otherwise the group could commit
+ * nothing after the change, not even a change back. A voter that responded before the request may
+ * have crashed since, so only responses to the heartbeat round of `probe` count in favor. Earlier
+ * activity serves only to reject the change without waiting for the probe's deadline.
+ */
 function findQuorumRejection(
   raft: RaftState,
   voters: readonly NodeId[],
@@ -208,7 +213,8 @@ export function leaveJointIfDue(raft: RaftState): void {
   const { configuration, role, pendingChangeIndex, log } = raft;
   if (!configuration.autoLeave || role !== "leader" || log.appliedIndex < pendingChangeIndex)
     return;
-  // The new leader will do it.
+  // This leader is transferring the leadership or was removed, so its successor appends the entry.
+  // If the transfer times out, `tickLeader` calls this function again.
   if (raft.transferTarget !== 0 || raft.getProgress(raft.id) === undefined) return;
   appendOwn(raft, "configuration", [encodeConfigurationChange(leaveJointChange)]);
   raft.pendingChangeIndex = log.lastIndex;

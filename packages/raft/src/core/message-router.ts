@@ -55,8 +55,9 @@ export class MessageRouter {
     if (!isWellFormed(message) || !this.#isPlausible(message))
       return raft.drop(message, "malformed");
     if (raft.isDiverged) return raft.drop(message, "unexpected");
-    // Requests may come from members that this node does not know yet, but it never sent them a
-    // request.
+    // A request may come from a member that was added by a change which this node has missed, so it
+    // is accepted. This node sends requests only to members, so it needs no response from any other
+    // node, and drops one before its term can take effect.
     if (isResponse(message) && message.from !== raft.id && !this.isKnownMember(message.from))
       return raft.drop(message, "unknownSender");
     // Non-members never send these types, and the higher term alone would depose a leader.
@@ -104,11 +105,14 @@ export class MessageRouter {
       raft.drop(message, "leaderIsAlive");
       return false;
     }
-    // A pre-vote and its grant carry a term that no node has entered yet.
+    // A pre-vote and its grant carry the term of a planned election. Adopting it would let a node
+    // that cannot win depose the leader, so they are handled without a change of term.
     if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted))
       return true;
     raft.trace({ type: "higherTerm", message, ownTerm: raft.currentTerm });
-    // A RequestVote only gets here if the lease has expired or the leader revoked it.
+    // The new term makes this node forget its leader, whose lease it must still honor. A
+    // RequestVote needs no such care, because it gets here only if the lease has expired or was
+    // revoked.
     if (message.type !== "RequestVote") carryLease(raft);
     const { role, electionElapsedTicks } = raft;
     raft.becomeFollower(message.term, isFromLeader(message) ? message.from : 0);
@@ -129,8 +133,9 @@ export class MessageRouter {
     if (isFromOldLeader) return acknowledge(raft, message.from, 0);
     if (message.type === "PreVote") return respondToPreVote(raft, message, false);
     if (message.type === "RequestVote") return respondToVote(raft, message, false);
-    // A commit index is valid in any term. A removed voter never campaigns and pre-votes do not
-    // raise its term, so stale responses are all that it sends.
+    // A removed voter may be the only reachable node that knows that its removal is committed. It
+    // never campaigns and pre-votes do not raise its term, so stale responses are all that it
+    // sends. A commit index is valid in any term, so this node adopts it before dropping them.
     if (message.type === "PreVoteResponse" || message.type === "RequestVoteResponse")
       learnCommit(raft, message);
     raft.drop(message, "staleTerm");
@@ -192,6 +197,9 @@ export class MessageRouter {
     }
     if (raft.role !== "follower") raft.becomeFollower(raft.currentTerm, message.from);
     else if (raft.leaderId === 0) raft.follow(message.from);
+    // This step's ticks elapsed before the message, but are counted after it. Starting at 0 would
+    // let this node vote that much earlier, while the leader still relies on its lease. The
+    // negative start cancels them out.
     raft.electionElapsedTicks = -raft.ticksToCount;
     raft.timedOutLeaderId = 0;
     return true;

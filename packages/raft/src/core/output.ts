@@ -51,6 +51,8 @@ function takeWrite(raft: RaftState, last: HardState): LogWrite | null {
     messagesAfterAppend,
     unwrittenSnapshot: snapshot,
   } = raft;
+  // A crash that lost one of these fields could let the node vote twice in a term, or vote after
+  // losing data. It can learn a lost commit index again, so that alone causes no fsync.
   const mustSync =
     currentTerm !== last.currentTerm ||
     votedFor !== last.votedFor ||

@@ -13,7 +13,11 @@ export interface PendingRead {
 
 /**
  * Pending reads. On the leader they wait for a quorum, and on a follower for the leader's response.
- * Reads of one step share a round, so one heartbeat confirms them all. Source: thesis §6.4.
+ *
+ * A leader may have been deposed without knowing it, and its commit index would then miss newer
+ * writes. It therefore numbers its heartbeats in rounds, and releases a read once a quorum has
+ * echoed a round that began after the read arrived. Responses to an earlier round may predate
+ * another leader's election. The reads of one step share a round. Source: thesis §6.4.
  */
 export class PendingReads {
   readonly #max: number;

@@ -18,7 +18,12 @@ interface PendingWrite {
  */
 const maxPendingWrites = 1_000;
 
-/** Writes not yet reported durable, oldest first, with the messages waiting for each. */
+/**
+ * Writes not yet reported durable, oldest first, with the messages waiting for each. Peers rely on
+ * a vote or an acknowledgement as soon as they receive it, so a crash must not undo it. Such a
+ * message is held here until the driver reports its write and all earlier ones as durable
+ * (invariant: persist before acknowledging).
+ */
 export class PendingWrites {
   #writes: PendingWrite[] = [];
   #lastSequence = 0;
@@ -45,9 +50,10 @@ export class PendingWrites {
   }
 
   /**
-   * Stops in-flight writes from covering entries from `index` on, which are about to be replaced.
-   * Otherwise completing the first write of an index could be mistaken for completing the third
-   * (the ABA problem).
+   * Stops in-flight writes from covering entries from `index` on, which a new leader is replacing.
+   * Their completion would otherwise mark the replacements as durable before those are written.
+   * Comparing terms on completion is not enough: a third leader may restore the first entries while
+   * the write that overwrites them is still pending (the ABA problem).
    */
   invalidateFrom(index: Index): void {
     for (const write of this.#writes) if (write.lastIndex >= index) write.lastIndex = index - 1;

@@ -65,12 +65,16 @@ export class Progress {
   due: SendDue = "nothing";
   /** It has lost data, and counts towards no quorum until it has stored `recoveryIndex`. */
   isRecovering = false;
-  /** The follower's latest recovery attempt and its barrier entry; 0 for none. */
+  /**
+   * The ID of the follower's latest attempt to recover from data loss, and the index of the barrier
+   * entry that it must store (see recovery.ts); 0 for none.
+   */
   recoveryId = 0;
   recoveryIndex: Index = 0;
   /**
-   * The highest entry that it has acknowledged to this leader. A recovery does not reset it, so a
-   * follower that also loses its recovering state notices again.
+   * The highest entry that it has acknowledged to this leader. Heartbeats carry it, so that a
+   * follower which lacks it detects its data loss. Unlike `matchIndex`, it survives the start of a
+   * recovery, because the follower may also lose the record that it is recovering.
    */
   acknowledgedIndex: Index = 0;
   acknowledgedTerm: Term = 0;
@@ -226,6 +230,8 @@ export class Progress {
    */
   handleRejection(rejectedIndex: Index, hint: Index): boolean {
     // A delayed acknowledgement from before the data loss may have raised the match index again.
+    // Every rejection would then look stale and the follower would never be repaired, so the match
+    // index is reset once more.
     if (this.isRecovering && rejectedIndex <= this.matchIndex)
       this.#resetMatchIndex(rejectedIndex + 1);
     // Either the rejection predates an acknowledgement, or the follower lost acknowledged entries

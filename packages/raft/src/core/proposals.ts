@@ -92,7 +92,10 @@ export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeRes
   return { accepted: true, index, term: raft.currentTerm };
 }
 
-/** Later heartbeats repeat the round, so a lost one delays the change by one interval. */
+/**
+ * Starts the heartbeat round whose responses show which voters are alive. Later heartbeats repeat
+ * the round's number, so a lost one delays the change by only one interval.
+ */
 function beginProbe(raft: RaftState): ChangeProbe {
   sendRound(raft);
   return { round: raft.reads.round, deadlineTick: raft.tickCount + raft.config.electionTicks };
@@ -107,8 +110,9 @@ const rejectionReasons: Readonly<Record<ProposalRejection, string>> = {
 };
 
 /**
- * Only one change may be pending: the next must wait until this one is applied and any automatic
- * joint configuration is left.
+ * Rejects a change until the previous one is applied and any automatic joint configuration is left.
+ * Quorums are guaranteed to overlap only between consecutive configurations. With two changes
+ * pending, nodes could be two configurations apart and elect separate leaders.
  */
 function pendingChange(raft: RaftState): { rejection: ChangeRejection; reason: string } | null {
   const { pendingChangeIndex, log, configuration } = raft;

@@ -287,7 +287,8 @@ export class RaftCore {
     // A snapshot has replaced all of this, its configuration included.
     if (raft.log.restoringIndex !== 0) return;
     if (configurations.length > 0) {
-      // Send the commit index first, so that removed members learn of their removal.
+      // The leader sends nothing more to a member once its removal is in effect. A deferred commit
+      // index therefore goes out first, or that member would not learn of its removal.
       sendAllDue(raft);
       const former = raft.configuration;
       applyConfigurations(raft, configurations);
@@ -358,8 +359,9 @@ function finishConfigChange(raft: RaftState): void {
 }
 
 /**
- * A leaving leader accepts no proposals, so any voter that has the last entry can be elected
- * immediately.
+ * Steps down after a change has taken this leader's vote, and starts a successor's campaign so that
+ * the group need not wait for an election timeout. The leader has accepted no proposals since the
+ * change took effect, so a voter that has its last entry needs no catching up.
  */
 function transferToSuccessor(raft: RaftState): void {
   const { log, currentTerm, configuration, transferTarget } = raft;

@@ -133,7 +133,10 @@ export class RaftState {
   barrierIndex: Index = 0;
   /** Ascending indexes of the unapplied configuration entries appended since startup. */
   unappliedChangeIndexes: Index[] = [];
-  /** The leader whose heartbeats timed out, until a leader makes contact. Otherwise 0. */
+  /**
+   * The leader whose heartbeats timed out, until a leader makes contact. Otherwise 0. If this node
+   * is elected, it treats that member as inactive when it validates a membership change.
+   */
   timedOutLeaderId: NodeId = 0;
   /** Set when the leader of `term` refused a connection. `best` is the supported candidate. */
   earlyElection: { readonly term: Term; ticksLeft: number; best: PreVote | null } | null = null;
@@ -185,7 +188,9 @@ export class RaftState {
       new Lease(config.electionTicks, config.maxClockDrift),
     );
     this.startupLastIndex = start.log.lastIndex;
-    // Also in term 0, because a heartbeat response does not wait for the term to be persisted.
+    // Before this start, the node may have responded to a heartbeat on which a leader's lease still
+    // relies. It therefore withholds its vote for one election timeout (see `Lease`). A stored term
+    // of 0 does not rule that out, because the response does not wait for the term to be durable.
     this.carriedLeaseTicks = config.leaseReads ? config.electionTicks : 0;
     this.#random = random;
     this.#trace = trace;
@@ -341,7 +346,8 @@ export class RaftState {
     this.role = "leader";
     this.leaderId = this.id;
     this.failedElections = 0;
-    // The entries of earlier leaders may contain an unapplied change.
+    // Only one membership change may be pending, and the entries of earlier leaders may contain
+    // one. This leader therefore accepts no change until it has applied all of them.
     this.pendingChangeIndex = this.log.lastIndex;
     this.unappliedBytes = this.log.memoryBytes(this.log.appliedIndex + 1, this.log.lastIndex);
     this.#traceRole();

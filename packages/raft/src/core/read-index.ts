@@ -32,7 +32,9 @@ export function handleReadIndex(
 
 function readOnLeader(raft: RaftState, from: NodeId, id: number, lease: boolean): void {
   const { log } = raft;
-  // The commit index may be stale until an entry of this term is committed. Source: thesis §6.4.
+  // A new leader has every committed entry, but may not know yet that the last ones are committed.
+  // A read at its commit index could miss acknowledged writes, so reads wait until it has committed
+  // an entry of its own term. Source: thesis §6.4.
   if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id);
   else if (raft.isOnlyVoter || (lease && holdsLease(raft)))
     resolveRead(raft, from, id, log.committedIndex);
@@ -52,7 +54,9 @@ export function isCurrentAlone(raft: RaftState): boolean {
 }
 
 /**
- * After a TimeoutNow the target may be elected at any time in this term, so the lease is revoked.
+ * Whether the leader may serve a read without a heartbeat round. Voters ignore the lease in an
+ * election that TimeoutNow starts, and that message can be delayed for any time. A leader that has
+ * sent one therefore has no lease for the rest of its term, even if it aborts the transfer.
  */
 function holdsLease(raft: RaftState): boolean {
   return (

@@ -64,8 +64,9 @@ export function setRecovering(raft: RaftState, isRecovering: boolean): void {
 }
 
 /**
- * Responds to a heartbeat. The response waits until the recovering state is durable, because the
- * leader then forgets the acknowledgements that revealed the loss.
+ * Responds to a heartbeat with `Recover`, on which the leader starts to refill the log. A node that
+ * crashed without a record of its recovery could restart as a voter, although it has lost entries
+ * and votes. The response therefore waits until the recovering state is durable.
  */
 export function requestRecovery(raft: RaftState, { from: to }: Heartbeat): void {
   if (raft.recoveryId === 0) raft.renewRecoveryId();
@@ -73,7 +74,10 @@ export function requestRecovery(raft: RaftState, { from: to }: Heartbeat): void 
   raft.sendAfterAppend({ type: "Recover", group, from, to, term, recoveryId });
 }
 
-/** Whether this node must ignore entries, because the leader would count its acknowledgements. */
+/**
+ * Whether this recovering node must ignore entries. Until the current leader has confirmed step 2,
+ * it would count this node's acknowledgements towards a quorum, so the node sends none.
+ */
 export function isAwaitingReset(raft: RaftState): boolean {
   return raft.isRecovering && raft.recoveryTerm !== raft.currentTerm;
 }
@@ -101,7 +105,9 @@ export function handleRecoverResponse(raft: RaftState, message: RecoverResponse)
   if (!raft.isRecovering || recoveryId !== raft.recoveryId) return raft.drop(message, "unexpected");
   raft.recoveryTerm = term;
   if (index === 0) return;
-  // A random source with a fixed seed can repeat the ID of an earlier recovery.
+  // A random source with a fixed seed can repeat the ID of an earlier recovery, which the leader
+  // reports as finished. This node would then vote without having been repaired. If its log lacks
+  // the barrier, it therefore starts over with a new ID.
   if (!raft.log.matches(index, term) && index > raft.log.compactedIndex)
     return raft.renewRecoveryId();
   raft.commitTo(index);
@@ -109,7 +115,8 @@ export function handleRecoverResponse(raft: RaftState, message: RecoverResponse)
   raft.recoveredSequence = raft.writes.nextSequence;
   raft.recoveryId = 0;
   raft.recoveryTerm = 0;
-  // This node may have voted in the current term, so it must not vote in it again.
+  // The lost data may have included a vote in the current term. Recording a vote for the leader
+  // keeps this node from granting a second one.
   if (raft.votedFor === 0) raft.votedFor = leader;
   raft.trace({ type: "recovered", leader, term, index });
 }

@@ -62,7 +62,8 @@ export function handleAppendEntriesResponse(raft: RaftState, message: AppendEntr
   const progress = raft.getProgress(message.from);
   if (progress === undefined) return raft.drop(message, "unknownSender");
   if (message.index > raft.log.lastIndex) {
-    // The follower may have diverged. Only a probe with entries lets it detect that.
+    // The follower reports an index that this leader does not have, so its committed log may have
+    // diverged. It can detect that only by comparing entries, so the next probe may carry some.
     if (progress.state === "probe") progress.flowPaused = false;
     return raft.drop(message, "malformed");
   }
@@ -117,8 +118,9 @@ export function handleHeartbeatResponse(raft: RaftState, message: HeartbeatRespo
 }
 
 /**
- * Counts a recovering follower again once it has stored its barrier and the other voters have
- * committed it.
+ * Counts a follower that lost data towards quorums again, once it has stored its barrier entry and
+ * the other voters have committed it. Without that commit, this leader might be a deposed one whose
+ * log lacks entries that the follower had acknowledged. See recovery.ts.
  */
 export function finishRecovery(raft: RaftState, progress: Progress): void {
   const { isRecovering, matchIndex, recoveryIndex } = progress;
@@ -155,7 +157,10 @@ function probeFollower(raft: RaftState, progress: Progress): void {
   raft.scheduleSend(progress, "always");
 }
 
-/** Counts the leader's own durable entries towards the quorum. */
+/**
+ * Counts the leader's own entries towards the quorum. It sends entries while it is still writing
+ * them, and a crash could lose its copy, so they count only once they are durable.
+ */
 export function handleOwnDurability(raft: RaftState): void {
   const own = raft.getProgress(raft.id);
   const { durableIndex } = raft.log;
@@ -164,8 +169,10 @@ export function handleOwnDurability(raft: RaftState): void {
 }
 
 /**
- * Commits the entries stored by a quorum, counting only entries of the current term. Source: Raft
- * §5.4.2, figure 8.
+ * Commits the entries stored by a quorum. An entry of an earlier term can still be overwritten
+ * although a quorum has it, because a candidate whose log ends in a later term can win without it.
+ * The commit index therefore moves only to an entry of the current term, which commits the earlier
+ * ones with it. Source: Raft §5.4.2, figure 8.
  * @param matchIndex - the match index that changed. The commit index cannot advance beyond it.
  */
 export function advanceCommit(raft: RaftState, matchIndex: Index): boolean {

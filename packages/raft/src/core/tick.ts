@@ -34,8 +34,9 @@ function tickLeader(raft: RaftState): void {
     raft.electionElapsedTicks = 0;
     // Track activity even without checkQuorum, because validating a membership change needs it.
     const hasQuorum = hasActiveQuorum(raft);
-    // A delayed `Recover` can exclude a healthy follower. Only a new term clears that without a
-    // quorum.
+    // A delayed `Recover` makes the leader exclude a healthy follower from quorums until the other
+    // voters commit a barrier entry. If they are too few, the group would stay blocked. The leader
+    // then steps down even without `checkQuorum`, because a new term clears the exclusion.
     const needsQuorum = raft.config.checkQuorum || raft.progress.some((one) => one.isRecovering);
     if (needsQuorum && !hasQuorum) {
       raft.trace({ type: "quorumLost", term: raft.currentTerm });

@@ -46,8 +46,9 @@ export function continueTransfer(raft: RaftState, target: NodeId): void {
 }
 
 /**
- * Makes a caught-up follower campaign immediately. It may do so at any later time, so this revokes
- * the lease.
+ * Makes a caught-up follower campaign immediately. Voters ignore the leader's lease in that
+ * election, and the message may arrive at any later time. Lease reads could then be stale, so this
+ * revokes the lease for the rest of the term.
  */
 export function sendTimeoutNow(raft: RaftState, to: NodeId): void {
   // Send the commit index first, because the target ignores this leader once it enters a new term.

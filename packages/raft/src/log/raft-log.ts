@@ -215,8 +215,8 @@ export class RaftLog {
   }
 
   /**
-   * Evicts the oldest entries, at most up to `upTo`, until the cache fits its limit. Entries that
-   * are not durable must stay.
+   * Evicts the oldest entries, at most up to `upTo`, until the cache fits its limit. Evicted
+   * entries are read back from storage, so `upTo` must not exceed the durable index.
    */
   shrinkCache(upTo: Index): void {
     this.#cache.shrink(this.#maxCacheBytes, upTo);

@@ -126,7 +126,10 @@ export class Applier<Result> {
     return resume;
   }
 
-  /** Stops reading the current range, because a snapshot is about to replace the log. */
+  /**
+   * Abandons the range that is being read from storage, because a snapshot is about to replace the
+   * log. The next read would find its entries missing, which would stop the node.
+   */
   supersede(): void {
     this.#superseded = true;
   }

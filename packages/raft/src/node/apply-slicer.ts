@@ -68,7 +68,11 @@ export class ApplySlicer<Result> {
     });
   }
 
-  /** Starts with one command and doubles the parts, because earlier batches predict nothing. */
+  /**
+   * Calls `apply` with growing parts of the batch, and checks the time between them. A call cannot
+   * be interrupted, and these commands may be much slower than earlier ones, so the parts start at
+   * one command and double.
+   */
   #applyInParts(commands: readonly Entry[], results: Result[], start: number): Results<Result> {
     let from = start;
     while (from < commands.length) {

@@ -130,9 +130,10 @@ export class Driver<Result> {
   }
 
   /**
-   * Processes the input now, unless a turn is pending anyway. Queued calls always have one, so they
-   * stay in one batch. Writes and messages that complete without I/O could follow each other in
-   * microtasks forever, hence the limit.
+   * Processes the input now, unless a turn is already scheduled. Queuing a call always schedules
+   * one, so this never splits a batch of calls. Writes and messages that complete without I/O could
+   * trigger each other in microtasks forever and starve the timers, so the driver waits for the
+   * event loop after `maxDirectTurns`.
    */
   run(): void {
     if (this.#turnPending || this.#inTurn || this.#stopped) this.wake();
@@ -184,7 +185,8 @@ export class Driver<Result> {
         return problem;
       }
       case "InstallSnapshot":
-        // This message is only valid through receiveSnapshot(), together with its data.
+        // The core replaces its log on this message, and assumes that the snapshot's data is
+        // stored. Only `receiveSnapshot()` ensures that, so a message without data is dropped.
         return "unexpected";
       default:
         if (message.type === "Heartbeat") this.#sendResumeOffset(message);
@@ -219,7 +221,8 @@ export class Driver<Result> {
       );
     // An already committed snapshot needs no data. The core responds with its commit index.
     if (message.snapshot.index > commitIndex) {
-      // Check now, before the snapshot replaces a valid log.
+      // The core discards the log before the state machine restores the snapshot. A node that
+      // cannot restore would be left without a usable state, so it rejects the snapshot first.
       if (this.#snapshots === null || this.#dependencies.stateMachine.restore === undefined) {
         throw new Error(
           "Snapshot rejected: this node has no snapshot storage, or its state machine has no restore() method.",
@@ -377,8 +380,9 @@ export class Driver<Result> {
   #compact(index: Index): void {
     const failed = (error: unknown): void => this.#callbacks.failed(error);
     const { compactedIndex, snapshotIndex, appliedIndex } = this.#core.status();
-    // A snapshot is being installed. A crash could revert to the old log, which needs the old
-    // snapshots.
+    // The leader's snapshot has replaced the log in memory, but perhaps not on disk yet. A crash
+    // would then bring back the old log, which is unusable without the old snapshots. Nothing is
+    // therefore removed until the new snapshot has been restored.
     if (appliedIndex < compactedIndex) return;
     if (index > 0) {
       const compacting = this.#dependencies.storage

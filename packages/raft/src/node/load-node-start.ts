@@ -63,6 +63,8 @@ export async function loadNodeStart<Result>(
     throw inconsistent(message, { commitIndex: hardState.commitIndex, lastIndex });
   }
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
+  // A term is stored no later than its first entry, so a lower stored term means that the hard
+  // state was lost or rolled back. The node could then vote twice in a term, and must not start.
   if (lastTerm > hardState.currentTerm) {
     const message = `The log ends with an entry of term ${lastTerm}, but the stored term is ${hardState.currentTerm}: this node's vote is missing from this disk. Replace this node with a new one.`;
     throw inconsistent(message, { lastTerm, currentTerm: hardState.currentTerm });

@@ -103,8 +103,9 @@ export class RaftNodeContext<Result> {
   async close(): Promise<void> {
     const wasRunning = !this.#stopped;
     this.#stop(null);
-    // Write now or not at all. A caller that stops waiting may reopen the node, and a late write
-    // could overwrite its next vote.
+    // The last write of the hard state starts before anything is awaited. A caller whose `close()`
+    // times out may reopen the storage, and a write that started later could overwrite a vote of
+    // the new node.
     const stored = (wasRunning ? this.driver.drain() : this.driver.idle()).catch(
       (error: unknown) => {
         // Not fatal: the commit index only speeds up the next start.
@@ -216,7 +217,8 @@ export class RaftNodeContext<Result> {
     return new Applier(this.dependencies, group, this.config, {
       persistCommit: () => this.driver.sync(),
       applied: (entries, results, elapsedMs) => {
-        // With a turn pending, incoming messages start no further batch before the timers have run.
+        // An incoming message normally starts a turn at once, so slow batches could follow each
+        // other and delay the timers. Scheduling a turn makes those messages wait for it.
         if (elapsedMs >= maxHoldMs) this.driver.wake();
         const replayMs = stateMachine.estimateReplayMs?.(elapsedMs) ?? elapsedMs;
         if (this.#hasListeners) this.#emit({ type: "applied", entries });
@@ -326,7 +328,10 @@ export class RaftNodeContext<Result> {
     return isIdle ? Math.max(1, this.core.silentTicks - this.inbox.ticks) : 1;
   }
 
-  /** Leaves the last tick to the timer. */
+  /**
+   * Counts the ticks that have elapsed while an idle follower's timer spans several of them. The
+   * timer counts the last one itself when it fires.
+   */
   #countElapsedTicks(): void {
     const { tickMs } = this.config;
     const elapsed = Math.floor((this.dependencies.clock.now() - this.#tickedAt) / tickMs);
@@ -352,7 +357,9 @@ export class RaftNodeContext<Result> {
       this.#metrics?.sample(this.status());
       this.inbox.ticks += this.#ticksLeft;
       this.#scheduleTick();
-      // Before a follower counts the tick, it reads any heartbeat that is waiting in its socket.
+      // After a pause of the process, timers run before sockets are read. A follower that counted
+      // its ticks now could campaign although a heartbeat has arrived, so it waits for the next
+      // turn.
       if (this.core.leaderId === this.id) this.driver.run();
       else this.driver.wake();
     });
@@ -390,7 +397,8 @@ export class RaftNodeContext<Result> {
     this.driver.stop();
     this.#detach();
     this.#tickTimer?.cancel();
-    // The gauges outlive the node and must not show a second leader.
+    // The gauges outlive the node. A stopped leader would appear beside its successor, so the last
+    // sample reports a follower.
     this.#metrics?.sample({ ...this.status(), role: "follower", leaderId: 0, progress: [] });
     void this.#snapshots?.stop();
     void this.#applier.stop();

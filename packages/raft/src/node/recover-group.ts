@@ -124,7 +124,8 @@ export async function recoverGroup(
   const { storage, snapshots } = stores;
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
-  // This may be the last copy, and a result from other storage could truncate it.
+  // The new entry replaces everything after `found.resumesAfter`. If `found` is outdated or from
+  // another node, that could truncate the last copy of the log, so the storage is inspected again.
   const now = await inspectGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
   const fields = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
   if (
@@ -136,7 +137,8 @@ export async function recoverGroup(
       { found, now },
     );
   }
-  // Also above every snapshot's term, so that no old snapshot can match the new log.
+  // A start uses any snapshot whose index and term match the log. `currentTerm` covers the terms of
+  // all stored snapshots, so none of them can match an entry of the next term.
   const term = found.currentTerm + 1;
   if (snapshot !== null && snapshots !== undefined) {
     const isBehind = snapshot.index < resumesAfter;

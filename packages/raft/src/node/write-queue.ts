@@ -86,7 +86,9 @@ export class WriteQueue {
   #store({ snapshot, entries }: LogWrite, hardState: HardState | null): Promise<void> | undefined {
     if (snapshot === null) return this.#storage.append(this.#group, hardState, entries);
     if (entries.length === 0) return this.#storage.install(this.#group, hardState, snapshot);
-    // A crash may separate the two writes, so the first must not commit beyond the snapshot.
+    // The snapshot and the entries after it take two writes. After a crash between them, a commit
+    // index that covers those entries would point beyond the log, and the node would refuse to
+    // start. The first write therefore commits only up to the snapshot.
     const ofSnapshot =
       hardState === null
         ? null
@@ -98,7 +100,11 @@ export class WriteQueue {
       : Promise.all([installed, appended]).then(() => undefined);
   }
 
-  /** Tracks a write so that completions are reported in order, even synchronous or early ones. */
+  /**
+   * Tracks a write until it is durable. The core takes a reported sequence to cover all earlier
+   * writes, and releases their votes and acknowledgements. A write that completes early or
+   * synchronously is therefore reported only after those before it.
+   */
   #track(
     before: number,
     snapshot: SnapshotMetadata | null,

@@ -49,7 +49,12 @@ function dropRecord(records: readonly PeerRecord[]): PeerRecord[] {
   return records.filter((record) => record !== oldest);
 }
 
-/** Records each peer's storage IDs, to detect a peer that returns with a replaced directory. */
+/**
+ * Records each peer's storage IDs, which identify its data directories. A peer may get a new
+ * directory, and later start on the old one again. That directory looks intact, but lacks the votes
+ * and entries since the replacement. A handshake with any recorded ID but the latest is therefore
+ * rejected, which makes the peer stop voting until a leader has repaired it.
+ */
 export class KnownPeers {
   readonly #host: KnownPeersDependencies;
   #records: readonly PeerRecord[];

@@ -22,7 +22,8 @@ const handshakeTimeoutMs = 5_000;
 /** Lower bound of the time after which a silent dial, handshake or connection is suspect. */
 const minStallTimeoutMs = 500;
 /**
- * A peer that resumes after a pause may complete a dial before it responds on the old connection.
+ * How long a new connection waits before it replaces a silent one. A peer that resumes after a
+ * pause may complete the dial before it responds on the old connection, which still works.
  */
 const resumeGraceMs = 50;
 
@@ -224,7 +225,8 @@ export class PeerLink {
    */
   acceptHello(connection: Connection, hello: Handshake): Handshake {
     if (this.#isDuplicate(hello)) {
-      // The first process keeps the connection for as long as it responds.
+      // Two processes with one node ID could each vote in the same term. The connected one keeps
+      // its place for as long as it responds, and `refresh()` closes its connection otherwise.
       this.refresh();
       this.#warnings.unconfirmed(connection.remoteAddress, "local");
       return this.#createHandshake("unconfirmed");
@@ -327,7 +329,9 @@ export class PeerLink {
     if (agreed?.incarnation === incarnation && helloCount <= agreed.helloCount) return false;
     const own = this.#attempt?.handshake ?? null;
     if (own === null || this.#self.id > this.peerId) return true;
-    // An overdue hello probably went to the peer's previous process.
+    // Both sides have sent a hello, and this node's wins because its ID is lower. If it is overdue,
+    // however, it probably went to the peer's previous process. The peer's hello is then accepted,
+    // instead of waiting for the handshake timeout.
     const overdueMs = this.#stallTimeoutMs + 4 * (own.connection.stats().roundTripMs ?? 0);
     return this.#dependencies.clock.now() - own.sentAt > overdueMs;
   }
@@ -491,8 +495,9 @@ export class PeerLink {
   #failed(attempt: Attempt, error: unknown): void {
     if (attempt !== this.#attempt) return;
     const isGone = isRefused(error);
-    // With two transports, a silent member that refuses TCP may be a paused one that only uses
-    // QUIC.
+    // A refused dial normally shows that a silent peer is gone. If this node has both QUIC and TCP,
+    // the refusal may come from the TCP port of a paused peer that uses only QUIC. The connection
+    // is therefore dropped here only with a single transport.
     if (
       isGone &&
       this.#dependencies.transport.tcp === undefined &&

@@ -226,8 +226,8 @@ export class Peers {
   }
 
   /**
-   * Followers send each other nothing that would trigger a dial, so their connection errors would
-   * otherwise outlast the outage.
+   * Redials disconnected members at intervals. A link otherwise dials only to send a message, and
+   * followers send each other none, so they would keep reporting an outage that has ended.
    */
   #scheduleRedial(): void {
     if (this.#isClosed) return;

@@ -169,8 +169,8 @@ export class CatchUp {
     learner.heartbeatsBefore ??= heartbeats;
     const { best } = learner;
     if (appliedIndex < learner.appliedIndex || steps < learner.applySteps) best.regressions++;
-    // A learner in a crash loop keeps reporting progress, so after too many regressions compare
-    // with its best values.
+    // A learner in a crash loop replays the same entries after each start, which would extend the
+    // deadline forever. After too many regressions, only exceeding its best values is progress.
     const before = best.regressions < this.#maxRounds ? learner : best;
     const hasWorked = appliedIndex > before.appliedIndex || steps > before.applySteps;
     best.appliedIndex = Math.max(best.appliedIndex, appliedIndex);
@@ -200,8 +200,10 @@ export class CatchUp {
 }
 
 /**
- * Storing the log is not enough. The learner cannot lead until it has applied the log, which might
- * never happen.
+ * Whether the learner has stored and applied the entries of this round. A node whose state machine
+ * hangs or crashes still stores entries, but could never lead, so it must not be promoted. The
+ * applied index counts only if it was reported after the call began, because the learner may have
+ * restarted since an earlier report.
  */
 function hasEndedRound(
   learner: Learner,

@@ -26,8 +26,8 @@ export class Reads {
   /** The requests for the next turn. */
   #queued: SharedRead[] = [];
   /**
-   * Requests that new reads may join. They must be unsent, or the read index could predate the
-   * read.
+   * Requests that new reads may join. The index of a request that was already sent could miss a
+   * write that completed before the new read began, so only unsent requests are open.
    */
   #open: { byQuorum: SharedRead | null; byLease: SharedRead | null } = {
     byQuorum: null,
@@ -153,7 +153,11 @@ export class Reads {
   }
 }
 
-/** Returns an id far from those of earlier processes, even with a seeded random source. */
+/**
+ * Returns the first request ID of this process. A late response to an earlier process could
+ * otherwise match a new request, and give it a stale index. A seeded random source repeats after a
+ * restart, so the time is mixed in.
+ */
 export function createFirstReadId({ clock, random }: { clock: Clock; random: Random }): number {
   const processId = (random.fork("process-id").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
   return processId * 2 ** 20;

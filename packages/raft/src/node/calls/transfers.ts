@@ -10,8 +10,8 @@ interface PendingTransfer {
   /** The deadline for a new leader to appear; null while one is known. */
   leaderDeadline: number | null;
   /**
-   * The core has seen this request. Before that, an aborted transfer to the same target is an
-   * earlier one.
+   * Whether the core has seen this request. Until then, an `aborted` event for the same target
+   * belongs to an earlier transfer, and must not reject this call.
    */
   hasStarted: boolean;
 }

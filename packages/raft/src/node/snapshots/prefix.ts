@@ -10,7 +10,8 @@ export class PrefixHash {
   bytes = 0;
 
   add(chunk: Uint8Array): void {
-    // Node.js resets the value for an empty chunk without memory.
+    // For an empty array without backing memory, Node.js's `crc32` discards the running checksum,
+    // so empty chunks are skipped.
     if (chunk.length > 0) this.#crc32 = crc32(chunk, this.#crc32);
     this.bytes += chunk.length;
   }

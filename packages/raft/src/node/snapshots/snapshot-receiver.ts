@@ -60,8 +60,9 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Returns the resume offset, or null. It must be sent before the heartbeat response, which makes
-   * the leader resend.
+   * Returns the resume offset for the sender of a heartbeat, or null. The heartbeat's response
+   * makes the leader send the snapshot again. Send the offset before it, or that transfer starts
+   * from the first byte.
    */
   getResumeOffset({ from, term }: Heartbeat): SnapshotResumeOffset | null {
     const kept = this.#kept;

@@ -25,8 +25,9 @@ interface RetryState {
   /** The snapshot of the last attempt. */
   snapshot: SnapshotMetadata;
   /**
-   * Until when this snapshot is retried instead of a newer one, since the follower may notice the
-   * interruption much later. Null until it fails.
+   * Until when this snapshot is retried instead of a newer one; null until it fails. The follower
+   * may notice the interruption and report its offset much later, and a switch to a newer snapshot
+   * would waste the data that it has.
    */
   pinnedUntil: number | null;
   /** The bytes skipped in the last resumed attempt. */

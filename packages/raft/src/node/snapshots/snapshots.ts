@@ -151,7 +151,8 @@ export class Snapshots {
     if (this.#bytesSince < minBytes * stagger) return false;
     return (
       (snapshotThreshold > 0 && this.#entriesSince >= snapshotThreshold * stagger) ||
-      // `snapshotBytes` bounds the disk usage, so the stagger lowers it.
+      // The stagger makes the voters take snapshots at different times. Raising `snapshotBytes`
+      // would exceed the configured disk usage, so that threshold is divided instead.
       (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes / stagger)
     );
   }
@@ -213,8 +214,9 @@ export class Snapshots {
   }
 
   /**
-   * Frees the disk of what the next snapshot would make obsolete anyway and the last one covers: a
-   * large trailing log, and snapshots that a crash has left. Two snapshots are about to exist.
+   * Frees disk space before a snapshot is written, because the old and the new one will exist
+   * together. It drops a large trailing log, and snapshots that a crash has left. The new snapshot
+   * may fail, so only entries that the last one covers are compacted.
    */
   #makeRoom(nextIndex: Index): void {
     const before = this.#findOutgrownSnapshot();
@@ -223,7 +225,12 @@ export class Snapshots {
     this.#events.outdated(this.#retained.compactableTo(nextIndex, wanted, getMatchIndex));
   }
 
-  /** Starts the state machine's snapshot before the first `await`. */
+  /**
+   * Captures and stores a snapshot. The state matches `metadata.index` only until the next batch is
+   * applied, and a later capture would contain commands that a restart applies again. This method
+   * therefore calls `snapshot()` before its first `await`, and pauses applying until the capture
+   * ends.
+   */
   async #takeNow(metadata: SnapshotMetadata, copyGroup?: GroupId): Promise<SnapshotMetadata> {
     const isCopy = copyGroup !== undefined;
     const watchdog = this.#context.watchdog();
@@ -397,7 +404,10 @@ export class Snapshots {
   }
 }
 
-/** A chunk may be the state's own memory, and storage may still hold it when commands resume. */
+/**
+ * Copies each chunk of the live state. A chunk may be the state's own memory, and storage may still
+ * hold it when commands resume. Those commands would then change the snapshot.
+ */
 async function* copyChunks(
   chunks: AsyncIterable<Uint8Array>,
   onEnd: () => void,
