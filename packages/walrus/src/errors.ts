@@ -158,8 +158,8 @@ export function asWalrusError(error: unknown, operation: string, path: string): 
 }
 
 /**
- * Returns null for a corruption error and rethrows any other. A failed read is no evidence of
- * corruption.
+ * Returns null for a corruption error and rethrows any other. The data behind a failed read may be
+ * intact, and a repair that treated it as corrupt would discard it.
  */
 export function nullIfCorrupt(error: unknown): null {
   requireCorruption(error);

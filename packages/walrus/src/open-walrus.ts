@@ -150,12 +150,14 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   const { segment, end, previous } = log.end;
   if (!log.clean) {
     await recoverTail(fileSystem, directory, segments.path(segment), log, context.logger);
-    // If the fsync after removing an old marker failed, that marker may still be on disk. Replace
-    // it with an accurate one.
+    // An earlier open may have removed the clean shutdown marker, and then failed to fsync the
+    // directory. A power failure could bring that marker back, and the log would look corrupt
+    // because it no longer ends there. Writing a marker, and removing it again below, makes the
+    // removal durable.
     await writeCleanShutdownMarker(context, { logId: log.logId, segment, end, last: previous });
   }
-  // Open the segment before removing the marker, so that a process without write permission leaves
-  // it in place.
+  // Opening the segment fails if the process may not write to it. Do that before removing the
+  // marker, so that a failed open does not make a cleanly closed log look like a crashed one.
   const active = await segments.open(segment, end, previous, true);
   await removeShutdownMarker(context).catch(async (error: unknown) => {
     await active.close().catch(() => undefined);
@@ -183,7 +185,8 @@ async function verifyAll(
 ): Promise<readonly Corruption[]> {
   const { problem, deadCorruption } = await new Replayer(files).run();
   if (problem !== null) throw problem;
-  // Dead data is never read again, so failing the open would only cost a cluster a member.
+  // Dead data, such as a truncated entry, is never read again. Failing the open would take a log
+  // out of service although all of its entries are intact, so only warn.
   for (const corruption of deadCorruption) logger?.warn({ ...corruption }, deadCorruptionWarning);
   return deadCorruption;
 }
@@ -197,7 +200,11 @@ function checkLogId(
   throw wrongLogError(directory, expectedLogId, found, found !== null && hasRepairMarker);
 }
 
-/** The marker must be removed durably before the next write, which moves the end of the log. */
+/**
+ * The clean shutdown marker records where the log ends, and the next write moves that end. If a
+ * crash then brought the marker back, recovery would report corruption. The removal is therefore
+ * fsynced before the first write.
+ */
 async function removeShutdownMarker({
   fileSystem,
   directory,

@@ -168,7 +168,7 @@ export interface WalrusStatus {
     readonly clean: boolean;
     /**
      * The bytes truncated from the end after an unclean shutdown. This is most likely an
-     * unacknowledged torn write, but corruption of the last fsync's data looks the same.
+     * unacknowledged torn write, but a disk that lost sectors of the last fsync looks the same.
      */
     readonly tornBytes: number;
     /**

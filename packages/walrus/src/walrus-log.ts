@@ -67,7 +67,13 @@ function deletedError(topic: string, from: number, first: number): WalrusError {
   return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details: { topic, from, first } });
 }
 
-/** Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer. */
+/**
+ * Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer.
+ *
+ * A write has two stages. `AppendAdmission` admits it: it assigns the indexes and queues the
+ * records. `LogWriter` later writes them, and only then applies them to the `LogState` that reads
+ * use. The admitted bounds of a topic can therefore be ahead of what a read sees.
+ */
 export class WalrusLog implements Walrus {
   readonly #context: WalrusLogDependencies;
   readonly #queue = new CommitQueue();
@@ -183,7 +189,11 @@ export class WalrusLog implements Walrus {
     return this.#truncate("truncateFront()", { topic, truncateFront: index }, options);
   }
 
-  /** Returns the write's own promise. A chained one would resolve after those of later appends. */
+  /**
+   * Promises must resolve in call order. An `async` method or a `then()` would add a microtask, so
+   * a later append in the same write would resolve first. This method therefore returns the write's
+   * own promise.
+   */
   #truncate(call: string, operation: BatchOperation, options?: AppendOptions): Promise<void> {
     try {
       const durable = this.#checkWrite(call, options);
@@ -470,7 +480,8 @@ export class WalrusLog implements Walrus {
     await this.#reclaimer.settled();
     // Sync the records of the last reclaim step.
     await this.#syncAll();
-    // That may have made a segment removable. Finish removing it before the log can be reopened.
+    // That write may have started the removal of a segment. Wait for it, because it would otherwise
+    // still change the directory after the lock has passed to the next owner.
     await this.#reclaimer.settled();
   }
 

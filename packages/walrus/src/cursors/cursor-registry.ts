@@ -158,7 +158,11 @@ export class CursorRegistry {
     step.then(end, end);
   }
 
-  /** Storing a position after the drop would recreate the cursor with no consumer to advance it. */
+  /**
+   * A caller may still use a cursor that was dropped. Storing its position would recreate it on
+   * disk, with no consumer to advance it, and `retention: "consumed"` would then keep its entries
+   * forever. Calls on a dropped cursor therefore throw.
+   */
   #checkNotDropped(cursor: LogCursor): void {
     this.#context.checkOpen();
     const { topic, name } = cursor;
@@ -178,7 +182,8 @@ export class CursorRegistry {
       this.#checkNotDropped(cursor);
       // Consumed entries that could not be dropped when the log filled up may still be there.
       if (budget.lacksSpace) this.#dropConsumed(topic);
-      // A pending back truncation is about to replace the entries.
+      // A back truncation is queued but not written, so a read would still return the entries that
+      // it removes. Wait until it is applied.
       if (Number.isFinite(admission.truncations.lowest(topic))) {
         await this.#waitForApplied();
         this.#checkNotDropped(cursor);
@@ -215,7 +220,12 @@ export class CursorRegistry {
     this.#dropConsumed(topic);
   }
 
-  /** Whether the topic has an open cursor with no stored position yet. */
+  /**
+   * Whether the topic has an open cursor with no stored position yet.
+   *
+   * The stored positions do not account for it, so retention could drop entries that it has not
+   * seen.
+   */
   #hasUnstored({ name: topic, cursors }: TopicIndex): boolean {
     for (const cursor of this.#open.values()) {
       if (cursor.topic === topic && !cursors.has(cursor.name)) return true;
@@ -225,7 +235,8 @@ export class CursorRegistry {
 
   /**
    * Under `retention: "consumed"`, drops the entries that all cursors of the topic have passed.
-   * Does so only if that empties a run, since less is not worth a record.
+   * Each drop writes a record, so it waits until they have passed a whole run, which is a range of
+   * consecutive entries in one segment.
    */
   #dropConsumed(name: string): void {
     const { config, state, admission } = this.#context;
@@ -238,7 +249,9 @@ export class CursorRegistry {
       topic.cursors.size === 0
     )
       return;
-    // No cursor has passed the entries that will replace a truncated suffix.
+    // The stored positions do not reflect a queued back truncation yet. New entries reuse the
+    // indexes from there on, so dropping up to those positions would delete entries that no cursor
+    // has seen. Stop at the truncation.
     let passed = admission.truncations.lowest(name);
     for (const position of topic.cursors.values()) passed = Math.min(passed, position);
     if (

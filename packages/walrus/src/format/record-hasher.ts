@@ -68,7 +68,8 @@ export class RecordHasher {
     view.setUint32(field + 4, 0, true);
     view.setBigInt64(field, this.#hash(address, end - at, this.seed), true);
     const isRight = view.getInt32(field, true) === low && view.getInt32(field + 4, true) === high;
-    // The scratch buffer now holds the computed checksum instead of the stored one.
+    // The scratch buffer now holds the computed checksum instead of the stored one, so a second
+    // check of this corrupt record would pass. Force a new copy.
     if (!isRight) this.#currentFill = -1;
     return isRight;
   }
@@ -78,7 +79,8 @@ export class RecordHasher {
     if (end > this.#end || at < this.#start || this.#currentFill !== this.#hasher.fillCount) {
       // A reverse read needs the preceding records next.
       const isReverseRead = at < this.#start && this.#currentFill === this.#hasher.fillCount;
-      // A chunk usually ends within a record, which is then copied again. Long ones go alone.
+      // A chunk usually ends within a record, whose start is then copied again with the next chunk.
+      // That waste grows with the records, so a long record is copied alone.
       const chunkBytes = end - at < minLoneBytes ? scratchBytes : end - at;
       this.#start = isReverseRead ? Math.max(0, end - chunkBytes) : at;
       this.#end = Math.max(end, Math.min(this.#limit, this.#start + chunkBytes));

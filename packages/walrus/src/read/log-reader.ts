@@ -226,7 +226,9 @@ function capturePieces({ topic, from, step, maxEntries, maxBytes }: ReadRequest)
   let waits = false;
   for (const run of step === 1 ? topic.runsFrom(from) : topic.runsBack(from)) {
     const { table } = run;
-    // While an earlier piece loads, the active segment may be truncated and its slots reused.
+    // The read will wait while the locations of an earlier piece load from disk. A back truncation
+    // and new appends could meanwhile overwrite the locations of an unsealed run (`recordAt` is 0),
+    // and the read would mix old and new entries. Copy them now.
     const isVolatile = waits && table.recordAt === 0;
     pieces.push({
       table,

@@ -67,6 +67,11 @@ export interface ReclaimerDependencies {
  * Frees disk space in the background, one step at a time. It removes the oldest segments once they
  * are dead, rewrites the live entries of the oldest segment when they pin too much space, and
  * evicts entries under `whenFull: "evict"`.
+ *
+ * An entry is live until it is truncated, or superseded by a rewritten copy. A segment is dead once
+ * it has no live entry. Recovery reports a gap in the segment numbers as corruption, so only the
+ * oldest segment can be removed. One live entry in it therefore keeps all later segments on disk,
+ * until a rewrite copies that entry to the end of the log.
  */
 export class Reclaimer {
   readonly #context: ReclaimerDependencies;
@@ -165,8 +170,9 @@ export class Reclaimer {
   }
 
   /**
-   * Whether exact counts might reveal more dead bytes than the estimates. Less than a segment
-   * justifies reading indexes only if an append is waiting.
+   * Whether to read the indexes of sealed segments for exact sizes. A truncation only estimates the
+   * bytes that it frees if the index is not in memory, so more may be dead than is known. An
+   * uncertainty of less than a segment justifies the reads only if an append is waiting.
    */
   #needsRecount(): boolean {
     const { budget, config, state } = this.#context;
@@ -209,8 +215,10 @@ export class Reclaimer {
   }
 
   /**
-   * The records that made the segment dead must be durable before it is removed. Later checkpoints
-   * repeat its topics and cursors.
+   * The truncation that made the segment dead may not be synced yet. If a power failure lost it
+   * after the removal, the entries would be live again but in no file, and the log would not open.
+   * The log is therefore synced first. The segment's topics and cursors need no copy, because the
+   * checkpoint of each later segment repeats them.
    */
   async #removeOldest(): Promise<void> {
     const { budget, state, logger } = this.#context;
@@ -224,7 +232,8 @@ export class Reclaimer {
   }
 
   /**
-   * Uses one fsync for all segments that are dead by now. Under load, each fsync may add a segment.
+   * Syncs the log once for all segments that are dead by now. Under load, the appends that share an
+   * fsync may fill a new segment, so one fsync for each removal might never catch up.
    */
   async #syncDead(): Promise<void> {
     const { admission, state, isSynced } = this.#context;
@@ -240,7 +249,8 @@ export class Reclaimer {
     const { budget, config, isClosing, logger, state } = this.#context;
     try {
       if (state.segments.uncertainBytes > 0) await this.#recount();
-      // Concurrent appends may outpace the rewrite.
+      // A rewrite adds bytes before it frees any, and concurrent appends may outpace it. Once the
+      // log is far over its limit, evict instead.
       if (!budget.isFarOverLimit && this.#isWasteful()) return await this.#rewriteOldest();
     } catch (error) {
       if (isClosing()) return;
@@ -303,7 +313,8 @@ export class Reclaimer {
       logger?.debug({ segment: oldest, entries: moved }, "Rewrote live WAL entries");
       return;
     }
-    // The remaining entries have a pending truncation.
+    // Nothing was moved, because a queued truncation is about to remove the remaining entries. Wait
+    // for its write, or the caller's loop would spin on this segment.
     await admission.barrier(false);
   }
 }

@@ -9,7 +9,13 @@ import type { AppendAdmission } from "../write/append-admission.js";
 export const stepBytes: number = 1024 * 1024;
 const stepEntries = 4096;
 
-/** Copies live entries to the end of the log, so that their old segment can be removed. */
+/**
+ * Copies live entries to the end of the log, so that their old segment can be removed.
+ *
+ * A copy supersedes whichever entry has its index. If a back truncation replaced an entry while it
+ * was being read, the copy would bring the old payload back. Each read is therefore watched for
+ * truncations, and the entries at or above one are left out; see `PendingTruncations`.
+ */
 export class Rewriter {
   readonly #state: LogState;
   readonly #reader: LogReader;

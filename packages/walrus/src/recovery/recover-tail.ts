@@ -58,8 +58,8 @@ export async function recoverTail(
       await file.close();
       await fileSystem.rename(path + temporarySuffix, path);
     } else {
-      // Truncate even if the file appears to end here: the fsync of an earlier truncation may have
-      // failed.
+      // Truncate even if the file appears to end here. The fsync of an earlier truncation may have
+      // failed, and a power failure would then bring the removed bytes back.
       await file.truncate(end);
       await copyBytes(file, file, path, Math.min(lastFrame, durable), end);
       await file.sync();

@@ -51,7 +51,16 @@ export interface ScannedSegment {
   readonly clean: boolean;
 }
 
-/** Reads one segment frame by frame, and distinguishes a torn write from corruption. */
+/**
+ * Reads one segment frame by frame, and distinguishes a torn write from corruption.
+ *
+ * A torn write was never durable, so recovery may truncate it. Truncating a corrupt frame would
+ * silently lose acknowledged entries (invariant: corruption is not a torn write). An invalid frame
+ * therefore counts as corruption if anything proves that it was once durable: it is the checkpoint,
+ * another segment follows, the log was shut down cleanly, or the `durable` offset of a later frame
+ * is past its start. Without such proof, `findTornWrite` must still find that bytes are missing
+ * from it.
+ */
 export class SegmentScan {
   readonly #segment: ScannedSegment;
   readonly #window: ScanWindow;

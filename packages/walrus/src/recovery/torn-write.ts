@@ -40,7 +40,9 @@ async function findTornHeader(
   { seed, hasher }: FrameScanner,
   start: number,
 ): Promise<TornWrite | null> {
-  // The magic and the header of the first record are never written as zeros.
+  // A torn header has lost its start or its end. The magic at its start is never written as zeros,
+  // and neither is the record header that follows its end. If neither place is blank within its
+  // sector, the whole header was written, so it is corrupt.
   const bytes = await window.copy(start, frameHeaderBytes + recordHeaderBytes);
   const isBlankFrom = (at: number, end: number): boolean =>
     bytes.subarray(at, Math.min(end, getSectorEnd(start + at) - start)).every((byte) => byte === 0);
@@ -76,7 +78,9 @@ async function findTornBody(
   const isOnlyShortPiece = (sector: number): boolean =>
     missing <= sectorBytes &&
     (found.weightedFill + missing * sector) % weightedFillModulus === header.weightedFill;
-  // Without a blank piece, the write can only have stopped in the last one.
+  // A piece is the part of the body in one sector; see `SectorFill`. A lost sector, or a write that
+  // stopped before the last one, leaves a piece of zeros. Without such a piece, only the last one
+  // can lack bytes, and a shortfall anywhere else is corruption.
   if (found.filledPieces > last - first && !isOnlyShortPiece(last)) return null;
   for (let sector = first; sector <= last; sector++) {
     if (!isOnlyShortPiece(sector)) continue;

@@ -30,7 +30,11 @@ export async function readLoss(log: LogDirectory): Promise<UnacceptedLoss | null
   }
 }
 
-/** Returns the places of a topic. One that may be lost entirely has a place after any index. */
+/**
+ * Returns the indexes before which a topic may have lost entries. If whole topics may be lost, an
+ * unlisted topic could be one of them, and must not read as empty. It gets the highest possible
+ * index, which blocks every read.
+ */
 export function getPlaces(loss: UnacceptedLoss | null, topic: string): readonly number[] {
   return loss?.places.get(topic) ?? (loss?.mayLackTopics ? [Number.MAX_SAFE_INTEGER] : []);
 }

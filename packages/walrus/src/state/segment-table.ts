@@ -13,7 +13,13 @@ export interface Segment {
   droppedBytes: number;
 }
 
-/** The space accounting of all segments. Their numbers are contiguous. */
+/**
+ * The space accounting of all segments. Their numbers are contiguous.
+ *
+ * Each byte is live (the record of an entry that can still be read), overhead (such as a header,
+ * checkpoint or seal), or dead (anything else). `Reclaimer` uses these totals to decide whether
+ * rewriting the live entries of the oldest segment is worth its cost.
+ */
 export class SegmentTable {
   readonly #segments = new Map<number, Segment>();
   #first = 0;

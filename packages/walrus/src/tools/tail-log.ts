@@ -144,7 +144,8 @@ class LogFollower {
       const { signal, ready } = this.#options;
       while (this.#offset < size && signal?.aborted !== true) {
         const frame = await scanner.read(this.#offset, this.#records);
-        // A seal without a successor is truncated when the log is reopened, and commits replace it.
+        // Do not advance past a seal. If the writer crashes before it creates the next segment,
+        // recovery truncates the seal, and this reader would miss the commits that replace it.
         if (frame.corrupt || frame.header.kind === FrameKind.seal) return;
         this.#offset = frame.end;
         this.#names.learn(this.#records);

@@ -67,7 +67,10 @@ export class AppendAdmission {
     this.#wakeWriter = wakeWriter;
   }
 
-  /** Returns the same object for as long as the topic exists. */
+  /**
+   * Returns a topic's bounds, including the calls that are not written yet. The object stays the
+   * same for as long as the topic exists, so iterators compare it to detect a deletion.
+   */
   bounds(name: string): IndexRange | undefined {
     return this.#topics.get(name);
   }
@@ -197,7 +200,8 @@ export class AppendAdmission {
   deleteTopic(name: string): Promise<void> {
     this.#budget.rejectWaiters(name);
     const known = this.#topics.get(name);
-    // An earlier deletion of this topic may not be durable yet.
+    // The topic may be unknown only because an earlier deletion is still queued. A crash would then
+    // bring it back after this call had resolved, so wait for an fsync.
     if (known === undefined) return this.barrier(true);
     const group = this.#queue.gather(recordHeaderBytes, true);
     group.frame.add(RecordType.deleteTopic, known.id, 1, null);
@@ -321,9 +325,12 @@ interface AdmittedTruncations {
 }
 
 /**
- * Tracks back truncations that are admitted but not yet written. Entries below them can still be
- * read, moved and dropped. Waiting until none is pending could block indefinitely if a writer keeps
- * replacing the last entry.
+ * Tracks back truncations that are admitted but not yet written.
+ *
+ * Until such a truncation is written, reads still see the old entries, but new appends already
+ * reuse their indexes. A rewrite, an eviction or a cursor that acted on those indexes would
+ * overwrite, drop or skip the new entries. Each therefore stays below `lowest()`. Waiting until no
+ * truncation is pending could block indefinitely if a writer keeps replacing the last entry.
  *
  * A deletion counts as a truncation at index 1. Otherwise a rewrite, an eviction or a cursor could
  * apply the entries or indexes of the deleted topic to a new one with its name.

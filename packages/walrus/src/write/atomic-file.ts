@@ -15,7 +15,9 @@ export async function removeIfExists(fileSystem: FileSystem, path: string): Prom
 }
 
 /**
- * Creates a file atomically and durably, by writing a temporary file and renaming it.
+ * Creates a file atomically and durably, by writing a temporary file and renaming it. Without the
+ * fsync before the rename, a power failure could leave the final name with incomplete content.
+ * Without the directory fsync after it, the file could vanish with all that was appended to it.
  * @param directorySyncer - syncs the file's directory.
  */
 export async function writeFileAtomically(

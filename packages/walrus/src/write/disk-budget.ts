@@ -43,7 +43,7 @@ export class DiskBudget {
     this.#context = context;
   }
 
-  /** Whether the last append lacked space. Cursors then store their positions without delay. */
+  /** Whether the last append lacked space. Each cursor read then tries to drop consumed entries. */
   get lacksSpace(): boolean {
     return this.#lacksSpace;
   }
@@ -141,7 +141,8 @@ export class DiskBudget {
     for (const call of this.#waiting) {
       try {
         checkOpen();
-        // An earlier abort listener may call into the log before ours has run.
+        // The signal may have aborted although our listener has not run yet, because an earlier
+        // listener has called into the log. Check it, so that no aborted call is written.
         call.signal?.throwIfAborted();
         if (call.bytes === 0 || this.#fits(call.bytes)) {
           if (queue.callersBytes + call.bytes > config.maxQueuedBytes) break;

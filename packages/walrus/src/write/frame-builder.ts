@@ -246,7 +246,9 @@ export class FrameBuilder {
   }
 
   /**
-   * Checks that no external payload was detached, even after its checksum was computed.
+   * A caller may transfer the buffer of an external payload, even after its checksum was computed.
+   * The payload is then empty, and the frame would be shorter than its header says. This check
+   * therefore compares each length with the one in the record's header.
    * @throws TypeError
    */
   checkPayloads(): void {

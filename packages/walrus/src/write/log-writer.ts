@@ -48,7 +48,16 @@ export interface LogWriterDependencies {
   readonly onSettled: (onlyAppended: boolean) => void;
 }
 
-/** Writes groups from the commit queue to disk, one at a time. */
+/**
+ * Writes groups from the commit queue to disk, one at a time.
+ *
+ * A group holds the records of concurrent calls, and becomes one frame. The log state changes, and
+ * the calls resolve, only after that write has completed.
+ *
+ * Any failure poisons the log, which then rejects all calls until it is reopened. A retry would be
+ * unsafe: after a failed fsync, the kernel may mark unwritten pages as clean, so the next fsync
+ * would succeed without them (invariant: a failed fsync is fatal).
+ */
 export class LogWriter {
   readonly #context: LogWriterDependencies;
   #active: ActiveSegment;
@@ -59,7 +68,10 @@ export class LogWriter {
   #writing = false;
   /** The length of the frame that is being written. */
   #writingBytes = 0;
-  /** The size of the last write, and how many calls waited for it. The first waits for a turn. */
+  /**
+   * The size of the last write, and how many calls waited for it. The count starts at infinity, so
+   * that the first group collects calls until the next event loop turn.
+   */
   #lastBytes = 0;
   #lastWaiting = Number.POSITIVE_INFINITY;
   #failure: WalrusError | null = null;
@@ -69,7 +81,8 @@ export class LogWriter {
   constructor(context: LogWriterDependencies, active: ActiveSegment) {
     this.#context = context;
     this.#active = active;
-    // Records the identity of the segment. The first write repeats the check and reports a failure.
+    // The first ownership check records which file the segment is, so that later ones detect a
+    // replacement. A failure is ignored here, because the first write repeats the check.
     this.findOwnershipError("failed");
   }
 
@@ -161,7 +174,10 @@ export class LogWriter {
     }
   }
 
-  /** Omits the leading segments without live entries, which the reclaimer may be removing. */
+  /**
+   * Lists the segments that the ownership check requires to exist. The reclaimer may be removing
+   * the leading ones without live entries. That would poison the log, so they are omitted.
+   */
   readonly #listLiveSegments = (): string[] => {
     const { deadTo, last } = this.#context.state.segments;
     return Array.from({ length: last - deadTo }, (_, i) => segmentName(deadTo + 1 + i));
@@ -174,7 +190,9 @@ export class LogWriter {
     const group = queue.take();
     if (group === undefined) return;
     this.#writing = true;
-    // This check protects a new owner's data. That of `#settle` prevents a false acknowledgement.
+    // If another program has removed the lock, a second process may have opened the log, and this
+    // write would overwrite its entries. So check the ownership first. `#settle` checks it again,
+    // because a write to a deleted or replaced file succeeds, but must not be acknowledged.
     const error = this.#failure ?? this.findOwnershipError("failed");
     const { count, byteLength } = group.frame;
     const { used, end } = this.#active;

@@ -118,7 +118,9 @@ class DamageScan {
     );
     this.#previous = { ...end, number };
     if (regions.reduce((sum, { records }) => sum + records, 0) < replacingRecords) return;
-    // The index shows exactly which entries the regions held. Drop their replaced versions.
+    // The seal's index shows which live entries were in the unreadable regions. An older entry that
+    // one of them replaced may still be readable, and would be served in its place. Mark those
+    // indexes as lost.
     for (const { topic, first, locations } of sealed ?? []) {
       for (let entry = 0; entry * 2 < locations.length; entry++) {
         const offset = locations[entry * 2] ?? 0;
@@ -135,7 +137,8 @@ class DamageScan {
   ): Omit<DamagedLog, "segmentBytes"> {
     const { number = 0, checksum = null, tornBytes = 0, isSealed } = this.#previous ?? {};
     const last = marker?.segment ?? this.#log.contents.segments.at(-1) ?? 1;
-    // A closed log never ends with a seal, which is evidence even if its marker is corrupt.
+    // A valid marker names the log's last frame. A corrupt one still shows that the log was closed,
+    // and a closed log never ends with a seal. A final seal then means that a segment is missing.
     const isCut =
       marker === null ? isSealed && this.#log.contents.hasShutdownMarker : checksum !== marker.last;
     if (number < last) this.#reportMissing(number + 1, last);

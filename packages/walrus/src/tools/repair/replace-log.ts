@@ -39,7 +39,8 @@ export async function replaceLog(
     await removeStaged(log).catch(() => undefined);
     throw error;
   }
-  // The commit point. While this file exists, the log cannot be opened.
+  // The commit point. During the swap, the directory could look like an empty or a shorter log.
+  // While this file exists, opening therefore fails, and the next repair finishes the swap.
   await writeAndSync(
     fileSystem,
     `${directory}/${pendingRepairName}`,
@@ -70,7 +71,9 @@ async function swapFiles({ fileSystem, directory }: LogDirectory, backup: string
     );
   await fileSystem.syncDirectory(directory);
   const names = await fileSystem.readDirectory(directory);
-  // The shutdown marker is installed first. While it is staged, all final names are old files.
+  // Old and new files have the same final names, so a repeated call could move new files into the
+  // backup, over the old ones. The new shutdown marker is therefore installed first. While it is
+  // still staged, all final names are old files. Afterwards, all are new.
   const marker = shutdownMarkerName + stagedSuffix;
   if (names.includes(marker)) {
     for (const name of names.filter(isLogFileName))

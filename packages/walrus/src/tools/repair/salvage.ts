@@ -41,7 +41,15 @@ export const replacingRecords = 2;
 /** Leaves room for a suffix in a name of 255 bytes, at four bytes per character. */
 const maxStemCharacters = 56;
 
-/** Applies the readable records of a log, including all truncations, to topics that allow gaps. */
+/**
+ * Applies the readable records of a log, including all truncations, to topics that allow gaps.
+ *
+ * An unreadable region can do more harm than leave a gap. It may have held a back truncation and
+ * new appends, so intact entries before it may have been replaced, although the indexes after it
+ * continue without a gap. Serving them would return outdated data. The topic therefore gets a
+ * split: an index below which the entries are suspect. A later rewrite of an entry clears the
+ * suspicion, because the log copies only current entries.
+ */
 export class Salvage {
   /** Its topics are named by their IDs, because the record with the real name may be unreadable. */
   readonly state: LogState = new LogState();
