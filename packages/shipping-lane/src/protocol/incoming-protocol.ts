@@ -44,6 +44,11 @@ export type SenderFrame =
 /**
  * The receiver's protocol state machine: offer → accept → chunks → end → done. It consumes and
  * produces frames and does no I/O. Invalid input throws {@link LaneError}.
+ *
+ * A transfer resumes from a basis file, which an interrupted attempt has left. The source may have
+ * changed since, or a crash may have damaged that file, so its length alone proves nothing. The
+ * receiver therefore sends a `have` frame with the digest of each of its chunks. The sender
+ * responds with `copy` if its own chunk matches, and with the chunk otherwise.
  */
 export class IncomingProtocol {
   /** The SHA-256 that the content must have, in lowercase hexadecimal. */

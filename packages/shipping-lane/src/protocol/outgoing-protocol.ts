@@ -52,6 +52,8 @@ export type ReceiverFrame =
 /**
  * The sender's protocol state machine: offer → accept → chunks → end → done. It consumes and
  * produces frames and does no I/O. Invalid input throws {@link LaneError}.
+ *
+ * `IncomingProtocol` explains how `have` and `copy` frames resume a transfer from a basis file.
  */
 export class OutgoingProtocol {
   readonly #peer: string;

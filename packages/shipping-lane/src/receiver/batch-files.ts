@@ -40,7 +40,10 @@ export interface BatchContext {
 
 /** The dependencies of {@link saveLinks}. */
 export interface LinkContext extends BatchContext {
-  /** Has one permit for the whole lane, because one directory can have several paths. */
+  /**
+   * Serializes the creation of links; see `saveLinks`. One directory can have several paths, which
+   * would bypass a lock per path, so the whole lane shares one permit.
+   */
   readonly linkLock: Semaphore;
 }
 
@@ -201,7 +204,11 @@ async function checkParents(
   }
 }
 
-/** A name that exists, but that its directory does not list, is an alias of another name. */
+/**
+ * A file system that ignores case or normalization would let `A` overwrite its sibling `a`. There,
+ * the path exists although its directory does not list that name, so this check rejects such a
+ * path.
+ */
 async function checkCollision(
   fileSystem: FileSystem,
   path: string,
@@ -234,7 +241,8 @@ async function createDirectory(
   const wanted = getDirectoryPermissions(batch, entry);
   const stats = await findEntry(fileSystem, path);
   if (stats?.isDirectory) {
-    // Other users gain access only at the end, when the old files have their new modes.
+    // Old files in the directory may rely on its mode to stay private. Widening it now would expose
+    // them before they have their new modes, so other users gain access only at the end.
     const permissions = (stats.permissions & wanted) | 0o700;
     if (permissions === stats.permissions) return null;
     if (mayChangeDirectory(batch, stats, wanted)) return { permissions };
@@ -252,7 +260,8 @@ async function createDirectory(
     await fileSystem.remove(path);
   }
   await directories.track(path, context, () => fileSystem.makeDirectory(path));
-  // Without `replace`, the last batches cannot change the access of other users.
+  // The last batches apply the final modes, but without `replace` they may not change the access of
+  // other users; see `mayChangeDirectory`. A new directory then gets that access now.
   return batch.replace ? null : { permissions: wanted | 0o700 };
 }
 
@@ -311,6 +320,7 @@ async function keepIfEqual(
     const isCurrent = permissions === stats.permissions && modifiedAtMs === stats.modifiedAtMs;
     if (batch.replace && !isCurrent) {
       // If a link has replaced the file since it was inspected, the handle is that of its target.
+      // Setting the attributes would change another file, so treat the entry as different.
       if ((await file.stat()).version !== stats.version) return false;
       try {
         await file.setAttributes({ permissions, modifiedAtMs });

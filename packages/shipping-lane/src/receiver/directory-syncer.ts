@@ -18,10 +18,15 @@ interface UnsyncedEntry {
 }
 
 /**
- * Tracks the directory entries that a lane writes until they are durable. A failed fsync may
- * discard any of them, and later fsyncs would succeed without them. Nothing at or below such an
- * entry is confirmed until the entry is written again. Failures are not counted per directory,
- * because one directory can have several paths.
+ * Tracks the directory entries that a lane writes until they are durable.
+ *
+ * Concurrent transfers share directories. A failed fsync may discard the entries of any of them,
+ * and later fsyncs would succeed without those entries. A transfer that trusted its own fsync could
+ * thus acknowledge a file that a power failure removes. An entry therefore counts as durable only
+ * if no fsync has failed since it was written. Otherwise `confirm()` refuses it, and everything
+ * below it, until it is written again.
+ *
+ * Failures are not counted per directory, because one directory can have several paths.
  */
 export class DirectorySyncer {
   readonly #fileSystem: FileSystem;

@@ -68,7 +68,8 @@ export class ExistingTarget implements Target {
     if (!this.#isEqual || this.#position !== this.#stats.size) throw this.#createConflictError();
     let stats: FileStats;
     try {
-      // The file's writer may have crashed before it was durable.
+      // Success promises that the content is durable, but the file's writer may have crashed before
+      // its fsync. So fsync the file and its directory, although nothing was written.
       if (canSync(this.#stats)) await this.#file.sync();
       await syncDirectory();
       stats = await fileSystem.stat(path, { followLinks: false });

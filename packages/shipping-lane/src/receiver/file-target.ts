@@ -54,7 +54,16 @@ export interface FileTargetOptions {
   readonly unlock: () => void;
 }
 
-/** Writes a transfer to a temporary file, and renames the file once it is complete and fsynced. */
+/**
+ * Writes a transfer to a temporary file, and renames the file once it is complete and fsynced.
+ *
+ * The sender may delete its copy once the transfer succeeds, so the file must then survive a power
+ * failure. Without the fsync before the rename, the final name could have incomplete content.
+ * Without the directory fsync after it, the name could vanish. `publish()` waits for both.
+ *
+ * After an interruption, the temporary file is kept as a partial file. The next attempt copies the
+ * matching chunks from it into a new file; see `BasisFile`.
+ */
 export class FileTarget implements Target {
   readonly #options: FileTargetOptions;
   #position = 0;
@@ -82,8 +91,9 @@ export class FileTarget implements Target {
       await file.write([data], this.#position);
       this.#position += data.length;
       this.#unsynced += data.length;
-      // This file now has data that the basis lacks. Keeping a longer but outdated basis instead
-      // would stop short attempts from making progress.
+      // This file now has data that the basis lacks. After an interruption, only the longer of the
+      // two would be kept. An outdated basis could win each time, and short attempts would never
+      // make progress, so remove it now.
       if (!isCopy) await basis?.remove();
       // Closing the unlinked basis frees its disk space.
       if (basis !== null && this.#position >= basis.size) await basis.close();
@@ -109,7 +119,10 @@ export class FileTarget implements Target {
     await directories.confirm([path], [dirName(path)], this).finally(unlock);
   }
 
-  /** Fsyncs and renames the file. `creator` must then confirm its directory entry. */
+  /**
+   * Fsyncs and renames the file. The rename is not durable until the caller has passed the path to
+   * `DirectorySyncer.confirm`, with the same `creator`, which identifies the transfer.
+   */
   async commit(creator: object): Promise<void> {
     const { file, fileSystem, directories, temporary, path, basis, partials, replace } =
       this.#options;
@@ -119,7 +132,8 @@ export class FileTarget implements Target {
     await this.#run("fsync", () => file.sync());
     await basis?.close();
     await basis?.remove();
-    // Another program may have created or changed the destination meanwhile.
+    // Another program may have created the destination, or restricted its mode, since the transfer
+    // began. The rename would overwrite that file or widen the mode, so check again.
     const stillAllowed =
       isEntry && replace ? allowed : await checkDestination(fileSystem, path, replace);
     if ((allowed & stillAllowed) !== allowed) {

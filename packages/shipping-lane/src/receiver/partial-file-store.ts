@@ -43,8 +43,9 @@ export class PartialFileStore {
   }
 
   /**
-   * The key includes the peer, because chunk digests would leak a partial file's content to other
-   * peers.
+   * Returns the key under which a transfer finds its partial file. To resume, the receiver sends
+   * the digests of that file's chunks, which would let another peer test guesses of the content.
+   * The key therefore includes the peer.
    */
   computeKey({ cluster, name, nodeId }: PeerIdentity, path: string): string {
     const text = JSON.stringify([cluster, name, nodeId, baseName(path)]);

@@ -154,7 +154,8 @@ export class Receiver {
     const { noProgressTimeoutMs, ...saveOptions } = options;
     const peer = this.#options.peer.name;
     const unwatch = onAbort(signal, () => this.#abort(signal.reason));
-    // A rejection closes the stream, and its reason must still be read.
+    // A peer that rejects the request sends its reason and closes the stream. Aborting on that
+    // close would hide the reason, so the handler is off until the offer has arrived.
     const { onClosed } = this.#frames;
     this.#frames.onClosed = null;
     try {
@@ -405,7 +406,8 @@ export class Receiver {
   async #publish(offer: Offer, target: Target, digest: Uint8Array): Promise<TransferResult> {
     const total = this.#protocol.verify(digest);
     this.#controller.signal.throwIfAborted();
-    // Ignore aborts from here on, because they would leave the outcome unknown.
+    // Publishing cannot be canceled. An abort would report a failure to the sender although the
+    // content may still appear, so ignore aborts and the timeout from here on.
     this.#isPublishing = true;
     this.#watchdog.stop();
     await target.publish();

@@ -16,7 +16,8 @@ export async function requestOffer(
   frames.tryWrite(encodeRequest(name));
   let frame = await frames.next();
   while (frame?.[0] === frameKinds.receipt) {
-    // The request is queued. The sender's congestion window counts only from the offer on.
+    // The peer sends receipts to keep a queued request from timing out. Its congestion window
+    // counts only from the offer on, so reporting these bytes would confirm more than was read.
     frames.bytesRead -= prefixBytes + frame.length;
     frame = await frames.next();
   }
