@@ -10,8 +10,9 @@ type Moment = Omit<BackupMoment, "revision"> & { readonly revision: number | nul
 type RecordedMoment = Moment & { readonly recordedAt: number };
 
 /**
- * Remembers by when each entry had been applied, because entries have no time of their own. A time
- * is never too early, so a restore to a time includes no later write.
+ * Raft entries have no time of their own, but a restore can select a time. This class therefore
+ * samples moments: the applied index, with the time of the sample. An entry gets the time of the
+ * first moment that includes it. That is never too early, so a restore includes no later write.
  */
 export class AppliedMoments {
   readonly #clock: Clock;
@@ -62,7 +63,10 @@ export class AppliedMoments {
     );
   }
 
-  /** Forgets the moments before `index`, so that the others stay precise. */
+  /**
+   * Forgets the moments before `index`. They would count towards `maxMoments`, and thinning would
+   * then make the times of the other entries less precise.
+   */
   dropBefore(index: number): void {
     const count = this.#moments.findIndex((one) => one.index >= index);
     if (count > 0) this.#moments.splice(0, count);

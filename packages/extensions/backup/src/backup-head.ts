@@ -17,6 +17,9 @@ export interface HistoryEnd {
  * The only mutable object of a destination. It names the current history, and is replaced
  * conditionally. It is not encrypted, because its writer has no private key, so it must hold no
  * user data.
+ *
+ * A history is the chain of snapshots and log objects that one cluster, its owner, has uploaded.
+ * `BackupUploader` explains how the head keeps other writers out of it.
  */
 export interface BackupHead extends Omit<HistoryEnd, "index"> {
   /** Counts the destination's histories from 1. */
@@ -92,7 +95,8 @@ export function createHead(
   old: BackupHead | null,
   own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key">,
 ): BackupHead {
-  // A history without objects is never restored, so it hands its own parent on.
+  // A history's end is recorded by its successor. If `old` has no objects, it is never restored,
+  // and replacing its head could lose the end of the history before it. Keep that end instead.
   const parent = old?.last === 0 ? old.parent : old && getEnd(old);
   return {
     writer: { nonce: 0, index: 0 },
@@ -131,10 +135,15 @@ export const createLink = (previous: number, random: number): Link => ({
 });
 
 /**
- * Returns the objects that belong to a history, without those whose writer failed to advance the
- * head. A writer names an object as its predecessor only after the head has named it, so that is
- * proof. An object whose successor is missing is kept too, unless a rival has the same predecessor,
- * even a rival that is missing itself.
+ * Returns the objects that belong to a history.
+ *
+ * A writer stores an object first, and then advances the head. If the second step fails, the object
+ * remains as an orphan, and the next upload becomes its rival: an object with the same predecessor.
+ * An orphan may come from a copy of the cluster with other entries, so a restore must not use it.
+ *
+ * An object belongs to the history if the head or a successor names it, because a writer names a
+ * predecessor only after the head has. An object whose successor is missing is kept too, unless it
+ * has a rival. That includes a deleted rival whose ID is still named; see `createLink`.
  * @param objects - All snapshots and log objects of the history, listed after the head was read.
  * @param last - The head's `last`; null if the head is missing.
  */
@@ -145,7 +154,8 @@ export function selectLinked<Item extends Link>(
   const successors = new Map<number, Item[]>();
   for (const one of objects)
     successors.set(one.previous, [...(successors.get(one.previous) ?? []), one]);
-  // The owner may have continued since the head was read.
+  // Objects that follow `last` are either orphans, or were added after the head was read. Leave
+  // them out, so that the result matches that head.
   const later = new Set(last === null ? [] : successors.get(last));
   for (const { id } of later) for (const next of successors.get(id) ?? []) later.add(next);
   const proven = new Set([last ?? 0, ...successors.keys()]);

@@ -29,7 +29,8 @@ import type { BackupDestination } from "./types.js";
 export const partBytes: number = 8 * 1024 * 1024;
 
 /**
- * The time of everything that was copied from a node. The replay takes it from the state machine.
+ * Stands in for the times of a snapshot and of entries that `streamHistory` has copied from a node,
+ * whose log records none. The replay then takes the time from the state machine.
  */
 export const unknownTime = 0;
 

@@ -46,7 +46,10 @@ type Barrier = Pick<BackupMoment, "index" | "time">;
 /** The next snapshot. Its parts are uploaded beside the log, so that a large one delays nothing. */
 type SnapshotState =
   | { readonly name: "none" | "lost" }
-  /** A retry reuses it, so that a broken destination does not cause a snapshot each time. */
+  /**
+   * The node has taken the snapshot, but not all parts are stored. A retry continues with it, so
+   * that a broken destination does not cause a new snapshot each time.
+   */
   | {
       readonly name: "taken";
       readonly index: number;
@@ -55,7 +58,24 @@ type SnapshotState =
     }
   | { readonly name: "uploaded"; readonly history: number; readonly parts: SnapshotParts };
 
-/** Writes to the destination during one term of this node's leadership. */
+/**
+ * Writes to the destination during one term of this node's leadership.
+ *
+ * A deposed leader, another cluster, or a cluster that runs on a copy of the data directories may
+ * write to the same destination. If their objects were mixed, a restore would build a state that
+ * never existed. The uploader prevents that in three steps:
+ *
+ * First, it reads the head, the one mutable object, which says where the backup ends. `judgeHead`
+ * checks that this cluster's log continues from there. If it does not, nothing is uploaded until an
+ * operator claims the destination, which starts a new history.
+ *
+ * Second, it replicates a random nonce that identifies this term, and writes it to the head; see
+ * `BackupNonces` in core. Each write of the head is conditional on its version, so the next write
+ * of any earlier uploader fails.
+ *
+ * Third, it stores each object under a new name, and then advances the head to it. An uploader that
+ * has been replaced can still store an object, but the head never names it; see `selectLinked`.
+ */
 export class BackupUploader {
   /** Makes it upload without the usual delay. */
   isClosing = false;
@@ -114,7 +134,9 @@ export class BackupUploader {
       } catch (error) {
         if (this.#signal.aborted) return;
         logger.warn({ error, step: name }, "Backup step failed; retrying");
-        // A request has been retried already. Anything else can fail once during an election.
+        // An entry in `failures` raises the alarm. A `DestinationError` counts at once, because its
+        // request gets no more retries. An election can cause any other error once, so that counts
+        // only when the task fails again.
         if (++failures > 1 || error instanceof DestinationError) this.failures.set(name, error);
       }
       const retryDelayMs = Math.min(stepMs * 3 ** failures, maxRetryDelayMs);
@@ -159,7 +181,9 @@ export class BackupUploader {
       key: fingerprintKey(this.#options.publicKey),
     };
     const hasNoHistory = head === null && (await isEmpty(this.#destination));
-    // Without the barrier, a deposed leader would take its successor's head for a foreign one.
+    // This node may have been deposed, and its successor may have written the head. The node would
+    // lack that nonce, and wrongly report a copied data directory. The read barrier makes it apply
+    // everything that was committed before it judges the head.
     await node.readIndex(this.#signal);
     const verdict = judgeHead(head, {
       ...own,
@@ -168,7 +192,9 @@ export class BackupUploader {
       nonceIndex: node.nonces.getLastIndex(head?.writer.nonce ?? 0),
       isEmpty: hasNoHistory,
     });
-    // A claim outlasts the renewals of the old owner, but gives way to another claim.
+    // The old owner keeps writing the head, so a claim may need several attempts. If another
+    // cluster claims the destination meanwhile, a retry must not displace that one too. A claim
+    // therefore overrides a refusal only for the history that it found first.
     if (claim !== null) claim.replaces ??= head?.history ?? 0;
     if (verdict.action === "refuse" && this.claim?.replaces !== (head?.history ?? 0)) {
       this.#state = { name: "refused", reason: verdict.reason, readAt: clock.now() };
@@ -179,7 +205,8 @@ export class BackupUploader {
       const first = createHead(head, { ...own, history: createId(random) });
       this.#snapshot = { name: "none" };
       if (claim !== null) claim.displaced = head;
-      // A lost head must not make the new history sort before the older ones.
+      // The new history's sequence number follows that of the head. If the head is lost, starting
+      // at 1 would sort it before the older histories, so continue from the newest stored one.
       const newest = head ?? (await listHistories(this.#destination)).at(-1);
       if (head !== null && head.last !== 0) await putHistory(this.#destination, head);
       await this.#acquire({ ...first, sequence: (newest?.sequence ?? 0) + 1 }, version);
@@ -188,7 +215,11 @@ export class BackupUploader {
     if (this.claim === claim) this.claim = null;
   }
 
-  /** Writes `head` with this term's nonce, which fences off every earlier writer. */
+  /**
+   * Writes `head` with this term's nonce. That changes its version, so the conditional write of
+   * every earlier uploader fails. The nonce is replicated first, because the next leader would
+   * refuse a head whose nonce it does not know.
+   */
   async #acquire(head: BackupHead, version: string | null): Promise<void> {
     const { nonces, clusterId } = this.#node;
     const nonce = this.#nonce;
@@ -196,9 +227,12 @@ export class BackupUploader {
       this.#node.proposeNonce({ nonce, headNonce, ownerId: headNonce && clusterId }, this.#signal);
     if (nonces.getLastIndex(nonce) === 0) await propose(head.writer.nonce);
     await this.#writeHead(head, version);
-    // Only now has the cluster uploaded, so a failure before this leaves it free to claim again.
+    // A cluster that is recorded as the owner refuses an empty destination, which may be an
+    // unmounted share. If it were recorded before the first head exists, a failed write would block
+    // the backup. A first upload therefore records the owner only now.
     if (nonces.ownerId === clusterId) return;
-    // No object is written until that is replicated, and a failure repeats this method.
+    // Leave the `owning` state until the owner is replicated, so that no object is written before
+    // then. If the proposal fails, the next step reads the head and repeats this method.
     const owning = this.#state;
     this.#state = { name: "unknown" };
     await propose(nonce);
@@ -208,7 +242,9 @@ export class BackupUploader {
   async #writeHead(next: BackupHead, expected: string | null): Promise<void> {
     const { nonces, report, dependencies } = this.#node;
     const writer = { nonce: this.#nonce, index: nonces.getLastIndex(this.#nonce) };
-    // A deposed leader applies the entries of its successor, which its nonce does not cover.
+    // A deposed leader goes on to apply its successor's entries, which lie beyond `writer.index`.
+    // `judgeHead` checks a log only up to that index, so a copy of the cluster that lacks them
+    // could continue the history. The head must therefore not include them.
     if (getEnd(next).index > writer.index) throw new Error("this node no longer leads");
     const head = { ...next, writer, writes: next.writes + 1 };
     try {
@@ -241,7 +277,11 @@ export class BackupUploader {
     return head.ageMs + Math.floor(this.#node.dependencies.clock.now() - writtenAt);
   }
 
-  /** Returns null without a quorum. The entries that this node has applied are uploaded anyway. */
+  /**
+   * Finds the index that the backup must reach to be complete as of now. This takes a read barrier,
+   * because a deposed leader does not know of newer writes. Returns null without a quorum. The
+   * applied entries are then uploaded anyway, but `completeAt` does not advance.
+   */
   async #passBarrier(): Promise<Barrier | null> {
     const time = this.#node.getClusterTime();
     const hasPeers = this.#node.status().configuration.voters.length > 1;
@@ -279,7 +319,9 @@ export class BackupUploader {
   async #addSnapshot(barrier: Barrier | null): Promise<void> {
     const { head } = this.#owning;
     const uploaded = this.#snapshot;
-    // A claim may have replaced the history, and a write that seemed to fail may have succeeded.
+    // Skip the snapshot in two cases. If a claim has started a new history, its parts are in the
+    // old one's folder. If the head already names it, an earlier write only seemed to fail, and the
+    // snapshot would be added twice.
     if (
       uploaded.name === "uploaded" &&
       uploaded.history === head.history &&
@@ -322,7 +364,8 @@ export class BackupUploader {
       const choice = chooseSnapshot(head, { ...node.status(), time, retentionMs, hasLostObjects });
       if (choice === "none" || !node.isApplying) return;
       node.expectMajorityState();
-      // An older snapshot would look like the newest state until the log has followed.
+      // If a history started with the node's existing snapshot, a restore would return that old
+      // state as the newest until the log had been uploaded too. "take" therefore takes a new one.
       const index = choice === "take" ? await node.takeSnapshot(this.#signal) : 0;
       this.#snapshot = {
         name: "taken",

@@ -23,6 +23,10 @@ const getVersion = (number: number, bytes: Uint8Array): string => `${number}-${c
 /**
  * Stores each object as a file, and the head as the file with the highest number in `head/`. Only a
  * write creates the directory.
+ *
+ * A file system cannot replace a file conditionally, and with a rename, two concurrent writers of
+ * the head would both succeed. A writer therefore hard-links its complete file to the next number.
+ * That fails if the name exists, so only one of them wins.
  */
 export class DirectoryDestination implements BackupDestination {
   readonly #root: string;
@@ -107,10 +111,12 @@ export class DirectoryDestination implements BackupDestination {
       await this.delete(temporary);
     }
     await fileSystem.syncDirectory(`${this.#root}/head`);
-    // A slow writer can link a number that has been removed, but then a higher one exists.
+    // Old heads are deleted, so a slow writer can link a number that others have already used and
+    // passed. A higher number then exists, and this write must count as a conflict.
     const names = await this.#readFolder("head");
     if (findHighest(names) !== number) return null;
-    // An old head must not become current again if the newest file is lost.
+    // If the newest file were lost, an old head would become current, and a restore would silently
+    // end early. Delete the old ones, so that the loss shows as a missing head.
     for (const old of names)
       if (Number.parseInt(old, 10) < number) await this.delete(`head/${old}`);
     return getVersion(number, bytes);
@@ -121,7 +127,10 @@ export class DirectoryDestination implements BackupDestination {
     return (await this.#stat(path)) ? this.#dependencies.fileSystem.readDirectory(path, page) : [];
   }
 
-  /** Comes first, because only `stat` can wait for a hung mount without blocking the node's log. */
+  /**
+   * An operation on a hung mount occupies a thread that the node's log may need. `stat` has the
+   * option `mayHang` to avoid that, but the directory operations do not, so they call this first.
+   */
   #stat(path: string): Promise<FileStats | null> {
     return this.#dependencies.fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null));
   }

@@ -77,12 +77,15 @@ export function limitOperations(
     async putHead(bytes, expected) {
       let version = await putHead(bytes, expected);
       if (version === null) {
-        // If a response was lost, the retry has conflicted with this very write.
+        // The write may have succeeded and lost its response, so that the retry conflicted with it.
+        // No two heads have the same bytes, so finding these bytes means success.
         const head = await getHead();
         if (head === null || Buffer.compare(head.bytes, bytes) !== 0) return null;
         version = head.version;
       }
-      // Both conditions are false now. A destination that ignores one stores the same bytes again.
+      // Some servers ignore the condition of a write, so two clusters could both own the head. Test
+      // that once, with two conditions that must fail: no head, and a wrong version. The test is
+      // harmless, because a server that accepts one only stores the same bytes again.
       for (const wrong of enforcesConditions ? [] : [null, '"0"'])
         if ((await putHead(bytes, wrong)) !== null)
           throw new DestinationError(

@@ -139,7 +139,8 @@ export class NodeBackup implements RunningBackup {
       const message = `The claim has no snapshot yet, and the backup ${this.#findProblem() ?? "is still uploading"}.`;
       throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
     } finally {
-      // A claim must not take effect long after its caller has given up.
+      // Withdraw the claim. The uploader would otherwise keep retrying it, and could displace
+      // another cluster long after the caller has seen a timeout.
       uploader.claim = null;
     }
   }
@@ -179,7 +180,8 @@ export class NodeBackup implements RunningBackup {
     dependencies.polls.setTimer(pollMs, () => this.#poll());
     this.#moments.recordApplied(this.#node);
     const { position, refusal } = this.#node.report;
-    // A cluster that may not upload keeps nothing, because a claim starts with a snapshot.
+    // The node keeps the log that has not been uploaded. If the cluster may not use the
+    // destination, that would only waste disk space, because a claim starts with a new snapshot.
     const uploadedIndex = refusal === null ? (position?.index ?? 0) : Infinity;
     this.#moments.dropBefore(Math.min(snapshotIndex, uploadedIndex));
     this.#node.retainLog(uploadedIndex);

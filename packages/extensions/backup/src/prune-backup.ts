@@ -28,7 +28,8 @@ export async function pruneBackup(
   const linked = [...snapshots, ...log];
   const base = snapshots.findLast((one) => canBeBase(one) && !hasRival(one, linked));
   if (base === undefined) return;
-  // Once its rival is gone, an object that the head never named would look like a linked one.
+  // An orphan, which the head never named, is recognized by its rival; see `selectLinked`. Once the
+  // rival is pruned, a restore could accept the orphan, so delete the orphans first.
   for (const one of orphans)
     await destination.delete(
       "bytes" in one ? objects.getSnapshotName(one) : objects.getLogName(one),

@@ -1,7 +1,12 @@
 import { selectLinked } from "./backup-head.js";
 import type { DataObject, LogObject, SnapshotObject, StoredObjects } from "./backup-objects.js";
 
-/** A history in which each unbroken run of log objects is merged into one. */
+/**
+ * A history in which each unbroken run of log objects is merged into one.
+ *
+ * An object is linked if it belongs to the history. `selectLinked` explains how that is decided,
+ * and what orphans and rivals are.
+ */
 interface Outline {
   /** The linked snapshots that have all of their parts, oldest first. */
   readonly snapshots: readonly SnapshotObject[];

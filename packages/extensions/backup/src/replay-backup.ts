@@ -225,7 +225,9 @@ function findBases(
   target: ReplayTarget,
   start: ReplayOptions["start"],
 ): SnapshotObject[] {
-  // After a clock has stepped back, a snapshot can be dated before writes that it contains.
+  // After a clock has stepped back, a snapshot can be dated before writes that it contains, and
+  // would restore writes from after the target. Use only snapshots that precede the first log
+  // object that is clearly later than the target.
   const firstLater = log.find(({ time }) => time > target.time + maxSkewMs)?.index ?? Infinity;
   const bases = snapshots.filter(
     ({ index, time, revision }) =>

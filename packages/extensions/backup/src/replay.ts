@@ -88,7 +88,9 @@ export class Replay {
     let next: TimedEntry | undefined;
     for (let at = 0; at < log.length && next === undefined; at++) {
       const entries = await readLog(at, this.#replica.index + 1).catch((error: unknown) =>
-        // Damage after the target is harmless. A failed request must not change the result.
+        // If the state has reached the target, a damaged next object does not fail the replay. A
+        // failed request does: the object may be intact and have more entries to apply, so the
+        // result would depend on the network.
         this.failure === undefined && this.#hasReached(target) ? null : Promise.reject(error),
       );
       if (entries === null) break;
@@ -186,7 +188,10 @@ export class Replay {
     this.startRevision = (this.moment as BackupMoment).revision;
   }
 
-  /** Empties the write buffer of a persistent machine. No node resumes from an empty checkpoint. */
+  /**
+   * Empties the write buffer of a persistent machine. The checkpoint that it passes is empty, so
+   * that no node can resume from these files.
+   */
   async #flush(): Promise<void> {
     await this.#machine?.persistence?.persist(new Uint8Array(0)).catch((cause: unknown) => {
       const message = `Cannot write to ${this.#dependencies.stateDirectory}: ${getErrorMessage(cause)}. Check its free space.`;
@@ -262,7 +267,8 @@ export class Replay {
         if (bytes === null) throw new Error("it is missing");
         return decode(bytes, names[at] as string);
       } catch (cause) {
-        // The state machine may wrap the error, or report it as a halt.
+        // Record a failed request separately. The state machine may wrap the error or report it as
+        // a halt, and an outage would then look like a damaged backup.
         if (cause instanceof DestinationError) this.failure = cause;
         throw new Error(`cannot read ${names[at]}, because ${getErrorMessage(cause)}`, { cause });
       }

@@ -49,17 +49,20 @@ export async function uploadParts(
   try {
     for (let at = 0; at < info.bytes; at += partBytes) {
       const bytes = await reader.expect(Math.min(partBytes, info.bytes - at));
-      // The file is open now, so a newer snapshot cannot remove it during the wait.
+      // Wait for a majority to confirm the state, so that a diverged one is not backed up. A newer
+      // snapshot could remove the file during that wait, so the first read opens it beforehand.
       isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
       const name = objects.getPartName(moment, at / partBytes);
       const checksum = crc32(bytes);
       if (stored.get(name) === checksum) continue;
-      // An upload that fails may still have replaced the part.
+      // An upload that fails may still have replaced the part. Forget the old checksum first, or a
+      // retry could skip a part that now has other bytes.
       stored.delete(name);
       await objects.destination.put(name, bytes);
       stored.set(name, checksum);
     }
-    // The stream reports a damaged snapshot at its end.
+    // The stream reports a damaged snapshot only at its end. Read past the last byte, so that such
+    // a snapshot fails here and is never added to the history.
     await reader.read(1);
   } finally {
     await reader.end();

@@ -24,7 +24,16 @@ export type Verdict =
   | { readonly action: "continue" | "create" }
   | { readonly action: "refuse"; readonly reason: string };
 
-/** Decides whether a cluster may write to a destination. */
+/**
+ * Decides whether a cluster may write to a destination.
+ *
+ * An empty destination may be an unmounted share, where a new history would land on the local disk.
+ * A cluster that has uploaded before therefore refuses it.
+ *
+ * A copied or rolled-back data directory has the right cluster ID, but may have other entries at
+ * the uploaded indexes. The cluster must therefore also have the term of the head's writer, which a
+ * random nonce identifies, up to the index that the head records.
+ */
 export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
   const refuse = (reason: string): Verdict => ({ action: "refuse", reason });
   if (head === null) {
@@ -106,7 +115,8 @@ export interface SnapshotFacts {
 export function chooseSnapshot(head: BackupHead, facts: SnapshotFacts): "take" | "reuse" | "none" {
   const last = head.snapshot;
   if (last === null || facts.hasLostObjects || hasGap(head, facts.compactedIndex)) return "take";
-  // A snapshot that a wrong clock has dated ahead must be replaced too.
+  // A snapshot that a wrong clock has dated ahead would not become old until that date. The
+  // absolute difference gets it replaced too.
   const isOld =
     Math.abs(facts.time - last.time) >= Math.min(maxSnapshotAgeMs, facts.retentionMs / 2);
   if (isOld && facts.appliedIndex > last.index) return "take";

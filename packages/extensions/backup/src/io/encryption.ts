@@ -36,7 +36,8 @@ export async function withEncryption(
 ): Promise<BackupDestination> {
   const encrypt = publicKey === undefined ? markPlain : await createEncrypt(publicKey);
   const decrypt = privateKey === undefined ? refuseEncrypted : await createDecrypt(privateKey);
-  // Otherwise the mismatch would show only in a restore, when the data exists nowhere else.
+  // Uploads use only the public key, so a wrong private key would show only in a restore, when the
+  // data exists nowhere else. Test the pair now.
   if (publicKey !== undefined && privateKey !== undefined)
     await decrypt(await encrypt(ageMagic, undefined), undefined).catch(() => {
       throw configurationError(["the backup's privateKey does not match its publicKey"]);

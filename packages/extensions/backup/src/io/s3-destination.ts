@@ -126,7 +126,8 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
     get: async (...request) => (await download(...request))?.bytes ?? null,
     getHead: (signal) => download("head", signal),
     async putHead(bytes, version, signal) {
-      // Some releases of MinIO ignore If-Match if the object does not exist.
+      // Some releases of MinIO ignore If-Match if the object does not exist. The write would then
+      // recreate a deleted head instead of failing, so check that the head exists.
       if (version !== null && (await download("head", signal)) === null) return null;
       const condition = version === null ? { IfNoneMatch: "*" } : { IfMatch: version };
       try {
