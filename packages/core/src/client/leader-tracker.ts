@@ -118,7 +118,7 @@ export class LeaderTracker {
     if (slow.isPinging) slow.silentMs += tickMs;
     if (now - slow.pingedAt >= quietMs || this.#isReplaced(slow)) void this.#ping(slow);
     // A poll returns early only after an election, and a silent follower causes none. Ping the
-    // other members instead, because `#isLost` needs a recent report of the leader.
+    // other members as well, because `#isLost` needs a recent report of the leader.
     const needsReport = slow.silentMs > 0 && slow.ledTerm === 0;
     for (const other of this.#members) {
       if (other === slow) continue;

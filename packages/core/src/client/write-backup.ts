@@ -78,7 +78,8 @@ export async function writeFile(
   path: string,
   { fileSystem, random }: WriterDependencies,
 ): Promise<void> {
-  // The rename would replace a device or a pipe. /dev/stdout may be a link to a regular file.
+  // The rename would replace a device or a pipe. /dev/stdout may be a link to a regular file. The
+  // path may be on an unresponsive mount, so `mayHang` keeps it from blocking the node's files.
   const existing = await fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null));
   if (existing?.isFile === false || /^\/dev\/std(in|out|err)$/.test(path))
     throw new Error("it is not a regular file");
@@ -91,6 +92,7 @@ export async function writeFile(
     for await (const chunk of chunks) {
       await file.write([chunk], position);
       position += chunk.length;
+      // Fsync periodically, or an fsync of a log on the same disk could wait for the whole backup.
       if (position - syncedTo < maxUnsyncedBytes) continue;
       await file.sync();
       syncedTo = position;

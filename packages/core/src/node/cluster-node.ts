@@ -198,8 +198,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   ): Promise<Uint8Array> {
     const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
-    // Copy the request. The caller may reuse its buffer after a timeout, when the state machine may
-    // still be reading it.
+    // Copy the request, because the caller may reuse its buffer. The state machine reads it later,
+    // possibly even after the call has timed out.
     const copy = copyBytes(request);
     const wasAccepted = this.#isAccepting;
     const retry = this.#createRetryContext(options);

@@ -12,8 +12,9 @@ import type { Forwarder } from "../rpc/forwarder.js";
  * handover, and the wait for pending calls. They share the handover's deadline. Never rejects.
  *
  * A leader that simply stopped would leave the cluster without one until an election, and its
- * pending calls with unknown outcomes. The other members may be closing too, however, so each wait
- * ends early once this node can no longer get a write committed.
+ * pending calls with unknown outcomes. The other members may be closing too, however, so the waits
+ * for `beforeClose` and for pending calls end early once this node can no longer get a write
+ * committed.
  */
 export async function drainNode(
   context: HandoverSettings & Settings<"beforeClose">,

@@ -72,8 +72,8 @@ export class StateRepairer {
       this.#isExhausted = false;
       const outvoting = this.#detector.listOutvoting();
       // A difference that returns after every repair comes from the code, as in a rolling deploy.
-      // Marking the state as damaged with no attempts left would take the node out of service for
-      // good. It keeps serving instead, with the alarm `stateDiverged`.
+      // Marking the state as damaged with no attempts left would take the node out of service until
+      // a restart. It keeps serving instead, with the alarm `stateDiverged`.
       this.#sources = this.#hasAttemptsLeft() ? outvoting : [];
       if (this.#sources.length === 0) integrity.scrub();
       else stateMachine.damage.report("it differs from that of a majority of the voters");

@@ -71,6 +71,8 @@ export class ClusterClock {
   /** Returns the estimate, or null if there has been none yet. It can decrease. */
   now(): number | null {
     const now = this.#update();
+    // If the estimate is the local wall clock, return its exact reading. The sum below can differ
+    // from it by a millisecond, because the wall clock is rounded.
     if (this.#offset === this.#wallOffset) return this.#wallTime;
     return this.#offset === null ? null : now + this.#offset;
   }
@@ -100,6 +102,9 @@ export class ClusterClock {
   measureSkew(): number | null {
     if (!this.isCurrent) return null;
     const skewMs = this.#wallOffset - (this.#offset as number);
+    // Delayed reports can make the estimate lag, which is no fault of the wall clock. Discount the
+    // delay of the fastest report. This is an approximation, and only the `clockSkew` alarm uses
+    // it.
     const delays = [...this.#readings.values()].map(({ maxDelayMs }) => maxDelayMs);
     const errorMs = delays.length === 0 ? 0 : Math.min(...delays);
     if (errorMs === Infinity) return null;
@@ -156,6 +161,9 @@ export class ClusterClock {
       this.#readings.clear();
       this.#isInterrupted = true;
     }
+    // A pause and a jump of the local clocks look alike, and a jump must not move the estimate.
+    // Count only the usual second between two updates. After a real pause, new reports add the
+    // rest.
     if (gapMs > maxGapMs && this.#offset !== null) this.#offset -= gapMs - maxGapMs / 2;
     // Date.now() has whole milliseconds, so the offset jitters by one.
     if (hasChanged || isInterrupted || stepMs > 1) {

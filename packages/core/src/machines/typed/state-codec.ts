@@ -61,7 +61,7 @@ export function cloneState<Value>(value: Value): Value {
   if (types.isMap(value)) return new Map(Array.from(value, cloneEntry)) as Value;
   if (types.isSet(value)) return new Set(Array.from(value, cloneState)) as Value;
   if (Array.isArray(value)) return value.map(cloneState) as Value;
-  // A command's input may contain these.
+  // The value may come from a command's input, which can contain dates and typed arrays.
   if (types.isDate(value) || ArrayBuffer.isView(value)) return structuredClone(value);
   const copy = Object.fromEntries(Object.entries(value).map(cloneEntry));
   return Object.setPrototypeOf(copy, Object.getPrototypeOf(value));

@@ -31,7 +31,8 @@ export async function loadCertificates(
   };
   if (config.dev) {
     const directory = typeof certificates === "string" ? certificates : undefined;
-    // The directory has another layout than the one that the node watches for renewals.
+    // Clear `certificates`, or the node would watch the directory for renewals. Development
+    // certificates have another layout than that watch expects.
     return {
       ...config,
       certificates: null,

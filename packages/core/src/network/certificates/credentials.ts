@@ -90,7 +90,10 @@ function findExpiryProblems(pem: string, clock: Clock): string[] {
   return state === "valid" || state === "expiring" ? [] : [message.replace(/\.$/, "")];
 }
 
-/** Far more than a CA rotation needs. The limit exists because `node.json` records them all. */
+/**
+ * Far more than a CA rotation needs. The data directory records the fingerprint of each CA, to
+ * detect a start with another cluster's certificates, and that file (`node.json`) has a size limit.
+ */
 const maxAuthorities = 256;
 
 /** Parses the certificates in a PEM string, ignoring any that are invalid. */

@@ -43,6 +43,7 @@ export function closeOnSignal(
     server: withMethods("an HTTP server", "close", "prependListener"),
   });
   const { server } = options;
+  // A store's node exposes core's node, which emits `node:stopped`, as `cluster`.
   const events = target.cluster?.events ?? target.events;
   const registration = {
     target: server ? { close: drainServer(server, () => target.close()) } : target,

@@ -64,7 +64,8 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
   for (const [variable, raw] of Object.entries(variables)) {
     const text = raw?.trim();
     if (!variable.startsWith(prefix) || !text) continue;
-    // The short form must combine with the other variables of its group.
+    // `OCTOPII_BACKUP` is short for `OCTOPII_BACKUP_DESTINATION`. Expand it, so that it sets one
+    // field of `backup` instead of replacing those that other variables have set.
     const path = variable.slice(prefix.length).replace(/^BACKUP$/, "BACKUP_DESTINATION");
     const group = [...known.keys()].find((one) => isGroup(one) && path.startsWith(`${one}_`));
     const field = group === undefined ? "" : toCamelCase(path.slice(group.length + 1));

@@ -137,7 +137,8 @@ export class NodeBackups {
 
   /**
    * Opens a snapshot of everything that has been applied. A new one is only temporary: as the
-   * node's own, it would compact the log, from which an operator may need to undo a mistake.
+   * node's own, it would compact the log, from which an operator may need to undo a mistake. The
+   * snapshot storage keeps temporary ones apart, under the group ID `copyGroup`.
    */
   async #open(running: BackupParts, time: number, signal?: AbortSignal): Promise<EncodedBackup> {
     const context = this.#context;
@@ -175,12 +176,15 @@ export class NodeBackups {
 
   /** Resolves when the node has applied every write that was acknowledged before the call. */
   #catchUp(signal: AbortSignal | undefined, isRemote: boolean): Promise<void> {
-    // Fail quickly without a leader, so that the client tries another member.
+    // A remote client can try another member, so its call fails quickly: it is not retried, and
+    // `readIndexForClient` does not wait for a leader. A local call is retried as idempotent.
     const limits = isRemote
       ? { timeoutMs: 2 * this.#context.config.electionTimeoutMs, retry: false }
       : {};
     return this.#deps.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
       const { group } = this.#deps.expectReady();
+      // A read index shows only that this node has applied enough entries. Also refuse the backup
+      // if its log is known to contradict the leader's, or its state that of the majority.
       group.expectConsistentLog();
       group.expectMajorityState();
       await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));

@@ -197,7 +197,7 @@ async function measureDirectory(fileSystem: FileSystem, root: string): Promise<n
         if (isFile) bytes += size;
         else if (depth < maxDepth) bytes += await measure(path, depth + 1);
       } catch {
-        // Also a socket, which is neither a file nor a directory.
+        // Skip an entry that cannot be measured, such as a socket or a file that was just removed.
       }
     }
     return bytes;

@@ -83,7 +83,7 @@ export async function purgeLog(
     async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
     "a member that is catching up or a backup is reading it. Retry when that has finished",
   );
-  // Another log decides by itself when the entries that were dropped leave its files.
+  // `walrus` is null with a custom write-ahead log, which decides itself when to rewrite its files.
   if (walrus === null) return index;
   const { lastSegment } = walrus.status();
   await walrus.sync();

@@ -92,7 +92,7 @@ export class HealthMonitor {
 
   #find(view: ReadTransaction): readonly Problem[] {
     const { id } = this.#parts.machine.head;
-    // An idle store reads no rows.
+    // Reuse the last findings until another entry is applied, so that an idle store reads no rows.
     if (id !== this.#entryId)
       this.#replicated = [...this.#findJobProblems(view), ...findSchemaProblems(view)];
     this.#entryId = id;

@@ -66,6 +66,8 @@ export class MigrationRun {
       throw new Error(
         `${maxInterruptions} leaders in a row stopped in this step, so it may end or block the process. It runs again when the text of the migration function changes.`,
       );
+    // If an earlier leader stopped during this step, the step may have crashed or blocked it.
+    // `guard` turns an endless loop or a `process.exit()` into an error, but is slow.
     const isSuspect = this.#interruptions > 0;
     const run = () => tx.attempt(() => save(this.#runChecked(tx, cursor)));
     // If the step throws, `tx` still commits, with only this first `endAttempt`. An exception is
@@ -83,6 +85,8 @@ export class MigrationRun {
     updateCatalog(tx, (catalog) => removeUndeclared(catalog, schema));
     const next = this.#run(tx, cursor);
     const progress = getProgress(tx).get("");
+    // Look ahead at the earliest points where the migration can be stuck: after its first step,
+    // before any has committed, and when a step first repeats the rows of the previous one.
     if (progress?.steps === 1 || progress?.repeats === 2) this.#lookAhead(tx, next);
     return next;
   }
@@ -91,6 +95,7 @@ export class MigrationRun {
     // Hash it first, because the step may modify its cursor and return it.
     const previousHash = hashCursor(previous);
     const subject = `Migration ${this.version}`;
+    // The table schemas describe only the newest version, so only its writes are validated.
     const isLast = this.version === this.#definition.version;
     const keys: string[] = [];
     const cursor = tx.observe(

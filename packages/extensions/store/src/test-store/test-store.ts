@@ -138,7 +138,8 @@ export async function testStore<D extends StoreDefinition>(
   );
   await node.start();
   await time.runUntil(() => node.isExecuting);
-  // An earlier poll would wait for a timer to retry. `close()` aborts running jobs at once.
+  // Start the worker only now. An earlier poll would fail, and its retry would wait for a timer
+  // while the time stands still. `close()` aborts running jobs at once.
   node.jobs.startWorker(tracked, { closeTimeoutMs: 0 });
   const closeNode = node.close;
   const close = async (): Promise<void> => {

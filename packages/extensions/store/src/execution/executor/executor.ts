@@ -37,8 +37,8 @@ const targetEntryBytes = 256 * 1024;
 const largeRowBytes = 4 * 1024;
 /**
  * Large rows take less time per byte, so they may fill an entry up to this size. The change history
- * stores an entry's changes in one row, which then stays below the 1 MiB up to which the memory
- * engine reuses memory.
+ * stores an entry's changes to a table in one row, which then stays below the 1 MiB up to which the
+ * memory engine reuses memory.
  */
 const largeEntryBytes = 896 * 1024;
 /** How long transactions run in a turn that finds no backlog. */
@@ -104,8 +104,8 @@ interface PendingEntry extends StoreEntry {
  *
  * For the same reason, a transaction's result or error is held back until its entry is applied. A
  * discarded entry had no effect, so its transactions run again. If a proposal fails or a snapshot
- * replaces the state, the entry may or may not have been applied. Its transactions then reject, and
- * only their caller can retry them.
+ * replaces the state, the transactions reject instead, and only their caller can retry them. Their
+ * outcome is `unknown`, unless the proposal's error shows that it had no effect.
  *
  * Transactions wait in the lanes of a `FairQueue`, which share the leader's time equally.
  */

@@ -116,8 +116,8 @@ export class Handlers {
    *
    * The time limit has two stages. After `maxGuardedMs`, the handler's next access to a table
    * throws. After twice that time, the watchdog, a thread of `node:vm`, terminates it at any
-   * statement. Starting that thread is slow, so a node uses the guard only to retry work during
-   * which another node stopped responding.
+   * statement. Starting that thread is slow, so a call's first attempt is not guarded. The guard is
+   * mainly for retries of work during which another node stopped responding.
    */
   guard<T>(work: () => T): T {
     const wasGuarding = this.#isGuarding;

@@ -91,7 +91,10 @@ export class StoreClock {
   /** Updates `#time`. Returns its target, the cluster time plus the offset, or null if unknown. */
   #update(): number | null {
     const { head, rows } = this.#machine;
+    // The head's ID is empty until the first entry is applied, so no offset is stored yet.
     const readOffset = () => (head.id === "" ? 0 : this.#machine.timeOffsetMs);
+    // While the rows are damaged, `readIfIntact` returns undefined. Keep the cached offset then.
+    // `#head` is not updated either, so the next call repeats the read.
     const offsetMs = head === this.#head ? undefined : rows.readIfIntact(readOffset);
     if (offsetMs !== undefined) {
       if (offsetMs !== this.#offsetMs) this.#time = 0;

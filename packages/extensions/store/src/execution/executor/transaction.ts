@@ -20,9 +20,15 @@ import type { Overlay, RowSource } from "./overlay.js";
 
 /** A consistent view of all tables. It and its tables are valid only until the work returns. */
 export interface ReadTransaction extends RowAccess {
-  /** The log time, in milliseconds. It never decreases. */
+  /**
+   * The log time, in milliseconds, which log entries and stored deadlines use. It follows the
+   * clocks of the voters, but never decreases. See `StoreClock`.
+   */
   readonly now: number;
-  /** The log time minus the store time, which handlers see. It is 0 until the time is reset. */
+  /**
+   * Handlers see the store time, which is `now` minus this offset. The offset is 0 until an
+   * operator sets the store time back, after wrong clocks have moved it ahead.
+   */
   readonly timeOffsetMs: number;
   readonly revision: number;
   /** The span of the running command, if it has one. The jobs that it enqueues continue it. */
@@ -57,8 +63,9 @@ export interface Transaction extends ReadTransaction {
    */
   exemptBytes: number;
   /**
-   * The totals of the records with which `runBatch` detects retries. The executor copies them to
-   * the log entry only if the transaction also writes a row.
+   * The total size of the records with which `runBatch` detects retries, and the time before which
+   * they may have been deleted. The executor copies both to the log entry only if the transaction
+   * also writes a row.
    */
   requests: RequestSummary;
   /**
@@ -91,8 +98,9 @@ export interface Transaction extends ReadTransaction {
 }
 
 /**
- * The prefix of the lanes for commands with the option `reserved`. While the store is full, they
- * have an extra allowance for slight growth, so that other commands cannot make keep-alives fail.
+ * The name prefix of the executor's queues (lanes) for commands with the option `reserved`, such as
+ * the keep-alives of a lock's lease. A full store tolerates a little more growth. Other commands
+ * could use that up and make the keep-alives fail, so these lanes get a second allowance.
  */
 export const reservedLane = "reserved/";
 
@@ -110,7 +118,10 @@ export interface Submitter {
   submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T>;
 }
 
-/** Reads rows until it is closed. */
+/**
+ * Reads rows until it is closed. Its tables use the public fields to enforce a handler's limits and
+ * to track what it has read. `RowAccess` describes each field.
+ */
 export class ReadView implements ReadTransaction {
   readonly now: number;
   revision: number;
@@ -167,6 +178,7 @@ export class ReadView implements ReadTransaction {
       outer?.(key);
     };
     this.#reader = {
+      // `borrow` lets the engine return its own memory instead of a copy.
       get(key, borrow) {
         onAccess(key);
         return reader.get(key, borrow);

@@ -62,7 +62,7 @@ export class LiveGroup {
     for (const [index, query] of queries.entries()) {
       const listener = {
         onStale: () => this.#markStale(member),
-        // A member uses none of the budget until its first outcome.
+        // `bytes` is 0 until a member's first outcome, which is new to it even if `isSame` is set.
         onRun: (outcome: Outcome, isSame: boolean) =>
           this.#record(member, outcome, isSame && member.bytes > 0),
       };

@@ -301,7 +301,8 @@ export class LiveQueryRunner {
       this.#track(this.#ended.pop() as SharedQuery, null, Infinity);
     if (this.#due.size > 0) this.#runStale(isOver);
     const now = clock.now();
-    // Carry the owed rest over to the next turn, because every write can cause a short turn.
+    // Rest for as long as the queries ran. Every write can cause a turn that is too short for a
+    // rest of its own, so add up the rests across turns.
     this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
     const restMs = this.#restedAt - now;
     this.#isScheduled = restMs >= maxBusyMs || this.#due.size + this.#ended.length > 0;

@@ -171,7 +171,8 @@ export class TimerRunner {
     for (const timer of readTimers(view, { prefix: [queue], lt: [queue, now + 1], limit })) {
       if (running.has(timer.id)) continue;
       const needsClaim = this.#needsClaim(timer);
-      // A timer without a claim would overtake the earlier ones that wait for theirs.
+      // A timer that needs a claim fires only after that has committed. A later timer without one
+      // would overtake it, so stop there while claims are pending.
       if (running.size >= limit || (state.claims > 0 && !needsClaim)) break;
       if (needsClaim) state.claims++;
       running.add(timer.id);

@@ -68,7 +68,10 @@ export function importRows(
 /** Whether this store could issue a revision or a topic offset that `source` has issued. */
 function mayRepeatIds(tx: Transaction, source: NonNullable<ImportBatch["source"]>): boolean {
   const { revision, clusterId = getClusterId(tx) } = source;
-  // Topic offsets start at the recovery revision, however many writes this store has had.
+  // The recovery revision is the one to which the last restore, recovery or import has skipped. A
+  // topic numbers its messages (their offsets) from there, however high the store's revision is. It
+  // could thus repeat another cluster's offsets until this store has skipped past that cluster's
+  // revision.
   if (clusterId !== getClusterId(tx)) return getRecoveryRevision(tx) <= revision;
   return tx.revision <= revision;
 }

@@ -127,10 +127,10 @@ const maxRetryMarginMs = 250;
  * Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. This
  * is the only retry loop of a store call, because only the origin knows all earlier attempts.
  *
- * An attempt without a response may have run. The leader recognizes a retry by the batch's ID and
- * time (see `runBatch`), so from then on the batch is repeated unchanged, and an error has the
- * outcome `unknown`. Calls move to a new batch only if they are known to have had no effect: every
- * attempt failed, or a response shows that they did not run.
+ * The commands of an attempt without a response may have run. The leader recognizes a retry by the
+ * batch's ID and time (see `runBatch`), so from then on the batch is repeated unchanged, and an
+ * error has the outcome `unknown`. Commands move to a new batch only if they are known to have had
+ * no effect: every attempt failed, or a response shows that they did not run.
  *
  * A slow batch is also sent again while its first attempt is pending, which is called a hedge. A
  * hedge, or a retry after a lost attempt, is marked `isSuspect`, because one of its calls may have

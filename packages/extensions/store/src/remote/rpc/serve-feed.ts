@@ -82,8 +82,8 @@ export function serveFeed(
   ): AsyncGenerator<FeedCommand> {
     for await (const request of requests) {
       checkStoreName(request.store, name);
-      // Without the `admin` role, a watch may read only the changes within `resumeWindowMs`. A flag
-      // that is already set stays set, because a member may be forwarding a client's request.
+      // A peer without the permission `edit` may watch only the changes within `resumeWindowMs`. A
+      // flag that is already set stays set, because a member may be forwarding a client's request.
       const isRecentOnly = request.type === "open" && !mayEdit(cluster, peer);
       yield isRecentOnly ? { ...request, isRecentOnly } : request;
     }
