@@ -173,7 +173,10 @@ export interface Recover extends Envelope {
 export interface RecoverResponse extends Envelope {
   readonly type: "RecoverResponse";
   readonly recoveryId: number;
-  /** The barrier entry, once it is committed and the follower has stored it. Otherwise 0. */
+  /**
+   * The barrier entry, which the leader appended for this recovery to prove that it still leads. It
+   * is 0 until the other voters have committed that entry and the follower has stored it.
+   */
   readonly index: Index;
 }
 

@@ -49,9 +49,9 @@ export interface HardState {
   /** The candidate that this node voted for in `currentTerm`; 0 for none. */
   readonly votedFor: NodeId;
   /**
-   * The last known commit index. It may lag, because a change of it alone causes no fsync. Storage
-   * must still persist it like the other fields: it records that a membership change is committed,
-   * and a restart without that record would return to the previous configuration.
+   * The last known commit index. It may lag, because it normally waits for the next write. Storage
+   * must still persist it like the other fields. A node syncs it before applying a membership
+   * change, or a restart could revert to a configuration whose members have been shut down.
    */
   readonly commitIndex: Index;
   /**

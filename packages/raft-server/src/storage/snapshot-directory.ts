@@ -228,8 +228,8 @@ export class SnapshotDirectory {
   }
 
   /**
-   * Deletes a file without an fsync. If it reappears after a crash, it is still superseded or
-   * temporary, and is deleted again.
+   * Deletes a file without an fsync. A crash may bring it back, but cannot expose a partial
+   * snapshot: a file keeps its temporary name until its contents are durable.
    */
   async #deleteFile(path: string, group: GroupId): Promise<void> {
     try {

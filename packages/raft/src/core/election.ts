@@ -63,6 +63,7 @@ function findCampaignObstacle(raft: RaftState, kind: CampaignKind): CampaignObst
   if (raft.role === "leader") return "leader";
   if (!raft.isVoter) return "notVoter";
   if (raft.log.restoringIndex !== 0) return "restoring";
+  // A node whose storage or state machine hangs could complete no proposal as the leader.
   if (stalledPart(raft) !== null) return "stalled";
   // The leader's lease relies on this node not voting, even for itself. Only a transfer overrides
   // that.
@@ -209,7 +210,7 @@ export function carryLease(raft: RaftState): void {
     raft.carriedLeaseTicks = leaseTicksRemaining(raft);
 }
 
-/** The commit position included in every vote request and response. */
+/** The commit position included in every vote request and response; see `learnCommit`. */
 function knownCommit({ log }: RaftState): { commitIndex: Index; commitTerm: Term } {
   return { commitIndex: log.committedIndex, commitTerm: log.termAt(log.committedIndex) };
 }
@@ -249,6 +250,9 @@ function isCandidateUpToDate(
   raft: RaftState,
   { lastLogIndex, lastLogTerm, commitIndex }: RequestVote | PreVote,
 ): boolean {
+  // A node that lost data, or joined with empty storage under a former voter's ID, may lack entries
+  // that its ID acknowledged, and could elect a leader without them. The first abstains until it is
+  // repaired, and the second until its own or the candidate's commit index covers its addition.
   return !mustAbstain(raft, commitIndex) && raft.log.isUpToDate(lastLogIndex, lastLogTerm);
 }
 

@@ -271,8 +271,8 @@ export class Driver<Result> {
     try {
       if (this.#deferredApply !== null) this.#startDeferredApply(this.#deferredApply);
       if (!this.#stopped) this.#step(this.#callbacks.takeInput());
-      // Lazy writes and synchronous state machines complete immediately, so continue in the same
-      // turn.
+      // Writes that need no fsync and synchronous state machines complete immediately, so continue
+      // in the same turn.
       const { clock } = this.#dependencies;
       const yieldAt = this.#needsStep ? clock.now() + maxHoldMs : 0;
       for (let again = 0; again < maxStepsPerTurn && this.#needsStep && !this.#stopped; again++) {

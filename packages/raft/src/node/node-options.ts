@@ -23,10 +23,14 @@ export interface RaftNodeOptions extends RaftOptions {
    */
   readonly maxQueuedProposals?: number;
   /**
-   * Take a snapshot after applying this many entries. Default 100,000; 0 disables it. After a
-   * snapshot of 64 MiB or more, this and `snapshotBytes` also wait for a fifth of its size in
-   * entries. To take their snapshots at different times, voters with higher IDs use up to twice
-   * this number, and as little as half of `snapshotBytes`.
+   * Take a snapshot after applying this many entries. Default 100,000; 0 disables it.
+   *
+   * With fixed thresholds, the cost of snapshots per write would grow with the state. After a
+   * snapshot of 64 MiB or more, this threshold and `snapshotBytes` therefore apply only once the
+   * log has grown by a fifth of that snapshot's size.
+   *
+   * To take their snapshots at different times, voters with higher IDs use up to twice this number.
+   * `snapshotBytes` limits the disk usage, so they lower that instead, by up to half.
    */
   readonly snapshotThreshold?: number;
   /** Take a snapshot after applying this many bytes of entries. Default 256 MiB; 0 disables it. */
@@ -45,8 +49,8 @@ export interface RaftNodeOptions extends RaftOptions {
   readonly maxApplyMs?: number;
   /**
    * How many entries before a snapshot to keep for slightly lagging followers. Default 10,000.
-   * Fewer are kept if they are large: none before an earlier snapshot since which `snapshotBytes`
-   * were applied.
+   * Fewer are kept if they are large: once the log has grown by `snapshotBytes` since an earlier
+   * snapshot, this option no longer keeps the entries up to that snapshot.
    */
   readonly trailingEntries?: number;
   /**

@@ -39,7 +39,7 @@ export interface BulkMember {
   readonly address: string;
   /** The connection that has passed the handshake, and carries all other traffic. */
   readonly shared: Connection;
-  /** The incarnation in that handshake. */
+  /** The incarnation in that handshake: a random number that the peer chooses at each start. */
   readonly incarnation: number;
   /** Pings on the shared connection. */
   readonly ping: Ping;

@@ -226,8 +226,9 @@ export class Peers {
   }
 
   /**
-   * Redials disconnected members at intervals. A link otherwise dials only to send a message, and
-   * followers send each other none, so they would keep reporting an outage that has ended.
+   * Redials disconnected members at intervals. After a failed dial, a link waits for the next
+   * message before it dials again. Followers send each other none, so they would keep reporting an
+   * outage that has ended.
    */
   #scheduleRedial(): void {
     if (this.#isClosed) return;

@@ -53,8 +53,9 @@ export interface ReadOptions extends WaitOptions {
 /** Options of a membership change. */
 export interface ChangeOptions extends WaitOptions {
   /**
-   * Propose the change even if no quorum of the resulting voters is active and storing entries. The
-   * call then resolves once the change is in effect on this node. Default false.
+   * Propose the change even if no quorum of the resulting voters is active and storing entries. A
+   * call normally waits until such a quorum has persisted the commit of the change. That may now
+   * never happen, so it resolves once the change is in effect on this node. Default false.
    */
   readonly force?: boolean;
   /**
