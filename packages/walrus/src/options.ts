@@ -41,7 +41,8 @@ export interface WalrusOptions {
    * rejected. At most 2 GiB. Default: the larger of 128 MiB + 64 KiB and `maxRecordBytes` + 64 MiB.
    *
    * This also limits the size of a batch and, separately, the bytes waiting for space in a full
-   * log. Rewrites use additional memory: about 2 MiB, or 1 MiB plus one entry if that is more.
+   * log. To free an old segment, the log rewrites its remaining entries to the newest one. That
+   * uses additional memory: about 2 MiB, or 1 MiB plus one entry if that is more.
    */
   readonly maxQueuedBytes?: number | undefined;
   /**

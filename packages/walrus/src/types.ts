@@ -51,7 +51,7 @@ export interface AppendOptions {
   readonly sync?: boolean | undefined;
   /**
    * Aborts a wait for space in a full log: nothing is appended, and the call rejects with the
-   * signal's reason. A call that was already admitted is still written.
+   * signal's reason. A call that is already queued for writing is still written.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -116,8 +116,8 @@ export interface Cursor {
   checkpoint(index: number): Promise<void>;
   /**
    * Sets the position and stores it durably.
-   * @param index - clamped to the acknowledged entries. To seek past pending appends, await them
-   *   first.
+   * @param index - clamped to the bounds of the entries that have been written. To seek past
+   *   pending appends, await them first.
    */
   seek(index: number): Promise<void>;
 }
@@ -149,7 +149,7 @@ export interface WalrusStatus {
   readonly bytes: number;
   /** The approximate size of the live entries. */
   readonly liveBytes: number;
-  /** The bytes admitted but not yet written. */
+  /** The bytes that are queued for writing. */
   readonly queuedBytes: number;
   /** The bytes of appends that wait for space because the log is at `maxDiskBytes`. */
   readonly waitingBytes: number;
@@ -187,10 +187,11 @@ export interface WalrusStatus {
  * Promises resolve in call order. Calls may be concurrent: all calls made during a write share the
  * next one (group commit). Reads see acknowledged data.
  *
- * A call that is rejected before admission has the outcome `failed` and changes nothing. When a
- * write or fsync fails, its calls reject with `OCTOPII_WALRUS_IO_FAILED` and the outcome `unknown`.
- * Calls queued behind it have the outcome `failed`. All later calls reject with
- * `OCTOPII_WALRUS_POISONED` until the log is reopened.
+ * A call is admitted when it gets its indexes and is queued for writing. If it is rejected before
+ * that, it changes nothing, and the `outcome` of its error is `failed`. When a write or fsync
+ * fails, its calls reject with `OCTOPII_WALRUS_IO_FAILED` and the outcome `unknown`. Calls queued
+ * behind it have the outcome `failed`. All later calls reject with `OCTOPII_WALRUS_POISONED` until
+ * the log is reopened.
  *
  * At `maxDiskBytes`, an append waits for space that is being reclaimed. With `whenFull: "wait"` it
  * also waits for future truncations. It gets its index only once there is space, so truncations
@@ -250,7 +251,8 @@ export interface Walrus extends WriteAheadLog {
   get(topic: string, index: number): Promise<WalrusEntry | null>;
   /**
    * Reads entries starting at `from`, oldest first, and verifies their checksums. Returns at least
-   * one entry if any exists.
+   * one entry if any exists. If `repairWalrus()` may have lost entries of the topic, a read from
+   * that point or before it reports data loss until a repair with `acceptLoss`.
    * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if `from` is below the topic's first,
    *   `OCTOPII_WALRUS_CORRUPT`, `_DATA_LOSS`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
    */

@@ -135,6 +135,8 @@ export class WalrusLog implements Walrus {
       context.active,
     );
     const own = { admission: this.#admission, budget: this.#budget, wakeWriter };
+    // A rewrite adds bytes before it frees any. If appends push an evicting log far over its limit
+    // meanwhile, the rewrite stops, so that the reclaimer can evict instead.
     const isStopping = (): boolean =>
       this.#closing !== null || this.#writer.failure !== null || this.#budget.isFarOverLimit;
     this.#cursors = new CursorRegistry({ reader: this.#reader, checkOpen, ...own, ...context });
@@ -232,6 +234,8 @@ export class WalrusLog implements Walrus {
     checkArgument("get()", "topic", topic, aString);
     this.#checkOpen();
     checkIndex(index);
+    // An entry that a repair has lost must not look truncated or never written. Reads that the loss
+    // may affect therefore fail until an operator accepts it; see `repairWalrus`.
     checkNoLoss(this.#context.loss, topic, index);
     const known = this.#context.state.topic(topic);
     if (known === undefined || index < known.first) return null;
@@ -257,6 +261,7 @@ export class WalrusLog implements Walrus {
     checkOptions("readReverse()", options, readRules);
     this.#checkOpen();
     checkIndex(from);
+    // A reverse read moves towards the first entry, so a loss below `from` affects it too.
     checkNoLoss(this.#context.loss, topic, this.bounds(topic).first);
     return this.#reader.readReverse(topic, from, options);
   }

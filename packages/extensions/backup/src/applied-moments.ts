@@ -12,7 +12,8 @@ type RecordedMoment = Moment & { readonly recordedAt: number };
 /**
  * Raft entries have no time of their own, but a restore can select a time. This class therefore
  * samples moments: the applied index, with the time of the sample. An entry gets the time of the
- * first moment that includes it. That is never too early, so a restore includes no later write.
+ * first moment that includes it. Unless the cluster's clock is wrong, that is never too early, so a
+ * restore includes no later write.
  */
 export class AppliedMoments {
   readonly #clock: Clock;

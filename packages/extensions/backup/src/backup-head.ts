@@ -1,7 +1,11 @@
 import { crc32 } from "node:zlib";
 import type { Random } from "@octopii/interfaces";
 
-/** Where a history ends. */
+/**
+ * Where a history ends. A history is the chain of snapshots and log objects that one cluster, its
+ * owner, has uploaded. When an operator claims the destination for a cluster that cannot continue
+ * that chain, a new history replaces it as the current one.
+ */
 export interface HistoryEnd {
   /** The history's ID, which is also the name of its folder. */
   readonly history: number;
@@ -18,8 +22,8 @@ export interface HistoryEnd {
  * conditionally. It is not encrypted, because its writer has no private key, so it must hold no
  * user data.
  *
- * A history is the chain of snapshots and log objects that one cluster, its owner, has uploaded.
- * `BackupUploader` explains how the head keeps other writers out of it.
+ * Its writer is the leader of the cluster that owns the history. `BackupUploader` explains how the
+ * head keeps other writers out.
  */
 export interface BackupHead extends Omit<HistoryEnd, "index"> {
   /** Counts the destination's histories from 1. */
@@ -44,11 +48,16 @@ export interface BackupHead extends Omit<HistoryEnd, "index"> {
     readonly logBytes: number;
   } | null;
   /**
-   * Identifies the writer's log: the nonce of its term, and an index in that term which no object
-   * exceeds. Only a cluster with that nonce and that entry continues the history.
+   * Identifies the writer's log. Two copies of a cluster can reach the same term and index with
+   * different entries, so each leader replicates a random nonce before it uploads. `index` is an
+   * entry of that leader's term which no object exceeds. Only a cluster with that nonce and that
+   * entry continues the history.
    */
   readonly writer: { readonly nonce: number; readonly index: number };
-  /** For how long the history's owners have been running, by their monotonic clocks. */
+  /**
+   * For how long the history's writers have been running in total, by their monotonic clocks.
+   * Pruning checks this age too, so that a wrong wall clock cannot expire objects early.
+   */
   readonly ageMs: number;
   /** Grows with each write, so that no two heads have the same bytes and so the same ETag. */
   readonly writes: number;
@@ -142,8 +151,9 @@ export const createLink = (previous: number, random: number): Link => ({
  * An orphan may come from a copy of the cluster with other entries, so a restore must not use it.
  *
  * An object belongs to the history if the head or a successor names it, because a writer names a
- * predecessor only after the head has. An object whose successor is missing is kept too, unless it
- * has a rival. That includes a deleted rival whose ID is still named; see `createLink`.
+ * predecessor only after the head has. If the head or a successor is lost, that proof is lost too.
+ * To keep the entries before the loss restorable, an object without proof is also accepted, unless
+ * it has a rival. That includes a deleted rival whose ID is still named; see `createLink`.
  * @param objects - All snapshots and log objects of the history, listed after the head was read.
  * @param last - The head's `last`; null if the head is missing.
  */

@@ -49,8 +49,9 @@ export async function uploadParts(
   try {
     for (let at = 0; at < info.bytes; at += partBytes) {
       const bytes = await reader.expect(Math.min(partBytes, info.bytes - at));
-      // Wait for a majority to confirm the state, so that a diverged one is not backed up. A newer
-      // snapshot could remove the file during that wait, so the first read opens it beforehand.
+      // Wait for a majority to confirm the state. This throws if the state has diverged. After a
+      // timeout, the snapshot is uploaded as unconfirmed, and pruning keeps the older ones. A newer
+      // snapshot could remove the file during the wait, so the first read opens it beforehand.
       isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
       const name = objects.getPartName(moment, at / partBytes);
       const checksum = crc32(bytes);

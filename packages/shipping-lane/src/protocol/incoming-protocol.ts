@@ -36,7 +36,7 @@ export interface Span {
 export type SenderFrame =
   /** The next chunk, with a valid checksum. `data` is a view of the frame. */
   | { readonly type: "chunk"; readonly data: Uint8Array }
-  /** The next chunk must be copied from the basis file. */
+  /** The next chunk must be copied from the basis: the partial file of an earlier attempt. */
   | ({ readonly type: "copy" } & Span)
   /** The end of the content. {@link IncomingProtocol.verify} checks its digest. */
   | { readonly type: "end" };
@@ -101,8 +101,10 @@ export class IncomingProtocol {
     const { entries = [] } = offer;
     if (offer.entries !== undefined && sumSizes(entries) !== offer.size)
       throw this.#error("OCTOPII_LANE_PROTOCOL", "the size differs from that of the entries");
+    // A batch of several entries is held in memory. A single file is streamed to disk instead.
     if (entries.length > 1 && sumSizes(entries) > maxBatchBytes)
       throw this.#error("OCTOPII_LANE_PROTOCOL", "the batch is too large");
+    // The entry with the empty path is the transferred directory itself.
     const names = entries.flatMap(({ path }) => (path === "" ? [] : path.split("/")));
     const problems = [...new Set(names)].map((name) => findEntryNameProblem(name, isWindows));
     for (const problem of [findNameProblem(offer.name, isWindows), ...problems]) {

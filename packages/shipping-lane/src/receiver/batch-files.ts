@@ -133,7 +133,7 @@ export function runBatchJob(
  */
 export function checkAllParents(context: BatchContext, batch: Batch): Promise<void> {
   const checked = new Set<string>();
-  // One entry stands for all its siblings.
+  // Siblings have the same parents, so checking one of them is enough.
   const children = batch.entries.filter(({ path }) => path !== "");
   const byParent = new Map(children.map((entry) => [dirName(entry.path), entry]));
   return forEachEntry(context, { ...batch, entries: [...byParent.values()] }, 1, (entry) =>

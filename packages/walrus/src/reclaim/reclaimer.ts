@@ -170,9 +170,9 @@ export class Reclaimer {
   }
 
   /**
-   * Whether to read the indexes of sealed segments for exact sizes. A truncation only estimates the
-   * bytes that it frees if the index is not in memory, so more may be dead than is known. An
-   * uncertainty of less than a segment justifies the reads only if an append is waiting.
+   * Whether to read the indexes of sealed segments for exact sizes. If a segment's index is not in
+   * memory, a truncation can only estimate the bytes that it frees, so more may be dead than is
+   * known. An uncertainty of less than a segment justifies the reads only if an append is waiting.
    */
   #needsRecount(): boolean {
     const { budget, config, state } = this.#context;
@@ -313,8 +313,8 @@ export class Reclaimer {
       logger?.debug({ segment: oldest, entries: moved }, "Rewrote live WAL entries");
       return;
     }
-    // Nothing was moved, because a queued truncation is about to remove the remaining entries. Wait
-    // for its write, or the caller's loop would spin on this segment.
+    // Either the rewriter was stopped, or a queued truncation is about to remove the remaining
+    // entries. Wait for the queued writes, or the caller's loop could spin on this segment.
     await admission.barrier(false);
   }
 }

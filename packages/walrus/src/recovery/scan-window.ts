@@ -96,7 +96,10 @@ export class ScanWindow {
     return bytes;
   }
 
-  /** Returns a window on the first `size` bytes of the file as they would be after `patch`. */
+  /**
+   * Returns a window on the first `size` bytes of the file as they would be after `patch`. Recovery
+   * uses it to test whether restoring one bit makes a frame valid, without changing the file.
+   */
   withPatch({ offset, value }: BytePatch, size: number): ScanWindow {
     const read = async (buffer: Uint8Array, position: number): Promise<number> => {
       const got = await this.#file.read(buffer, position);

@@ -83,7 +83,11 @@ export class SegmentScan {
     this.#sink = sink;
   }
 
-  /** The change that completes the frame after the log's end, if any. Valid after {@link run}. */
+  /**
+   * Set if changing one bit makes the frame after the log's end, or its header, valid. That may be
+   * an acknowledged frame with a flipped bit, so recovery restores the bit instead of truncating
+   * the frame. Valid after {@link run}.
+   */
   get patch(): BytePatch | null {
     return this.#patch;
   }
@@ -156,8 +160,11 @@ export class SegmentScan {
   ): Promise<(ScannedFrame & { corrupt: false }) | null> {
     const { offset, problem } = frame;
     const { path, number, isLast, clean } = this.#segment;
+    // `torn` only means that the frame may be torn. If it is false, valid checksums show that the
+    // bytes were written this way, and were neither cut short nor damaged later.
     if (!frame.torn) throw corruptionError(path, offset, problem);
     if (!isLast) this.#sink.corrupt?.();
+    // The checkpoint is the first frame. It is synced before the file is renamed to a segment.
     if (end.lastFrame === 0)
       throw corruptionError(
         path,
@@ -173,6 +180,8 @@ export class SegmentScan {
     if (clean)
       throw corruptionError(path, offset, `${problem}, though the log was shut down cleanly`);
     const torn = await findTornWrite(this.#window, this.#scanner, end.end);
+    // Unsynced frames can reach the disk out of order, so a later frame alone proves nothing. Look
+    // for one that both starts past this frame's start and has a `durable` offset past it.
     const later = await this.#scanner.find(end.end + 1, end.end + 1);
     if (torn !== null && later === null) {
       this.#patch = torn.patch;

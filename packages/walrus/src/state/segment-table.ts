@@ -5,7 +5,7 @@ export interface Segment {
   overheadBytes: number;
   /** The part of `overheadBytes` for its header and checkpoint. */
   headBytes: number;
-  /** The number of live runs in it, over all topics. */
+  /** The number of runs in it. A run is a range of consecutive live entries of one topic. */
   liveRuns: number;
   /** The bytes of live entries in it. May be an estimate. */
   liveBytes: number;
@@ -66,9 +66,11 @@ export class SegmentTable {
 
   /**
    * The part of {@link deadBytes} left by dropped entries, including their share of frame headers
-   * and other records. The rest is freed together with the live entries around it. For a segment
-   * sealed before the log was opened, only entries dropped after sealing count. Visits every
-   * segment.
+   * and other records. The other dead bytes lie between live entries. In a queue they are soon
+   * freed with those entries, so they are a weaker reason for a rewrite.
+   *
+   * A seal lists only the entries that were live when it was written. For a segment sealed before
+   * the log was opened, only entries dropped after sealing therefore count. Visits every segment.
    */
   get freedBytes(): number {
     let freed = 0;

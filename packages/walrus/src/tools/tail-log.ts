@@ -120,6 +120,7 @@ class LogFollower {
       try {
         await this.#read(number, log, silent);
       } catch (error) {
+        // If `onRecord` threw, reject with its own error, which must not count as a failed read.
         this.#receiver.rethrow();
         // Skip a corrupt segment, which `verifyWalrus` reports, and a dead segment that was
         // removed.
@@ -144,8 +145,9 @@ class LogFollower {
       const { signal, ready } = this.#options;
       while (this.#offset < size && signal?.aborted !== true) {
         const frame = await scanner.read(this.#offset, this.#records);
-        // Do not advance past a seal. If the writer crashes before it creates the next segment,
-        // recovery truncates the seal, and this reader would miss the commits that replace it.
+        // Do not advance past a seal, the frame that ends a segment. If the writer crashes before
+        // it creates the next segment, recovery truncates the seal, and this reader would miss the
+        // commits that replace it.
         if (frame.corrupt || frame.header.kind === FrameKind.seal) return;
         this.#offset = frame.end;
         this.#names.learn(this.#records);

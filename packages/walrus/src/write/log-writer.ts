@@ -196,6 +196,7 @@ export class LogWriter {
     const error = this.#failure ?? this.findOwnershipError("failed");
     const { count, byteLength } = group.frame;
     const { used, end } = this.#active;
+    // The reclaimer sets `beginsSegment`, because it cannot remove a segment that is still active.
     if (error !== null) this.#settle(group, error);
     else if (used && (group.beginsSegment || (count > 0 && end + byteLength > segmentBytes)))
       this.#roll().then(
@@ -234,8 +235,9 @@ export class LogWriter {
     const onlyAppended = active.used && group.frame.onlyAppends;
     active.advance(frame, group.durable);
     try {
-      // A payload transferred during the write is missing from the file, which shifts all later
-      // bytes.
+      // Long payloads are written from the callers' own buffers, so only a frame of several buffers
+      // has any. One that was transferred during the write is missing from the file, which shifts
+      // all later bytes.
       if (frame.buffers.length > 1) group.frame.checkPayloads();
     } catch (error) {
       return this.#settle(group, changedPayloadError(active.path, error, "unknown"));

@@ -25,8 +25,11 @@ const startsWith = (bytes: Uint8Array, prefix: Buffer): boolean =>
   prefix.equals(bytes.subarray(0, prefix.length));
 
 /**
- * Encrypts each non-empty object if there is a public key, and decrypts the encrypted ones. The
- * head is not encrypted, because a node reads it without the private key.
+ * Encrypts each non-empty object if there is a public key, and decrypts the encrypted ones. An
+ * empty object has all of its information in its name.
+ *
+ * `putHead` and `getHead` pass through unchanged. The head says where the backup ends, and a node
+ * must read it without the private key.
  * @throws {CoreError} `CONFIGURATION_INVALID` if a key is invalid or the library is not installed.
  */
 export async function withEncryption(

@@ -33,8 +33,8 @@ interface Layout {
 }
 
 /**
- * Replacing an entry takes two records, a truncation and an append. A single missing record is
- * evident from the records after it.
+ * Replacing an entry takes two records, a truncation and an append. If only one is unreadable, the
+ * other still removes the old entry. Only this many unreadable records can hide a replacement.
  */
 export const replacingRecords = 2;
 
@@ -46,9 +46,10 @@ const maxStemCharacters = 56;
  *
  * An unreadable region can do more harm than leave a gap. It may have held a back truncation and
  * new appends, so intact entries before it may have been replaced, although the indexes after it
- * continue without a gap. Serving them would return outdated data. The topic therefore gets a
- * split: an index below which the entries are suspect. A later rewrite of an entry clears the
- * suspicion, because the log copies only current entries.
+ * continue without a gap. Serving them would return outdated data. Unless the segment's index shows
+ * what the region held, each topic therefore gets a split: an index below which the entries are
+ * suspect. A later rewrite of an entry clears the suspicion, because the log copies only current
+ * entries.
  */
 export class Salvage {
   /** Its topics are named by their IDs, because the record with the real name may be unreadable. */
@@ -59,18 +60,25 @@ export class Salvage {
   /** The topics whose names are known. */
   readonly #byName = new Map<string, SalvagedTopic>();
   #unread = 0;
-  /** The unreadable records, less one for each gap that shows which topic a record belonged to. */
+  /**
+   * How many unreadable records may belong to any topic. A gap in a topic's indexes shows that at
+   * least one belonged to that topic, and so lowers the count. While any remain, they may have been
+   * the last entries of a topic, or a whole topic, whose loss leaves no gap.
+   */
   #unexplained = 0;
 
-  /** Notes that any topic may have had entries among up to `records` unreadable records. */
+  /** Notes that any topic may have lost entries among up to `records` unreadable records. */
   suspectAll(records: number): void {
     this.#unexplained += records;
     for (const salvaged of this.#topics.values()) salvaged.isEndKnown = false;
   }
 
   /**
-   * Accounts for an unreadable region that held at most `records` records. It counts only once a
-   * record follows it. Otherwise the log reverts to the state before it.
+   * Notes that up to `records` unreadable records may also have replaced earlier entries. The
+   * caller omits this if the segment's index shows which entries they held; see `markLost`.
+   *
+   * It causes splits only once a readable record follows. If none does, the repaired log ends
+   * before the region, and the earlier entries were current at that point.
    */
   skipUnreadable(records: number): void {
     this.#unread += records;
@@ -114,8 +122,12 @@ export class Salvage {
    *
    * Both sides of a gap are kept: a queue needs the later one, and Raft the one that follows its
    * snapshot.
-   * @param earlier - the unaccepted loss of an earlier repair.
-   * @param separates - whether a place where entries may be lost or replaced counts as a gap.
+   *
+   * The result also lists each topic's places: the indexes of its gaps, its splits and an uncertain
+   * end. Reads from a place or before it fail until an operator repairs with `acceptLoss`.
+   * @param earlier - the places of an earlier repair, if that loss has not been accepted.
+   * @param separates - whether every split also starts a new range. A repair with `select` sets
+   *   this, so that the callback can choose among the ranges.
    */
   finish(earlier: UnacceptedLoss | null, separates: boolean): Layout {
     const places = new Map<string, number[]>();
@@ -131,7 +143,9 @@ export class Salvage {
     for (const salvaged of topics) {
       const { topic, name } = salvaged;
       const splits = [...getPlaces(earlier, name), ...getFinalSplits(salvaged)].sort(ascending);
-      // Moved ranges are readable without an acceptance, so none of them may span a split.
+      // A range that gets a new topic can be read without `acceptLoss`. It must not mix replaced
+      // and current entries, so it is divided at each split. The last range, from `kept` on, can
+      // stay whole, because its splits block reads.
       const kept = separates
         ? Number.POSITIVE_INFINITY
         : (findRanges(topic, []).at(-1)?.first ?? 0);
