@@ -1,6 +1,6 @@
 /** Writes the API reference to docs/api, from the built declarations of the published packages. */
 import { join } from "node:path";
-import { Application, Converter, type TypeDocOptions } from "typedoc";
+import { Application, Converter, Renderer, type TypeDocOptions } from "typedoc";
 import type { PluginOptions } from "typedoc-plugin-markdown";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, listPublicPackages } from "../shared/workspace.js";
@@ -48,6 +48,13 @@ app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
   if (reflection.parent?.isProject() !== true) return;
   const file = context.getSymbolFromReflection(reflection)?.declarations?.[0]?.getSourceFile();
   reflection.name = specifiers.get(file?.fileName ?? "") ?? reflection.name;
+});
+// TypeDoc numbers the anchors of equal names, so a type can get `api-statemachine-7`, which changes
+// when any property of that name is added. Other pages need a stable target, so each top-level
+// declaration also gets its exact name as an anchor.
+app.renderer.on(Renderer.EVENT_END_PAGE, (page) => {
+  const contents = page.contents ?? "";
+  page.contents = contents.replace(/^### (\w+).* \{#api-/gm, '<div id="$1"></div>\n\n$&');
 });
 const project = await app.convert();
 if (project !== undefined) {

@@ -6,7 +6,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { createMarkdownRenderer, disposeMdItInstance, type MarkdownRenderer } from "vitepress";
-import { findLinks, inspectLinks, toAnchor } from "../lint/documents.js";
+import { findLinks, inspectLinks, isApiPage, toAnchor } from "../lint/documents.js";
 import { isDocument, listFiles } from "../shared/files.js";
 
 const isSitePage = (path: string) => path.startsWith("docs/") && path.endsWith(".md");
@@ -89,7 +89,8 @@ function listLinkedPaths(root: string, path: string): string[] {
   const text = readFileSync(join(root, path), "utf8");
   const problems = inspectLinks(root, path, text);
   if (problems.length > 0) throw new Error(`Fix these links:\n${problems.join("\n")}`);
-  return findLinks(text).map(({ target }) => resolveLink(path, target));
+  const paths = findLinks(text).map(({ target }) => resolveLink(path, target));
+  return paths.filter((linked) => !isApiPage(linked));
 }
 
 function renderPage(root: string, path: string, markdown: MarkdownRenderer): string {

@@ -27,12 +27,36 @@ export function findLinks(text: string): { target: string; line: number }[] {
   );
 }
 
+/** Whether a path, relative to the repository, is that of a generated API page. */
+export function isApiPage(path: string): boolean {
+  return path.startsWith("docs/api/");
+}
+
+/**
+ * Reports links that lead a reader of the site to a package's source in place of its API page. A
+ * link whose text is the file's name is allowed, because the reader expects source there. So are
+ * those of the architecture page, which is a tour of the source.
+ */
+export function inspectSourceLinks(path: string, text: string): string[] {
+  if (!path.startsWith("docs/") || path === "docs/architecture.md") return [];
+  const lines = text.split("\n");
+  const remedy = "link to api/PACKAGE.md#NAME, or use the file's name as the text";
+  return findLinks(text).flatMap(({ target, line }) => {
+    const file = /packages\/.+\/src\/.+\.ts/.exec(target)?.[0];
+    if (file === undefined) return [];
+    const namesFile = lines[line - 1]?.includes(`[${posix.basename(file)}](${target})`);
+    return namesFile ? [] : [`${path}:${line}: ${target} is source code; ${remedy}`];
+  });
+}
+
 function checkLink(root: string, path: string, text: string, target: string): string | null {
   const [file = "", anchor] = target.split("#", 2);
   if (file.startsWith("/")) return "is an absolute path; make it relative to this file";
   const decoded = decodeURIComponent(file);
   const linked = decoded === "" ? path : posix.join(posix.dirname(path), decoded);
   if (linked.startsWith("../")) return "points outside the repository";
+  // A fresh clone has no API pages. `pnpm docs:build` generates them, and checks the links to them.
+  if (isApiPage(linked)) return null;
   const absolute = join(root, linked);
   if (decoded !== "" && !existsSync(absolute)) return "does not exist";
   if (anchor === undefined || !linked.endsWith(".md")) return null;

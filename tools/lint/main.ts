@@ -3,7 +3,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
-import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
+import {
+  inspectAddresses,
+  inspectDependencies,
+  inspectLinks,
+  inspectSourceLinks,
+  inspectWidth,
+} from "./documents.js";
 import { inspectErrorMessages } from "./error-messages.js";
 import { inspectPackages } from "./packages.js";
 
@@ -21,6 +27,7 @@ const problems = [
   ]),
   ...listFiles(root, ".", isDocument).flatMap((path) => [
     ...inspectLinks(root, path, read(path)),
+    ...inspectSourceLinks(path, read(path)),
     ...inspectWidth(path, read(path)),
   ]),
   ...inspectPackages(root),

@@ -21,7 +21,7 @@ async function build(files: Record<string, string>): Promise<Record<string, stri
 
 it("writes a page for each file that links lead to, and for no other", async () => {
   const pages = await build({
-    "docs/index.md": "# Top\n[a](../README.md)",
+    "docs/index.md": "# Top\n[a](../README.md) [generated](api/store.md#Table)",
     "README.md": "[b](.ci/) [c](docs/index.md#top)",
     ".ci/a.ts": "<script>",
     ".ci/tls.key": "secret",
