@@ -34,6 +34,16 @@ function boostDocument(url: string): number {
   return /\/(guides|tutorial)\//.test(url) ? 2 : 1;
 }
 
+/**
+ * Drops the filler words of a question. Each term also matches as a prefix, so the "do" and "I" of
+ * "how do I" would rank pages about Docker and indexes first. Like `boostDocument`, this function
+ * cannot use other declarations.
+ */
+function processTerm(term: string): string | null {
+  const filler = /^(a|an|and|are|can|do|does|for|how|i|in|is|it|my|of|s|the|to|what)$/i;
+  return filler.test(term) ? null : term.toLowerCase();
+}
+
 export default defineConfig({
   title: "Octopii",
   description: "Replicated, fault-tolerant services on Node.js",
@@ -59,7 +69,10 @@ export default defineConfig({
     outline: [2, 3],
     search: {
       provider: "local",
-      options: { detailedView: true, miniSearch: { searchOptions: { boostDocument } } },
+      options: {
+        detailedView: true,
+        miniSearch: { searchOptions: { boostDocument, processTerm } },
+      },
     },
   },
   buildEnd({ outDir, site }) {
