@@ -30,6 +30,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Build on the store",
     items: linkToGuides(
       "modeling-data",
+      "recipes",
       "live-queries",
       "consistency",
       "frameworks",
@@ -52,7 +53,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Run in production",
     items: [
       ...linkTo("operations", "security"),
-      ...linkToGuides("docker", "backups", "schema-changes", "large-data", "tracing"),
+      ...linkToGuides("docker", "backups", "erase-user", "schema-changes", "large-data", "tracing"),
     ],
   },
   {
