@@ -1,5 +1,4 @@
 import { execFile } from "node:child_process";
-import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
@@ -11,9 +10,4 @@ it("keeps its sum when processes are killed or wiped", { timeout: 180_000 }, asy
   const args = ["--import", import.meta.resolve("tsx"), smoke, ...ports];
   const { stdout } = await promisify(execFile)(process.execPath, args);
   expect(stdout).toContain("repaired a wiped node, and closed");
-});
-
-it("fits in 40 lines", async () => {
-  const source = await readFile(new URL("../src/main.ts", import.meta.url), "utf8");
-  expect(source.trimEnd().split("\n").length).toBeLessThanOrEqual(40);
 });

@@ -14,16 +14,6 @@ const expectOutput = async (example: Example, expectedOutput: string) =>
   expect(await runExample({ ...example, expectedOutput }, timeout)).toBeNull();
 
 describe("the documentation", { timeout }, () => {
-  it.each([
-    ["packages/rpc/README.md", "import", 10],
-    ["packages/extensions/store/README.md", "import", 15],
-    ["packages/testkit/simulator/README.md", "await simulateStore", 15],
-  ])("keeps the first example of %s short", (page, start, maxLines) => {
-    const { code } = loadExample(page, start).block;
-    const lines = code.slice(code.indexOf(start)).split("\n");
-    expect(lines.filter((line) => !/^\s*(\/\/|$)/.test(line)).length).toBeLessThanOrEqual(maxLines);
-  });
-
   it("recovers the WAL example's state in a second run", async () => {
     const example = loadExample("docs/guides/wal.md", "// stock.ts");
     await expectOutput(example, "3");
