@@ -40,8 +40,10 @@ try {
 }
 // If no second is skipped or repeated, all reports count from the same time.
 const origins = [...reports].map((line) => {
-  const [, number, , time = ""] = line.split(" ");
-  return Date.parse(time) - 1_000 * Number(number);
+  const words = line.split(" "); // "report NUMBER for TIME"
+  const number = Number(words[1]);
+  const scheduledAt = Date.parse(words[3] ?? "");
+  return scheduledAt - 1_000 * number;
 });
 assert.deepEqual(
   origins.filter((origin) => origin - (origins[0] ?? 0) !== 0),

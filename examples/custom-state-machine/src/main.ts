@@ -21,8 +21,10 @@ for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) 
     console.log(`node ${node.id} rejected: ${error.message}`);
   }
 }
-for (const node of nodes)
-  console.log(`node ${node.id} holds ${JSON.stringify(await tickets.client(node).listBuyers())}`);
+for (const node of nodes) {
+  const buyers = await tickets.client(node).listBuyers();
+  console.log(`node ${node.id} holds ${JSON.stringify(buyers)}`);
+}
 
 await Promise.all(nodes.map((node) => node.close()));
 await rm(directory, { recursive: true });

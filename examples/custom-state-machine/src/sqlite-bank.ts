@@ -21,7 +21,9 @@ const decode = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)
 function execute(db: DatabaseSync, statements: Record<string, string>, request: Uint8Array) {
   try {
     const [name, parameters] = decode(request);
-    return encode(db.prepare(statements[name] as string).all({ ...parameters }));
+    const statement = db.prepare(statements[name] as string);
+    const rows = statement.all({ ...parameters });
+    return encode(rows);
   } catch (error) {
     const { errcode } = error as { errcode?: number };
     if (errcode === undefined) throw new Rejection("Unknown statement or invalid parameters.");
@@ -51,13 +53,21 @@ export function createBank(parent: string): StateMachine & { close(): void } {
     batch: {
       begin: () => db.exec("BEGIN"),
       commit: () => db.exec("COMMIT"),
-      rollback: () => (db.isTransaction ? db.exec("ROLLBACK") : undefined),
+      rollback() {
+        if (db.isTransaction) db.exec("ROLLBACK");
+      },
     },
     // Commands wait for the backup, and continue while the node reads the copy.
     async snapshot() {
-      const copy = `${directory}/copy-${copies++}.db`;
+      const copy = `${directory}/copy-${copies}.db`;
+      copies += 1;
       const release = () => rm(copy, { force: true });
-      await backup(db, copy).catch((error) => release().then(() => Promise.reject(error)));
+      try {
+        await backup(db, copy);
+      } catch (error) {
+        await release();
+        throw error;
+      }
       return { chunks: createReadStream(copy), release };
     },
     restore: load,
@@ -68,8 +78,14 @@ export function createBank(parent: string): StateMachine & { close(): void } {
 
 /** Calls the bank through a node, a client or a session. */
 export const createBankClient = (target: Replicated) => ({
-  run: async (name: keyof typeof commands, parameters: Row): Promise<Row[]> =>
-    decode(await target.propose(encode([name, parameters]), { stateMachine: "bank" })),
-  read: async (name: keyof typeof queries, parameters: Row = {}): Promise<Row[]> =>
-    decode(await target.query(encode([name, parameters]), { stateMachine: "bank" })),
+  async run(name: keyof typeof commands, parameters: Row): Promise<Row[]> {
+    const command = encode([name, parameters]);
+    const result = await target.propose(command, { stateMachine: "bank" });
+    return decode(result);
+  },
+  async read(name: keyof typeof queries, parameters: Row = {}): Promise<Row[]> {
+    const request = encode([name, parameters]);
+    const result = await target.query(request, { stateMachine: "bank" });
+    return decode(result);
+  },
 });

@@ -7,7 +7,8 @@ export const tickets = defineStateMachine({
     buy({ seats, buyers }, buyer: string) {
       if (buyers.includes(buyer)) throw new Rejection(`${buyer} has a seat already.`);
       if (buyers.length === seats) throw new Rejection(`Sold out: ${buyer} gets no seat.`);
-      return buyers.push(buyer);
+      buyers.push(buyer);
+      return buyers.length; // The seat's number.
     },
   },
   queries: { listBuyers: ({ buyers }) => buyers },

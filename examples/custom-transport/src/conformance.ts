@@ -29,7 +29,9 @@ const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024
 
 /** Issues a certificate, and creates the transport under test with it. */
 async function createPeer({ name, nodeId, role, isForged, isForeign }: PeerRequest, options = {}) {
-  const issuer = isForged ? forger : isForeign ? neighbor : authority;
+  let issuer = authority;
+  if (isForged) issuer = forger;
+  else if (isForeign) issuer = neighbor;
   const subject = { cluster: isForeign ? "other" : cluster, name };
   const issued = await (nodeId === null
     ? issueClientCertificate(issuer, { ...subject, role })
@@ -58,7 +60,10 @@ const scheduler: Scheduler = {
 };
 
 // A server that accepts connections and never responds.
-const mute = createServer((socket) => void socket.on("error", () => undefined).resume());
+const mute = createServer((socket) => {
+  socket.on("error", () => undefined);
+  socket.resume();
+});
 await new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve));
 after(() => void mute.close());
 

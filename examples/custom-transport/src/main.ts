@@ -48,7 +48,8 @@ const write = async (key: string, value: string, through: (typeof nodes)[number]
   }
 };
 const read = async (key: string, through: (typeof nodes)[number]) => {
-  return new TextDecoder().decode((await keyValueClient(through).get(key)) ?? undefined);
+  const value = await keyValueClient(through).get(key);
+  return value === null ? "" : new TextDecoder().decode(value);
 };
 const [first] = nodes as [(typeof nodes)[number]];
 await write("colour", "green", first);

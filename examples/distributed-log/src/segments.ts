@@ -58,9 +58,8 @@ export class Segments {
 
   async *#read(id: SegmentId, logId: string, after: number, signal: AbortSignal) {
     if (logId !== this.#disk.logId) throw new RpcError("UNAVAILABLE", "The disk was replaced.");
-    for await (const { index, payload } of this.#wal.tail(this.#toTopic(id), after + 1, {
-      signal,
-    })) {
+    const entries = this.#wal.tail(this.#toTopic(id), after + 1, { signal });
+    for await (const { index, payload } of entries) {
       if (isSeal(payload)) return;
       yield { position: { segment: id.number, index }, text: Buffer.from(payload).toString() };
     }

@@ -7,8 +7,9 @@ export const createToken = () => randomBytes(32).toString("base64url");
 
 export function hashPassword(password: string, salt: string): Promise<string> {
   return new Promise((resolve, reject) =>
-    scrypt(password.normalize(), salt, 32, cost, (error, key) =>
-      error ? reject(error) : resolve(key.toString("base64url")),
-    ),
+    scrypt(password.normalize(), salt, 32, cost, (error, key) => {
+      if (error) reject(error);
+      else resolve(key.toString("base64url"));
+    }),
   );
 }

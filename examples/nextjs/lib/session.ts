@@ -11,15 +11,19 @@ const hashToken = (token: string) => createHash("sha256").update(token).digest("
 
 /** Returns the key of the request's session. The store's handlers check that it exists. */
 export async function getSession(): Promise<string> {
-  return hashToken((await cookies()).get(cookieName)?.value ?? "");
+  const cookieStore = await cookies();
+  const token = cookieStore.get(cookieName)?.value ?? "";
+  return hashToken(token);
 }
 
 export async function signIn(user: string, password: string): Promise<void> {
-  const salt = (await store.commands.startSignIn(user)) ?? createToken();
+  const storedSalt = await store.commands.startSignIn(user);
+  const salt = storedSalt ?? createToken();
   const hash = await hashPassword(password, salt);
   const token = createToken();
   await store.commands.finishSignIn({ user, password: { salt, hash }, session: hashToken(token) });
-  (await cookies()).set(cookieName, token, {
+  const cookieStore = await cookies();
+  cookieStore.set(cookieName, token, {
     httpOnly: true,
     sameSite: "lax",
     secure: process.env.NODE_ENV === "production",
@@ -29,5 +33,6 @@ export async function signIn(user: string, password: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await store.commands.signOut(await getSession());
-  (await cookies()).delete(cookieName);
+  const cookieStore = await cookies();
+  cookieStore.delete(cookieName);
 }

@@ -13,6 +13,7 @@ const texts = [
 const password = createToken().slice(0, 16);
 const salt = createToken();
 const hash = await hashPassword(password, salt);
-if (await store.commands.seedUser({ user, password: { salt, hash }, texts }))
+const isCreated = await store.commands.seedUser({ user, password: { salt, hash }, texts });
+if (isCreated)
   console.log(`Added ${texts.length} notes. Sign in as ${user} with the password ${password}`);
 else console.log(`The account ${user} already exists. Nothing was changed.`);

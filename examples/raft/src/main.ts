@@ -13,7 +13,14 @@ const members = process.argv.slice(3).map((address, at) => ({ id: at + 1, addres
 
 let sum = 0;
 const stateMachine: StateMachine<number> = {
-  apply: (commands) => commands.map(({ data }) => (sum += Number(Buffer.from(data).toString()))),
+  apply(commands) {
+    const results: number[] = [];
+    for (const { data } of commands) {
+      sum += Number(Buffer.from(data).toString());
+      results.push(sum);
+    }
+    return results;
+  },
   async *snapshot() {
     yield Buffer.from(String(sum));
   },
@@ -29,10 +36,20 @@ const { node, close } = await startRaftServer(
   { transport, stateMachine },
 );
 
-// A line with an integer adds it to the sum. Any other line reads the sum.
-for await (const line of createInterface(process.stdin)) {
+/** A line with an integer adds it to the sum. Any other line reads the sum. */
+async function execute(line: string): Promise<number> {
   const isWrite = /^-?\d{1,9}$/.test(line);
-  const call = isWrite ? node.propose(Buffer.from(line)) : node.readIndex().then(() => sum);
-  console.log(await call.then(String, String));
+  if (isWrite) return node.propose(Buffer.from(line));
+  await node.readIndex(); // Waits until this node has applied every acknowledged write.
+  return sum;
+}
+
+for await (const line of createInterface(process.stdin)) {
+  try {
+    const result = await execute(line);
+    console.log(String(result));
+  } catch (error) {
+    console.log(String(error));
+  }
 }
 await close();

@@ -45,7 +45,8 @@ async function call(ids: number[], line: string) {
   for (let attempts = 1; ; attempts++) {
     const id = ids[attempts % ids.length] as number;
     running.get(id)?.child.stdin.write(`${line}\n`);
-    const output = (await running.get(id)?.lines.next())?.value;
+    const response = await running.get(id)?.lines.next();
+    const output = response?.value;
     if (/^\d+$/.test(output)) return { id, result: Number(output), attempts };
     assert(output !== undefined && Date.now() < deadline, `Node ${id} failed: ${output}`);
     await sleep(20);
@@ -62,7 +63,10 @@ async function add(count: number): Promise<number> {
 }
 
 async function checkSums(): Promise<void> {
-  for (const id of running.keys()) assert.equal((await call([id], "")).result, sum);
+  for (const id of running.keys()) {
+    const { result } = await call([id], "");
+    assert.equal(result, sum);
+  }
 }
 
 async function loadLog(id: number) {

@@ -11,7 +11,8 @@ import { artifacts } from "./artifacts.js";
 
 /** Serves the files of a directory. @returns The store's address and a function to close it. */
 export async function openStore(transport: Transport, directory: string) {
-  const [rpc, lane] = [createRpc(), createShippingLane()];
+  const rpc = createRpc();
+  const lane = createShippingLane();
   const names = () => readdirSync(directory).sort();
 
   registerService(rpc.router, artifacts, {
@@ -20,7 +21,8 @@ export async function openStore(transport: Transport, directory: string) {
       // Check the name against the listing, so that a caller cannot open an arbitrary path.
       if (!names().includes(name))
         throw new RpcError("NOT_FOUND", `Artifact "${name}" not found.`, { outcome: "failed" });
-      return (await lane.sendFile(connection, join(directory, name), { signal })).checksum;
+      const { checksum } = await lane.sendFile(connection, join(directory, name), { signal });
+      return checksum;
     },
   });
 
@@ -29,8 +31,9 @@ export async function openStore(transport: Transport, directory: string) {
     onConnection: (connection) => {
       // Route each stream by its protocol name.
       connection.onStream = (stream) => {
-        if (!rpc.acceptStream(stream, connection) && !lane.acceptStream(stream, connection))
-          stream.reset(1);
+        if (rpc.acceptStream(stream, connection)) return;
+        if (lane.acceptStream(stream, connection)) return;
+        stream.reset(1);
       };
     },
   });

@@ -7,7 +7,10 @@ const handlers: ServiceHandlers<typeof greeter> = {
   greet: ({ name }, { peer }) => `Hello, ${name}! (said to ${peer.name})`,
   async *count(_, { signal }) {
     signal.addEventListener("abort", () => console.log("the caller left the stream"));
-    for (let value = 1; ; value++) yield setTimeout(100, value, { signal });
+    for (let value = 1; ; value++) {
+      await setTimeout(100, undefined, { signal });
+      yield value;
+    }
   },
 };
 

@@ -10,8 +10,9 @@ const spin = defineWorkerTask<typeof import("./primes.js").spin>(primes, "spin")
 const runtime = createRuntime(
   { workers: 2, maxQueuedRuns: 8 },
   {
-    onEvent: (event) =>
-      event.type === "taskFailed" && console.log(`${event.task} failed: ${String(event.error)}`),
+    onEvent(event) {
+      if (event.type === "taskFailed") console.log(`${event.task} failed: ${String(event.error)}`);
+    },
   },
 );
 
@@ -33,9 +34,8 @@ const pieces = [0, 1, 2, 3].map((i) =>
   runtime.run(countPrimes, { from: i * step, to: (i + 1) * step }),
 );
 const counts = await Promise.all(pieces);
-console.log(
-  `${counts.reduce((sum, count) => sum + count)} primes below ${4 * step}; heartbeat kept running: ${beats > 0}`,
-);
+const total = counts.reduce((sum, count) => sum + count);
+console.log(`${total} primes below ${4 * step}; heartbeat kept running: ${beats > 0}`);
 
 // Aborting a running call terminates its thread, and a new thread replaces it.
 const timeout = new AbortController();

@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 const source = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-const [, expected = ""] =
-  /```text\n(.*?)```/s.exec(readFileSync(source("../README.md"), "utf8")) ?? [];
+const readme = readFileSync(source("../README.md"), "utf8");
+const expected = /```text\n(.*?)```/s.exec(readme)?.[1] ?? "";
 const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
 try {
   const { stdout } = await promisify(execFile)(

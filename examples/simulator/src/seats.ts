@@ -4,13 +4,15 @@ import { Rejection, type StateMachine } from "@octopii/core";
 export class Seats implements StateMachine {
   protected sold: number[] = [];
 
-  apply([seat = 0]: Uint8Array): Uint8Array {
+  apply(command: Uint8Array): Uint8Array {
+    const seat = command[0] ?? 0;
     if (this.sold.includes(seat)) throw new Rejection(`Seat ${seat} is taken.`);
     this.sold.push(seat);
     return new Uint8Array();
   }
 
-  query([seat = 0]: Uint8Array): Uint8Array {
+  query(request: Uint8Array): Uint8Array {
+    const seat = request[0] ?? 0;
     return Uint8Array.of(this.sold.includes(seat) ? 1 : 0);
   }
 

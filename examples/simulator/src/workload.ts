@@ -23,13 +23,13 @@ const model: Model<SeatState, SeatOperation, SeatState> = {
 export const workload: Workload<SeatOperation, SeatState> = {
   next: ({ random, number }) => ({
     kind: random.chance(2, 3) ? "buy" : "look",
-    seat: ((number >> 2) + random.below(4)) % 256,
+    seat: (Math.floor(number / 4) + random.below(4)) % 256,
   }),
   async call(cluster, { kind, seat }, consistency) {
-    if (kind === "look")
-      return (await cluster.query(Uint8Array.of(seat), { consistency }))[0] === 1
-        ? "taken"
-        : "free";
+    if (kind === "look") {
+      const response = await cluster.query(Uint8Array.of(seat), { consistency });
+      return response[0] === 1 ? "taken" : "free";
+    }
     await cluster.propose(Uint8Array.of(seat));
     return "free";
   },

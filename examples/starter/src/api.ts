@@ -8,8 +8,16 @@ const once = (c: Context) => ({ idempotencyKey: c.req.header("Idempotency-Key") 
 
 export function createApi({ commands, queries, live }: Store<typeof store>): Hono {
   const api = new Hono();
-  api.post("/deposits", async (c) => c.json(await commands.deposit(await c.req.json(), once(c))));
-  api.post("/transfers", async (c) => c.json(await commands.transfer(await c.req.json(), once(c))));
+  api.post("/deposits", async (c) => {
+    const input = await c.req.json();
+    const result = await commands.deposit(input, once(c));
+    return c.json(result);
+  });
+  api.post("/transfers", async (c) => {
+    const input = await c.req.json();
+    const result = await commands.transfer(input, once(c));
+    return c.json(result);
+  });
   api.get("/accounts/:name", async (c) => {
     const account = await queries.account(c.req.param("name"));
     return account === undefined ? c.notFound() : c.json(account);

@@ -30,8 +30,10 @@ console.log(`orders: ${log.count("orders")}, audit: ${log.count("audit")}`);
 // At most once: the position is durable before the entries are returned, so none is
 // delivered twice.
 const billing = log.cursor("orders", "billing", { mode: "at-most-once" });
-console.log(`peek: ${texts(await billing.peek({ maxEntries: 2 }))}`); // does not advance the cursor
-console.log(`billing: ${texts(await billing.consume({ maxEntries: 2 }))}`);
+const peeked = await billing.peek({ maxEntries: 2 }); // does not advance the cursor
+console.log(`peek: ${texts(peeked)}`);
+const billed = await billing.consume({ maxEntries: 2 });
+console.log(`billing: ${texts(billed)}`);
 
 // At least once (the default): entries are delivered again until `checkpoint()` acknowledges them.
 const shipping = log.cursor("orders", "shipping");
@@ -51,7 +53,8 @@ for (const name of ["billing", "shipping"]) {
 
 // Read by index, in reverse, and with an iterator.
 const { first, next } = log.bounds("orders");
-console.log(`the newest: ${texts(await log.readReverse("orders", next - 1, { maxEntries: 1 }))}`);
+const newest = await log.readReverse("orders", next - 1, { maxEntries: 1 });
+console.log(`the newest: ${texts(newest)}`);
 let bytesRead = 0;
 for await (const { payload } of log.entries("orders", first)) bytesRead += payload.length;
 console.log(`${next - first} orders, ${bytesRead} bytes`);
