@@ -84,13 +84,13 @@ it("leaves fast tests in every package that has tests", () => {
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
 
-it("runs every test file in exactly one part of the fast and full tiers", async () => {
-  const parts = [...(tiers.fast?.(directory) ?? []), ...(tiers.full?.(directory) ?? [])];
+it("runs every test file in exactly one of the projects that the tiers select", async () => {
+  const parts = Object.values(tiers).flatMap((listParts) => listParts(directory));
   const projects = parts.flatMap(({ command }) =>
     command[0] === "vitest" ? command.filter((arg) => arg.startsWith("--project")) : [],
   );
   const file = join(directory, "files.json");
-  const args = ["list", ...projects, "--filesOnly", `--json=${file}`];
+  const args = ["list", ...new Set(projects), "--filesOnly", `--json=${file}`];
   await run("vitest", args, { output: "capture", timeoutMs: 25_000 });
   const listed = readJson<{ file: string }[]>(file).map((one) =>
     relative(repositoryRoot, one.file),
