@@ -1,7 +1,7 @@
 import { isCoreError } from "@octopii/core";
 import type { SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
+import { MemoryDestination, sendThrough } from "../../../../../tools/suite/memory-destination.js";
 import { type BackupHead, decodeHead } from "../../src/backup-head.js";
 import { type BackupDestination, type ReplayOptions, replayBackup } from "../../src/index.js";
 import { createJournal, type Site } from "./site.js";
@@ -27,6 +27,7 @@ export class BackupChecker {
   /** False once the clock of a single node was wrong, because it has no other source of time. */
   areTimesRight = true;
   #deletions = 0;
+  #deletedHeads = 0;
   readonly #host: SimulatedProcess;
   #files = 0;
 
@@ -38,20 +39,58 @@ export class BackupChecker {
     return this.#deletions > 0;
   }
 
-  /** An operator has deleted an object, which any earlier restore may have needed. */
-  noteDeletion(): void {
+  /** Deletes an object as an operator. Any earlier restore may have needed it. */
+  deleteObject(name: string): void {
+    if (name === "head" && this.stored.objects.has(name)) this.#deletedHeads += 1;
+    this.stored.objects.delete(name);
     this.#deletions += 1;
     this.#promises = [];
   }
 
-  /** Checks a head that `site` has stored. `wasEmpty` describes the destination before it. */
-  checkHead(site: Site, key: string | undefined, bytes: Uint8Array, wasEmpty: boolean): void {
+  /**
+   * Returns the shared destination for one start of a node, and checks each head that it stores.
+   *
+   * A new history needs a command or an empty destination, except in one race that
+   * docs/known-limits.md states. A node lists the destination and finds it empty. Another cluster
+   * claims it, and an operator deletes that head. The node's write requires only that there is no
+   * head, so it succeeds. The checker accepts that one write, and only after that sequence.
+   */
+  watch(site: Site, onViolation: (error: unknown) => void): BackupDestination {
+    const { stored } = this;
+    const { publicKey } = site.backup;
+    /** Set from a listing that finds nothing until the node's next listing or write of the head. */
+    let emptyListing: { deletedHeads: number } | null = null;
+    return {
+      ...sendThrough(stored, (request) => request()),
+      list: (folder, after) => {
+        if (folder === "")
+          emptyListing = stored.objects.size === 0 ? { deletedHeads: this.#deletedHeads } : null;
+        return stored.list(folder, after);
+      },
+      putHead: async (bytes, expected) => {
+        const hasMissedHead =
+          emptyListing !== null && emptyListing.deletedHeads < this.#deletedHeads;
+        const mayCreate = stored.objects.size === 0 || (expected === null && hasMissedHead);
+        emptyListing = null;
+        const version = await stored.putHead(bytes, expected);
+        try {
+          if (version !== null) this.#checkHead(site, publicKey, bytes, mayCreate);
+        } catch (error) {
+          onViolation(error);
+        }
+        return version;
+      },
+    };
+  }
+
+  /** Checks a head that `site` has stored. With `mayCreate`, a new history needs no command. */
+  #checkHead(site: Site, key: string | undefined, bytes: Uint8Array, mayCreate: boolean): void {
     const head = decodeHead(bytes);
     const { last } = this;
     if (last?.head.history === head.history) {
       expect(head.clusterId, `${site.name} continues the history`).toBe(last.head.clusterId);
       if (last.head.last !== 0) expect(key, "the key of a history").toBe(last.key);
-    } else if (!wasEmpty)
+    } else if (!mayCreate)
       expect(site.claims--, `${site.name} takes over without a command`).toBeGreaterThan(0);
     this.owners.set(head.history, (this.owners.get(head.history) ?? new Set<Site>()).add(site));
     this.last = { head, site, key };

@@ -128,8 +128,7 @@ export class Scenario {
         ...[...objects.keys()].slice(-this.#random.pick([4, 100])),
       ]);
       this.steps.push(`deleted ${name}`);
-      objects.delete(name);
-      this.#checker.noteDeletion();
+      this.#checker.deleteObject(name);
     },
     claim: (site) => void this.#claim(site)?.catch(ignore),
     "fail all requests": () => {
@@ -212,7 +211,9 @@ export class Scenario {
 
   #addSite(ids: readonly number[], images: DiskImage[] = []): Site {
     const site = new Site(this.#world, `site${this.#count++}`, ids, (process) => {
-      const stored = site.isUnmounted ? new MemoryDestination() : this.#watch(site);
+      const stored = site.isUnmounted
+        ? new MemoryDestination()
+        : this.#checker.watch(site, this.#violate);
       const destination = this.#connect(process, stored);
       return {
         backup: { destination, retentionMs, maxLagMs: 1_000, ...site.backup },
@@ -239,25 +240,6 @@ export class Scenario {
   #startAll(site: Site): void {
     for (const id of site.ids)
       if ((site.nodes.get(id)?.status().role ?? "stopped") === "stopped") site.start(id);
-  }
-
-  /** Returns the shared destination, and shows the checker each head that the site stores. */
-  #watch(site: Site): BackupDestination {
-    const { stored } = this.#checker;
-    const { publicKey } = site.backup;
-    return {
-      ...sendThrough(stored, (request) => request()),
-      putHead: async (bytes, expected) => {
-        const wasEmpty = stored.objects.size === 0;
-        const version = await stored.putHead(bytes, expected);
-        try {
-          if (version !== null) this.#checker.checkHead(site, publicKey, bytes, wasEmpty);
-        } catch (error) {
-          this.#violate(error);
-        }
-        return version;
-      },
-    };
   }
 
   /** A request can take effect long after its process has seen it fail, or has died. */

@@ -1,0 +1,74 @@
+import { sleep } from "@octopii/common";
+import { createSimulation } from "@octopii/testing";
+import { expect, it } from "vitest";
+import { type BackupHead, encodeHead } from "../../src/backup-head.js";
+import { isEmpty } from "../../src/backup-objects.js";
+import type { BackupDestination } from "../../src/index.js";
+import { BackupChecker } from "./backup-checker.js";
+import { Site } from "./site.js";
+
+/** `slow` finds the destination empty. While its head is in flight, `fast` backs up a write. */
+async function startRace() {
+  const world = createSimulation({ seed: 1 });
+  const checker = new BackupChecker(world.process("operator"));
+  const violations: string[] = [];
+  const startSite = (name: string, headDelayMs: number) => {
+    const site = new Site(world, name, [1], () => ({ backup: { destination, maxLagMs: 1_000 } }));
+    const watched = checker.watch(site, (error) => violations.push(String(error)));
+    const arrival = sleep(world.scheduler(), headDelayMs);
+    const destination: BackupDestination = {
+      ...watched,
+      putHead: (bytes, expected) => arrival.then(() => watched.putHead(bytes, expected)),
+    };
+    site.start(1);
+    return { site, destination };
+  };
+  const slow = startSite("slow", 15_000);
+  await world.runFor(5_000);
+  const fast = startSite("fast", 0);
+  await world.runFor(5_000);
+  void fast.site.leader?.propose(Buffer.from("1"));
+  await world.runFor(3_000);
+  expect(checker.last?.site.name).toBe("fast");
+  return { world, checker, violations, slow, fast, head: checker.last?.head as BackupHead };
+}
+
+it("starts a second history if a head is deleted during a first claim", async () => {
+  const { world, checker, violations, fast, head } = await startRace();
+  checker.deleteObject("head");
+  await world.runFor(60_000);
+  expect(checker.last?.site.name).toBe("slow");
+  expect(violations).toEqual([]);
+  expect(fast.site.leader?.status().alarms).toMatchObject([{ type: "backupLate" }]);
+
+  // Both histories have the sequence number 1, so the first is listed only after a claim.
+  const restoreFirst = () =>
+    world.runUntilSettled(checker.restore(checker.stored, { history: head.history }));
+  expect(String(await restoreFirst())).toContain("no such backup");
+  fast.site.claims += 1;
+  void fast.site.leader?.claimBackup();
+  await world.runFor(10_000);
+  expect(await restoreFirst()).toMatchObject({ state: fast.site.state });
+});
+
+it("reports the takeover if no operator deleted the head", async () => {
+  const { world, checker, violations } = await startRace();
+  checker.stored.objects.delete("head");
+  await world.runFor(5_000);
+  expect(violations[0]).toContain("slow takes over without a command");
+});
+
+it("reports the takeover if the node has listed the other cluster's objects", async () => {
+  const { world, checker, violations, slow } = await startRace();
+  expect(await isEmpty(slow.destination)).toBe(false);
+  checker.deleteObject("head");
+  await world.runFor(5_000);
+  expect(violations[0]).toContain("slow takes over without a command");
+});
+
+it("reports a new history of a node that has written a head since its listing", async () => {
+  const { checker, violations, fast, head } = await startRace();
+  checker.deleteObject("head");
+  await fast.destination.putHead(encodeHead({ ...head, history: head.history + 1 }), null);
+  expect(violations[0]).toContain("fast takes over without a command");
+});
