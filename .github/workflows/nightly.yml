@@ -32,9 +32,42 @@ jobs:
           if-no-files-found: ignore
 
   long:
-    name: The etcd API, frameworks, Wine and the tests without QUIC
+    name: test:long ${{ matrix.part }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        # The job above replaces `sim`. The parts `containers` and `kubernetes` are run by hand.
+        part:
+          - raft-fuzz
+          - raft-property
+          - wal
+          - transports
+          - faults
+          - scenarios-1
+          - scenarios-2
+          - disk-errors-1
+          - disk-errors-2
+          - disk-errors-3
+          - disk-errors-4
+          - etcd-sim-1
+          - etcd-sim-2
+          - sequences-1
+          - sequences-2
+          - backup-1
+          - backup-2
+          - tutorial
+          - without-quic
+          - frameworks
+          - windows
+          - etcd-api
+          - mutation-1
+          - mutation-2
+          - mutation-3
+          - mutation-4
+          - mutation-5
+          - mutation-6
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
@@ -42,4 +75,4 @@ jobs:
           node-version: "24"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
-      - run: npx -y pnpm@12 test:long build etcd-api without-quic frameworks windows
+      - run: npx -y pnpm@12 test:long build ${{ matrix.part }}

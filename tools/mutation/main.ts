@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
 import { formatSeconds } from "../shared/tally.js";
+import { selectShard } from "../suite/select-shard.js";
 import { getPackage, type Mutant, validateMutant } from "./mutant.js";
 import { mutants } from "./mutants/index.js";
 import { type MutantResult, runMutants } from "./run-mutants.js";
@@ -14,6 +15,7 @@ Applies each mutant (a deliberate bug) to a copy of the packages. The mutant is 
 test or a simulator seed fails that passes without it. Otherwise it survived.
 
 A FILTER is a package, such as "walrus", or part of a mutant's name. The default is all mutants.
+OCTOPII_TEST_SHARD=2/3 runs only the second of every three.
 
   --by tests|simulator  use only this method, on the mutants that declare it
                         (default: unit tests first, then the simulator)
@@ -70,7 +72,7 @@ function printResult({ status, name, detail, elapsedMs }: MutantResult): void {
 
 const range = { start: parseInteger("start", 1), seeds: parseInteger("seeds", 300) };
 const minScore = parseInteger("min-score", 100);
-const selected = mutants.filter(matchesFilters).flatMap(restrictMethod);
+const selected = selectShard(mutants.filter(matchesFilters).flatMap(restrictMethod));
 if (selected.length === 0) exitWithUsageError("No mutant matches. Use --list to see them all.");
 if (values.list === true) {
   for (const mutant of selected) console.log(`${getPackage(mutant).padEnd(14)} ${mutant.name}`);

@@ -23,26 +23,6 @@ const testsWithoutQuic = [
   "integration/dev",
 ];
 
-/** The tests that do much more work if `OCTOPII_TEST_LONG` is set. */
-const longTests = [
-  "packages/core/test/storage/disk-errors.slow.test.ts",
-  "packages/extensions/backup/test/operators",
-  "packages/extensions/etcd/test/simulation",
-  "packages/extensions/store/test/open/sequences",
-  "packages/raft/test/fuzz",
-  "packages/raft/test/property",
-  "packages/raft-server/test/server/random-faults.slow.test.ts",
-  "packages/testkit/simulator/test/nemesis",
-  "packages/testkit/simulator/test/octopii",
-  "packages/transport-quic/test/abuse.slow.test.ts",
-  "packages/transport-quic/test/streams.slow.test.ts",
-  "packages/transport-tcp/test/simulation",
-  "packages/walrus/test/fuzz",
-  "packages/walrus/test/octopii-scenarios.slow.test.ts",
-  "packages/walrus/test/real-processes.slow.test.ts",
-  "tools/docs/test/deploy-tutorial",
-];
-
 const build: Part = { name: "build", command: ["pnpm", "build"] };
 
 /** Lists the parts of each tier, in order. They write their counts to `directory`. */
@@ -87,25 +67,75 @@ function listFullParts(directory: string): Part[] {
   ];
 }
 
+/** Returns the parts of `pnpm test:long`. Each is sized for 30 minutes on two 2 GHz cores. */
 function listLongParts(directory: string): Part[] {
   const simulation = ["--profile", "nightly-mix", "--seeds", "100000", "--minutes", "25"];
   const withoutQuic = {
     OCTOPII_TEST_REQUIRE_QUIC: "",
     NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
   };
+  const mutation = ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"];
   const etcdApi = ["differential", "storage", "robustness", "etcdctl", "python"];
   return [
     build,
-    { ...createVitestPart(directory, "tests", longTests), env: { OCTOPII_TEST_LONG: "1" } },
+    ...listLongModeParts(directory),
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
-    { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
+    ...createShards("mutation", 6, (name) => ({ name, command: mutation })),
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
     createVitestPart(directory, "kubernetes", ["--project=long", "kubernetes.long"]),
   ];
+}
+
+/** Returns the parts whose tests do much more work if `OCTOPII_TEST_LONG` is set. */
+function listLongModeParts(directory: string): Part[] {
+  const createPart = (name: string, ...filters: string[]): Part => ({
+    ...createVitestPart(directory, name, filters),
+    env: { OCTOPII_TEST_LONG: "1" },
+  });
+  const splitSeeds = (prefix: string, count: number, filter: string): Part[] =>
+    createShards(prefix, count, (name) => createPart(name, filter));
+  const scenarios = "packages/testkit/simulator/test/octopii";
+  return [
+    createPart("raft-fuzz", "packages/raft/test/fuzz"),
+    createPart("raft-property", "packages/raft/test/property"),
+    createPart(
+      "wal",
+      "packages/walrus/test/fuzz",
+      "packages/walrus/test/octopii-scenarios.slow.test.ts",
+      "packages/walrus/test/real-processes.slow.test.ts",
+    ),
+    createPart(
+      "transports",
+      "packages/transport-quic/test/abuse.slow.test.ts",
+      "packages/transport-quic/test/streams.slow.test.ts",
+      "packages/transport-tcp/test/simulation",
+    ),
+    createPart(
+      "faults",
+      "packages/raft-server/test/server/random-faults.slow.test.ts",
+      "packages/testkit/simulator/test/nemesis",
+    ),
+    // Vitest's own shards divide the files. Each of the four has about 200,000 operations.
+    createPart("scenarios-1", scenarios, "--shard=1/2"),
+    createPart("scenarios-2", scenarios, "--shard=2/2"),
+    ...splitSeeds("disk-errors", 4, "packages/core/test/storage/disk-errors.slow.test.ts"),
+    ...splitSeeds("etcd-sim", 2, "packages/extensions/etcd/test/simulation"),
+    ...splitSeeds("sequences", 2, "packages/extensions/store/test/open/sequences"),
+    ...splitSeeds("backup", 2, "packages/extensions/backup/test/operators"),
+    createPart("tutorial", "tools/docs/test/deploy-tutorial"),
+  ];
+}
+
+/** Returns the parts `PREFIX-1` to `PREFIX-COUNT`, whose command must call `selectShard`. */
+function createShards(prefix: string, count: number, createPart: (name: string) => Part): Part[] {
+  return Array.from({ length: count }, (_, index) => {
+    const part = createPart(`${prefix}-${index + 1}`);
+    return { ...part, env: { ...part.env, OCTOPII_TEST_SHARD: `${index + 1}/${count}` } };
+  });
 }
 
 /** Returns the command line that runs Vitest and writes its counts to `countsFile`. */

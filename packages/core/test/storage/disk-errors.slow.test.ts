@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { selectShard } from "../../../../tools/suite/select-shard.js";
 import {
   type ClusterSettings,
   startCluster,
@@ -92,7 +93,8 @@ describe.each(sweeps)(
   "$size nodes on a $network network with $percent % of disk operations failing",
   (sweep) => {
     const writes = isLong ? sweep.writes : shortWrites;
-    const seeds = Array.from({ length: isLong ? sweep.seeds : 1 }, (_, at) => at + 1);
+    const longSeeds = Array.from({ length: sweep.seeds }, (_, at) => at + 1);
+    const seeds = isLong ? selectShard(longSeeds) : [1];
 
     // Faults are disabled during startup, because almost no start would succeed at these rates.
     it.each(seeds)("loses no acknowledged write, seed %i", { timeout: 600_000 }, async (seed) => {

@@ -1,4 +1,5 @@
 import { it, vi } from "vitest";
+import { selectShard } from "../../../../../tools/suite/select-shard.js";
 import { Scenario } from "./scenario.js";
 
 // The cipher needs real time. A key still decides who owns the backup.
@@ -9,7 +10,7 @@ vi.mock("../../src/io/encryption.js", () => ({
 const count = process.env.OCTOPII_TEST_LONG === undefined ? 6 : 500;
 const seeds =
   process.env.BACKUP_SEEDS?.split(",").map(Number) ??
-  Array.from({ length: count }, (_, at) => at + 1);
+  selectShard(Array.from({ length: count }, (_, at) => at + 1));
 
 it.for(seeds)(
   "restores what the owner had, whatever an operator does (BACKUP_SEEDS=%i)",

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { simulateStore, sometimes } from "@octopii/simulator";
 import { type CommandContext, defineStore, type QueryContext, table } from "@octopii/store";
 import { expect, it } from "vitest";
+import { selectShard } from "../../../../../tools/suite/select-shard.js";
 import { etcd } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
 import { History } from "../../src/module/history.js";
@@ -9,7 +10,8 @@ import { getTable } from "../../src/module/tables.js";
 import { type Model, toDeletion } from "./model.js";
 import { ttlMs, Workload } from "./workload.js";
 
-const seeds = process.env.OCTOPII_TEST_LONG === undefined ? 3 : 200;
+const longSeeds = Array.from({ length: 200 }, (_, index) => index + 1);
+const seeds = process.env.OCTOPII_TEST_LONG === undefined ? [1, 2, 3] : selectShard(longSeeds);
 
 /** How a lease ended: the store's time, and the revisions around the command. */
 interface Ending {
@@ -87,11 +89,11 @@ function checkEnding({ model, renewals }: Workload, id: bigint, ending: Ending):
 
 // The simulator itself checks that the replicas have equal rows after each entry.
 it("matches a model of revisions, events and leases under faults", {
-  timeout: seeds * 60_000,
+  timeout: seeds.length * 60_000,
 }, async () => {
   const definition = defineObservedStore();
   const reached = new Set<string>();
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds) {
     const workload = new Workload();
     const { model, refused } = workload;
     const [result] = await simulateStore(definition, {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createRandom } from "@octopii/testing";
 import { it } from "vitest";
+import { selectShard } from "../../../../../../tools/suite/select-shard.js";
 import {
   applyStep,
   generateStep,
@@ -20,7 +21,7 @@ const longSeeds = Array.from({ length: 40 }, (_, index) => index + 1);
 /** `SEQUENCE_SEEDS=7,8` runs these seeds. The processes need `pnpm build`. */
 const seeds =
   process.env.SEQUENCE_SEEDS?.split(",").map(Number) ??
-  (process.env.OCTOPII_TEST_LONG === undefined ? [133] : longSeeds);
+  (process.env.OCTOPII_TEST_LONG === undefined ? [133] : selectShard(longSeeds));
 
 // A sequence mostly waits, so several run at once.
 it.concurrent.for(seeds)(

@@ -1,0 +1,30 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { tiers } from "../parts.js";
+import { selectShard } from "../select-shard.js";
+
+const parts = tiers.long?.("counts") ?? [];
+
+it.for(["disk-errors", "etcd-sim", "sequences", "backup", "mutation"])(
+  "runs each item in exactly one shard of %s",
+  (prefix) => {
+    const items = [..."abcdefghijklm"];
+    const shards = parts.filter(({ name }) => name.startsWith(prefix));
+    const selected = shards.flatMap(({ env }) => selectShard(items, env?.OCTOPII_TEST_SHARD));
+    expect(selected.toSorted()).toEqual(items);
+  },
+);
+
+it.for(["0/2", "3/2", "2"])("rejects the shard %s", (shard) => {
+  expect(() => selectShard([1], shard)).toThrow(`OCTOPII_TEST_SHARD is "${shard}"`);
+});
+
+it("has a nightly job for each part, except those that the workflow explains", () => {
+  const workflow = readFileSync(join(repositoryRoot, ".github/workflows/nightly.yml"), "utf8");
+  const jobs = workflow.match(/(?<=^ +- )[a-z\d-]+$/gm);
+  const omitted = ["build", "sim", "containers", "kubernetes"];
+  const names = parts.map(({ name }) => name);
+  expect(jobs).toEqual(names.filter((name) => !omitted.includes(name)));
+});
