@@ -1,5 +1,5 @@
 import { createPrivateKey } from "node:crypto";
-import { checkArgument, checkDependencies, resolveOptions, rule } from "@octopii/common";
+import { checkArgument, checkDependencies, isObject, resolveOptions, rule } from "@octopii/common";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
 import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.js";
@@ -16,7 +16,8 @@ import {
 } from "./options.js";
 
 const anAuthority = rule("an object with the PEM strings certificate and privateKey", (value) => {
-  const { certificate, privateKey } = Object(value) as Partial<IssuedCertificate>;
+  if (!isObject(value)) return false;
+  const { certificate, privateKey } = value;
   return typeof certificate === "string" && typeof privateKey === "string";
 });
 

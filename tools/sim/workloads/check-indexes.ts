@@ -3,6 +3,7 @@ import type {
   EngineReader,
   IndexDefinition,
 } from "../../../packages/extensions/store/src/index.js";
+import { objectOrEmpty } from "../../../packages/internal/common/src/index.js";
 import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 import {
@@ -37,8 +38,8 @@ function readCatalog(rows: EngineReader, table: string) {
 function listValues(fields: readonly string[], row: unknown): unknown[][] {
   let lists: unknown[][] = [[]];
   for (const field of fields) {
-    const value = Object(row)[field.replace("[]", "")];
-    const items = field.endsWith("[]") ? [...new Set(value)] : [value];
+    const value = objectOrEmpty(row)[field.replace("[]", "")];
+    const items = field.endsWith("[]") ? [...new Set(value as unknown[] | undefined)] : [value];
     lists = lists.flatMap((list) => (items.length > 0 ? items : [null]).map((x) => [...list, x]));
   }
   return lists;

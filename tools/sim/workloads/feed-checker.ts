@@ -1,4 +1,5 @@
 import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+import { getErrorCode } from "../../../packages/internal/common/src/index.js";
 import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 
 /** A watcher reopens its feed after this many changes, to test resuming. It must be even. */
@@ -54,7 +55,7 @@ export class FeedChecker {
         (isPaused) => isPaused && open(),
         (error: unknown) => {
           watcher.lastError = String(error);
-          if (Object(error).code !== "OCTOPII_CLOSED") scheduler.setTimer(retryMs, open);
+          if (getErrorCode(error) !== "OCTOPII_CLOSED") scheduler.setTimer(retryMs, open);
         },
       );
     open();

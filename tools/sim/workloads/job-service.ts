@@ -15,6 +15,7 @@ import {
   table,
 } from "../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+import { getErrorCode } from "../../../packages/internal/common/src/index.js";
 import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
@@ -91,7 +92,7 @@ function createHandler(scheduler: Scheduler | null, returned: Returned) {
     // The call is not awaited, so it races with the end of the attempt.
     const { touch } = commands as { touch(completion: Completion): Promise<void> };
     touch({ number, id, attempt }).catch((error) => {
-      if (Object(error).code === "OCTOPII_STORE_LEASE_LOST") sometimes("late command refused");
+      if (getErrorCode(error) === "OCTOPII_STORE_LEASE_LOST") sometimes("late command refused");
     });
     if (ending === "fail" && attempt === 1) throw new Error("The first attempt fails.");
     if (ending === "return") return void returned.add(number);
@@ -100,7 +101,7 @@ function createHandler(scheduler: Scheduler | null, returned: Returned) {
       await finish({ number, id, attempt });
       if (ending === "complete twice") await finish({ number, id, attempt });
     } catch (error) {
-      if (Object(error).code === "OCTOPII_STORE_LEASE_LOST" && ending !== "complete twice")
+      if (getErrorCode(error) === "OCTOPII_STORE_LEASE_LOST" && ending !== "complete twice")
         sometimes("late completion refused");
       // Backoff after many outages would outlast the checks of the healed cluster.
       throw new RetryAfterError(20, { cause: error });
@@ -306,7 +307,7 @@ const toJob = (row: unknown[]) =>
     name: row[0],
     state: row[1],
     startedAt: row[7],
-    group: Object(row[9])[0],
+    group: (row[9] as ArrayLike<unknown> | null | undefined)?.[0],
     key: row[10],
     interruptions: row[14],
   }) as JobRow;

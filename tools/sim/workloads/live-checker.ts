@@ -5,6 +5,7 @@ import type {
   StoreDefinition,
 } from "../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+import { getErrorCode } from "../../../packages/internal/common/src/index.js";
 import { formatValue } from "../../../packages/testkit/simulator/src/linearizability/format-value.js";
 import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.js";
@@ -57,7 +58,7 @@ export class LiveChecker<D extends StoreDefinition, Row extends { readonly expir
           Object.assign(subscriber, { result: null, lastError: String(error) });
           const converted = toCoreError(error);
           if (converted instanceof OracleViolation) this.#violation ??= converted;
-          else if (Object(error).code !== "OCTOPII_CLOSED") scheduler.setTimer(retryMs, open);
+          else if (getErrorCode(error) !== "OCTOPII_CLOSED") scheduler.setTimer(retryMs, open);
         });
       open();
     }

@@ -8,6 +8,7 @@ import {
   getErrorMessage,
   getParentDirectory,
   ifMissing,
+  isObject,
   rule,
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
@@ -28,7 +29,7 @@ const aTarget = rule(
   (value) =>
     aPath.accepts(value) ||
     value instanceof WritableStream ||
-    (aFunction.accepts(Object(value).write) && aFunction.accepts(Object(value).on)),
+    (isObject(value) && aFunction.accepts(value.write) && aFunction.accepts(value.on)),
 );
 
 /**

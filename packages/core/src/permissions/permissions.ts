@@ -1,4 +1,4 @@
-import { oneOf, type Rule, rule } from "@octopii/common";
+import { isObject, oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
@@ -74,7 +74,7 @@ export const isAdministrative = (operation: AnyOperation): boolean =>
 
 export const aPeer: Rule = rule(
   "a peer identity, such as context.peer",
-  (value) => "nodeId" in Object(value),
+  (value) => isObject(value) && "nodeId" in value,
 );
 
 /** Accepts the name of an operation. */

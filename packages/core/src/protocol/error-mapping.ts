@@ -1,4 +1,4 @@
-import { getErrorCode, getMessageWithCause } from "@octopii/common";
+import { getErrorCode, getMessageWithCause, objectOrEmpty } from "@octopii/common";
 import type { CodedError, Outcome } from "@octopii/interfaces";
 import { isRaftError, type RaftErrorCode } from "@octopii/raft";
 import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
@@ -136,7 +136,7 @@ export function toRpcError(error: unknown): unknown {
       outcome: "failed",
       details: { code: rejectionCode },
     });
-  const { code, details } = Object(own) as Partial<CoreError>;
+  const { code, details } = objectOrEmpty(own) as Partial<CoreError>;
   if (!isCoreErrorCode(code)) return own;
   return new RpcError(errorTable[code][1], getMessageWithCause(own), {
     outcome: getOutcome(own),

@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   bytesCodec,
@@ -69,7 +70,7 @@ export const leaderMethod: Method<number | null, LeaderView> = defineMethod("oct
 });
 
 function checkLeaderView(value: unknown): LeaderView {
-  const { id, term, leaderId } = Object(value) as LeaderView;
+  const { id, term, leaderId } = objectOrEmpty(value);
   if ([id, term, leaderId].every(Number.isSafeInteger)) return value as LeaderView;
   throw new TypeError("The view of the leader is malformed.");
 }

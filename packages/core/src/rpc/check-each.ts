@@ -1,3 +1,5 @@
+import { isObject } from "@octopii/common";
+
 /**
  * Calls `check` before passing on each message or error, and ends the source if it throws.
  * Unlike a generator, this passes `return()` to an idle source immediately.
@@ -9,7 +11,7 @@ export function checkEach<Message>(
   return {
     [Symbol.asyncIterator]() {
       const source =
-        Symbol.asyncIterator in Object(messages)
+        isObject(messages) && Symbol.asyncIterator in messages
           ? (messages as AsyncIterable<Message>)[Symbol.asyncIterator]()
           : (messages as Iterable<Message>)[Symbol.iterator]();
       async function checkOrEnd(): Promise<void> {

@@ -1,4 +1,4 @@
-import { copyBytes, describeCause } from "@octopii/common";
+import { copyBytes, describeCause, isIterable } from "@octopii/common";
 import {
   bytesCodec,
   type CallTarget,
@@ -101,9 +101,7 @@ function encodeRequest<Request, Response>(method: Method<Request, Response>, req
 }
 
 /** False for an array, and for an invalid argument, which the RPC client reports. */
-const isLazy = (requests: unknown): boolean =>
-  !Array.isArray(requests) &&
-  (Symbol.asyncIterator in Object(requests) || Symbol.iterator in Object(requests));
+const isLazy = (requests: unknown): boolean => !Array.isArray(requests) && isIterable(requests);
 
 /** Members apply a membership change at different times, so a new node may call too early. */
 const isUnknownCaller = (error: unknown): boolean =>

@@ -5,6 +5,7 @@ import {
   checkOptions,
   formatValue,
   integer,
+  objectOrEmpty,
   optional,
   type Rule,
   rule,
@@ -57,7 +58,9 @@ const findMismatch = (name: string, value: unknown, { accepts, expected }: Rule)
 function objectOf<Input>(fields: Record<keyof Input, Rule>) {
   const rules = Object.entries<Rule>(fields);
   return toSchema<Input>((input) =>
-    rules.map(([name, expects]) => findMismatch(name, Object(input)[name], expects)).find(Boolean),
+    rules
+      .map(([name, expects]) => findMismatch(name, objectOrEmpty(input)[name], expects))
+      .find(Boolean),
   );
 }
 

@@ -1,10 +1,13 @@
 import { createHash } from "node:crypto";
-import { checkArgument, rule } from "@octopii/common";
+import { checkArgument, isObject, rule } from "@octopii/common";
 import type { AdapterBackend, LiveRow, PageInput, PageResult, RowKey } from "./types.js";
 
 const aBackend = rule(
   "a node or a client of a store that includes adapters()",
-  (backend) => typeof Object(backend).commands?.adapterSet === "function",
+  (backend) =>
+    isObject(backend) &&
+    isObject(backend.commands) &&
+    typeof backend.commands.adapterSet === "function",
 );
 
 /** Throws a `TypeError` unless `backend` has the commands of `adapters()`. */

@@ -5,6 +5,7 @@ import {
   integer,
   type OptionTable,
   OptionValidator,
+  objectOrEmpty,
   type Rule,
   rule,
   withMethods,
@@ -57,14 +58,14 @@ export function resolveBackupOptions(
 ): BackupConfig {
   const validator = new OptionValidator();
   const given = typeof backup === "string" ? { destination: backup } : backup;
-  if (Object(given).restoreIfEmpty !== undefined)
+  if (objectOrEmpty(given).restoreIfEmpty !== undefined)
     validator.add(
       "backup.restoreIfEmpty",
       'must be removed, because an automatic restore cannot know that the previous node has stopped. To fill an empty data directory, stop that node and run "octopii restore"',
     );
   const config = validator.resolve(backupTable, given, "backup.");
   for (const name of ["publicKey", "privateKey"] as const)
-    if (!["string", "undefined"].includes(typeof Object(given)[name]))
+    if (!["string", "undefined"].includes(typeof objectOrEmpty(given)[name]))
       validator.add(`backup.${name}`, "must be the text of an age key");
   let { destination } = config;
   if (typeof destination === "string" && !destination.startsWith("s3://")) {

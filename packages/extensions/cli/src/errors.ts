@@ -1,4 +1,10 @@
-import { defineError, defineErrorGuard, describeCause, getMessageWithCause } from "@octopii/common";
+import {
+  defineError,
+  defineErrorGuard,
+  describeCause,
+  getMessageWithCause,
+  isObject,
+} from "@octopii/common";
 import type {
   CodedError,
   CodedErrorClass,
@@ -93,7 +99,7 @@ const runtimeCodes: ReadonlySet<string> = new Set([
  */
 export function getExitCode(error: unknown): 1 | 2 {
   const code = getErrorCode(error);
-  const mayHaveRun = Object(error).outcome === "unknown";
+  const mayHaveRun = isObject(error) && error.outcome === "unknown";
   return code === null || mayHaveRun || runtimeCodes.has(code) ? 1 : 2;
 }
 

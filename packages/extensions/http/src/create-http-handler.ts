@@ -4,6 +4,7 @@ import {
   checkOptions,
   integer,
   maxTimerMs,
+  objectOrEmpty,
   text,
   withMethods,
 } from "@octopii/common";
@@ -62,7 +63,8 @@ export function createHttpHandler(
   dependencies: HttpHandlerDependencies = {},
 ): NodeHttpHandler {
   const call = "createHttpHandler()";
-  const core = "cluster" in Object(node) ? (node as { cluster: Node }).cluster : (node as Node);
+  const core =
+    "cluster" in objectOrEmpty(node) ? (node as { cluster: Node }).cluster : (node as Node);
   checkArgument(call, "node", core, withMethods("a node", "status", "memberStatus"));
   checkOptions(call, options, {
     registry: withMethods("a prom-client registry", "metrics", "registerMetric"),

@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
 import { toJsonValue } from "./to-json-value.js";
 
@@ -39,7 +40,7 @@ export function toErrorResponse(
   error: unknown,
   rejectionStatuses: Readonly<Record<string, number>> = {},
 ): Response {
-  const { stack, message, outcome } = Object(error);
+  const { stack, message, outcome } = objectOrEmpty(error);
   // Nothing catches the failure of an async error filter in NestJS, so it would end the process.
   try {
     const response = findResponse(error, rejectionStatuses);
@@ -55,15 +56,17 @@ function findResponse(
   error: unknown,
   rejectionStatuses: Readonly<Record<string, number>>,
 ): Response | undefined {
-  const { name, code, data, outcome, message } = Object(error);
+  const { name, code, data, outcome, message } = objectOrEmpty(error);
   const own = findOwnResponse(error);
   if (own !== undefined) return own;
   if (name === "StoreRejection") {
-    const status = (Object.hasOwn(rejectionStatuses, code) && rejectionStatuses[code]) || 409;
-    const seconds = Math.ceil(data?.retryAfterMs / 1_000);
+    const key = String(code);
+    const status = (Object.hasOwn(rejectionStatuses, key) && rejectionStatuses[key]) || 409;
+    const fields = objectOrEmpty(data);
+    const seconds = Math.ceil((fields.retryAfterMs as number) / 1_000);
     const headers = Number.isFinite(seconds) ? { "retry-after": String(seconds) } : {};
     // The store adds the key of the other row, which may belong to another user.
-    const shown = code === "UNIQUE_VIOLATION" ? { table: data?.table, index: data?.index } : data;
+    const shown = code === "UNIQUE_VIOLATION" ? { table: fields.table, index: fields.index } : data;
     const body = JSON.stringify({ code, data: shown }, toJsonValue);
     return new Response(body, {
       status,
@@ -73,7 +76,8 @@ function findResponse(
   // The message quotes the parsed text, which need not be the request's.
   if (name === "SyntaxError")
     return Response.json({ code: "INVALID_JSON", message: "Invalid JSON." }, { status: 400 });
-  const status = errorStatuses.get(code) ?? findClientErrorStatus(error);
+  const knownStatus = typeof code === "string" ? errorStatuses.get(code) : undefined;
+  const status = knownStatus ?? findClientErrorStatus(error);
   if (status === undefined) return undefined;
   // The message of a server's error can name hosts and paths.
   return Response.json({ code, outcome, ...(status < 500 && { message }) }, { status });
@@ -84,13 +88,13 @@ function findResponse(
  * not for our caller. An exception of NestJS is therefore recognized by `initMessage()`.
  */
 function findOwnResponse(error: unknown): Response | undefined {
-  const exception = Object(error);
+  const exception = objectOrEmpty(error);
   if (typeof exception.getResponse !== "function") return undefined;
   const content = exception.getResponse();
   // Hono's server replaces the global `Response`, so `instanceof` is unreliable.
   if (typeof content?.arrayBuffer === "function") return content;
   if (typeof exception.initMessage !== "function") return undefined;
-  const status = exception.getStatus();
+  const status = (exception as { getStatus(): number | undefined }).getStatus();
   if (status === undefined) return undefined;
   if ([204, 205, 304].includes(status)) return new Response(null, { status });
   const isBody = typeof content === "object" && content !== null;
@@ -100,7 +104,9 @@ function findOwnResponse(error: unknown): Response | undefined {
 
 /** A `statusCode` alone is not enough, because the error of an outgoing request can have one. */
 function findClientErrorStatus(error: unknown): number | undefined {
-  const { code, expose, statusCode } = Object(error);
+  const { code, expose, statusCode } = objectOrEmpty(error);
   const isForClient = expose === true || (typeof code === "string" && code.startsWith("FST_"));
-  return isForClient && statusCode >= 400 && statusCode < 500 ? statusCode : undefined;
+  if (!isForClient) return undefined;
+  const status = statusCode as number;
+  return status >= 400 && status < 500 ? status : undefined;
 }

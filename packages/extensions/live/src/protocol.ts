@@ -47,7 +47,10 @@ const reviveView = ([copy]: unknown[]) => copy;
 
 /** devalue refuses the key `__proto__`, but a table accepts it. */
 const reduceEntries = (value: unknown) =>
-  Object.hasOwn(Object(value), "__proto__") && Object.entries(value as object);
+  value !== null &&
+  value !== undefined &&
+  Object.hasOwn(value, "__proto__") &&
+  Object.entries(value);
 
 /** Encodes any value that a table accepts, with its type. */
 export const encodeValue = (value: unknown): string =>

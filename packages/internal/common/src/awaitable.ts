@@ -1,3 +1,5 @@
+import { isObject } from "./is-object.js";
+
 /** Whether `value` is a promise, including one of another realm or library. */
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
@@ -13,5 +15,6 @@ export function andThen<Value, Result>(
 
 /** Whether `for await` accepts `value`. */
 export function isIterable(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
-  return Symbol.asyncIterator in Object(value) || Symbol.iterator in Object(value);
+  if (typeof value === "string") return true;
+  return isObject(value) && (Symbol.asyncIterator in value || Symbol.iterator in value);
 }

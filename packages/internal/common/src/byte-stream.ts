@@ -1,3 +1,4 @@
+import { isObject } from "./is-object.js";
 import { type Rule, rule } from "./options.js";
 
 /** The members of Node.js and web streams that plain async iterables lack. */
@@ -12,7 +13,7 @@ const ignore = (): void => undefined;
 /** Accepts an async iterable, which includes Node.js and web streams. */
 export const anAsyncIterable: Rule = /* @__PURE__ */ rule(
   "an async iterable, such as a readable stream",
-  (value) => typeof Object(value)[Symbol.asyncIterator] === "function",
+  (value) => isObject(value) && typeof value[Symbol.asyncIterator] === "function",
 );
 
 /**

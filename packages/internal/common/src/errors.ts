@@ -4,6 +4,7 @@ import type {
   CodedErrorGuard,
   CodedErrorOptions,
 } from "@octopii/interfaces";
+import { isObject, objectOrEmpty } from "./is-object.js";
 
 /**
  * Creates the error class of a package.
@@ -60,8 +61,8 @@ export function describeCause(error: unknown): string {
   const parts: string[] = [];
   let current = error;
   for (let count = 0; count < maxCauses && current !== undefined; count++) {
-    const { message, code, cause } = Object(current) as Record<string, unknown>;
-    const text = Object(current) === current ? message : String(current);
+    const { message, code, cause } = objectOrEmpty(current);
+    const text = isObject(current) ? message : String(current);
     const clause = typeof text === "string" ? text.replace(/\.$/, "") : "";
     for (const part of isSystemCode(code) && !clause.includes(code) ? [code, clause] : [clause])
       if (part !== "" && !parts.some((outer) => outer.includes(part))) parts.push(part);
@@ -77,8 +78,10 @@ export function describeCause(error: unknown): string {
 export function getMessageWithCause(error: unknown): string {
   const message = getErrorMessage(error);
   let root = error;
-  for (let count = 0; count < maxCauses && Object(root).cause instanceof Error; count++)
-    root = Object(root).cause;
+  for (let count = 0; count < maxCauses; count++) {
+    if (!isObject(root) || !(root.cause instanceof Error)) break;
+    root = root.cause;
+  }
   const code = getErrorCode(root);
   const cause = describeCause(root);
   const isNamed = message.includes(cause) || (isSystemCode(code) && message.includes(code));

@@ -14,6 +14,7 @@ import {
   isLoopback,
   isSocketPath,
   noopLogger,
+  objectOrEmpty,
   parseAddress,
   TransportError,
 } from "@octopii/common";
@@ -236,7 +237,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   /** Wraps the system error from binding a socket. */
   protected createBindError(host: string, port: number, cause: unknown): Error {
     const address = formatAddress(host, port);
-    const { code, syscall } = Object(cause) as NodeJS.ErrnoException;
+    const { code, syscall } = objectOrEmpty(cause);
     const options = { cause, details: { address } };
     if (code === "EADDRINUSE") {
       const message = isSocketPath(host)

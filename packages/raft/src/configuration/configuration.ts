@@ -1,4 +1,4 @@
-import { checkArgument, rule } from "@octopii/common";
+import { checkArgument, isObject, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 
 /**
@@ -33,8 +33,9 @@ export const memberLists = ["voters", "votersOutgoing", "learners", "learnersNex
 export const aConfiguration: { expected: string; accepts: (value: unknown) => boolean } = rule(
   "a configuration such as { ...emptyConfiguration, voters: [1, 2, 3] }",
   (value) =>
-    memberLists.every((name) => Array.isArray(Object(value)[name])) &&
-    typeof Object(value).autoLeave === "boolean",
+    isObject(value) &&
+    memberLists.every((name) => Array.isArray(value[name])) &&
+    typeof value.autoLeave === "boolean",
 );
 
 /** The configuration of a node that has neither bootstrapped nor joined a group. */

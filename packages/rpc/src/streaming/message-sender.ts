@@ -1,4 +1,4 @@
-import { describeCause, writeU32 } from "@octopii/common";
+import { describeCause, isObject, writeU32 } from "@octopii/common";
 import { type Codec, toOwnedBytes } from "../codecs/codec.js";
 import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import {
@@ -97,7 +97,7 @@ export class MessageSender<Message> {
    */
   run(source: Iterable<Message> | AsyncIterable<Message>): Promise<void> {
     return new Promise((resolve, reject) => {
-      const isAsync = Symbol.asyncIterator in Object(source);
+      const isAsync = isObject(source) && Symbol.asyncIterator in source;
       const iterator = isAsync
         ? (source as AsyncIterable<Message>)[Symbol.asyncIterator]()
         : (source as Iterable<Message>)[Symbol.iterator]();

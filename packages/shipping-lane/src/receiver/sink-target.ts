@@ -1,4 +1,11 @@
-import { describeCause, orAborted, type Rule, rule, settlesWithin } from "@octopii/common";
+import {
+  describeCause,
+  isObject,
+  orAborted,
+  type Rule,
+  rule,
+  settlesWithin,
+} from "@octopii/common";
 import type { Outcome, Scheduler } from "@octopii/interfaces";
 import { createLocalError, LaneError } from "../errors.js";
 import type { NodeWritable, Sink, SinkFunction } from "../transfer.js";
@@ -72,7 +79,8 @@ interface SinkWriter {
 
 /** Accepts a {@link Sink}. */
 export const aSink: Rule = rule("a writable stream or an async function", (value) => {
-  const { getWriter, write, end, destroy, on } = Object(value) as Record<string, unknown>;
+  if (!isObject(value)) return false;
+  const { getWriter, write, end, destroy, on } = value;
   return [[value], [getWriter], [write, end, destroy, on]].some((members) =>
     members.every((member) => typeof member === "function"),
   );

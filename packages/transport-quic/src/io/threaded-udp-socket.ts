@@ -1,7 +1,7 @@
 import type { AddressInfo } from "node:net";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { Worker } from "node:worker_threads";
-import { describeCause, formatAddress } from "@octopii/common";
+import { describeCause, formatAddress, isObject } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../dependencies.js";
 import { socketThreadProgram } from "./socket-thread-program.js";
@@ -178,7 +178,7 @@ export function createThreadedUdpSockets(logger: Logger, isBackground: boolean):
     async open(options) {
       const socket = new ThreadedUdpSocket(options, logger, isBackground);
       await socket.start().catch((cause: unknown) => {
-        if (Object(cause).syscall === "bind") throw cause;
+        if (isObject(cause) && cause.syscall === "bind") throw cause;
         const message = `the socket's thread failed to start (${describeCause(cause)}). Allow worker threads, or set socketThread to false`;
         throw new Error(message, { cause });
       });

@@ -12,6 +12,7 @@ import {
   checkArgument,
   formatAddress,
   freeBytes,
+  isObject,
   isSocketPath,
   rule,
   settlesWithin,
@@ -79,7 +80,8 @@ function openKeyLog(file: string): (line: Buffer) => void {
 }
 
 const aListener = rule("an object with host, port and close()", (value) => {
-  const { host, port, close } = Object(value);
+  if (!isObject(value)) return false;
+  const { host, port, close } = value;
   return typeof host === "string" && Number.isInteger(port) && typeof close === "function";
 });
 

@@ -1,4 +1,10 @@
-import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
+import {
+  getErrorCode,
+  getParentDirectory,
+  ifMissing,
+  isObject,
+  objectOrEmpty,
+} from "@octopii/common";
 import type { FileLock, FileSystem } from "@octopii/interfaces";
 import { ioError, isWalrusError, WalrusError } from "../errors.js";
 import {
@@ -142,9 +148,10 @@ export async function lockLog(
     if (isWalrusError(error)) throw error;
     if (!(error instanceof Error && "code" in error && error.code === "ELOCKED"))
       throw ioError("lock the directory", directory, error);
+    const { details } = objectOrEmpty(error);
     throw new WalrusError("OCTOPII_WALRUS_LOCKED", `The log cannot be opened: ${error.message}`, {
       cause: error,
-      details: Object(error).details,
+      ...(isObject(details) && { details }),
     });
   }
 }

@@ -10,6 +10,7 @@ import {
   type Table,
   table,
 } from "../../../../packages/extensions/store/src/index.js";
+import { getErrorCode, objectOrEmpty } from "../../../../packages/internal/common/src/index.js";
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
 import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
 import {
@@ -124,7 +125,7 @@ function write(context: Context, input: Write, build: Build): void {
   const created = { ...createValue(shape, number), email, team: `<t${number % 3}>` };
   const passed = stored && style === "rebuild" ? repair(shape, pickKnown(shape, stored)) : stored;
   const value = passed ? edit(passed as Fields, input, build) : created;
-  const parsed = Object(createSchema(shape, build.isStrict)["~standard"].validate(value));
+  const parsed = objectOrEmpty(createSchema(shape, build.isStrict)["~standard"].validate(value));
   const options = ttlMs ? { ttlMs } : undefined;
   const subject = `build ${build.number}`;
   try {
@@ -132,7 +133,7 @@ function write(context: Context, input: Write, build: Build): void {
     else rows.set(key, value, options);
   } catch (error) {
     if (isStoreRejection(error)) return;
-    if (parsed.issues && Object(error).code === "OCTOPII_STORE_INVALID_VALUE") return;
+    if (parsed.issues && getErrorCode(error) === "OCTOPII_STORE_INVALID_VALUE") return;
     return db.violations.set("update", `${subject} cannot write ${key}: ${error}`);
   }
   if (parsed.issues) db.violations.set("update", `${subject} wrote the invalid row ${key}`);

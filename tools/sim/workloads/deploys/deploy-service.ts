@@ -4,7 +4,7 @@ import {
 } from "../../../../packages/extensions/coordination/src/index.js";
 import type { Store } from "../../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
+import { getErrorCode, sleep } from "../../../../packages/internal/common/src/index.js";
 import { Rollout, type Stage } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
@@ -65,7 +65,7 @@ async function usePermit(store: Store, time: ProcessTime, permits: number): Prom
     await sleep(time.scheduler, 400);
     await permit.release();
   } catch (error) {
-    if (String(Object(error).code).endsWith("LOCK_MISMATCH"))
+    if (String(getErrorCode(error)).endsWith("LOCK_MISMATCH"))
       throw new OracleViolation("setting", `a semaphore of ${permits} permits failed: ${error}`);
     if (!isCoordinationError(error)) throw error;
   }

@@ -1,5 +1,6 @@
 import type { LiveResult, Store } from "../../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
+import { getErrorCode } from "../../../../packages/internal/common/src/index.js";
 
 const retryMs = 200;
 
@@ -16,7 +17,7 @@ export class LiveFollower {
     };
     read().catch((error: unknown) => {
       this.#latest.set(node, error);
-      if (Object(error).code !== "OCTOPII_CLOSED")
+      if (getErrorCode(error) !== "OCTOPII_CLOSED")
         scheduler.setTimer(retryMs, () => this.follow(node, scheduler));
     });
   }

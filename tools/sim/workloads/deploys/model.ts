@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "../../../../packages/internal/common/src/index.js";
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
 import type { Fields } from "./schemas.js";
 
@@ -60,7 +61,8 @@ export function canRun(build: Build, { kind, name, input }: Order): boolean {
 export function findLostField(expected: unknown, stored: unknown, path = ""): string | null {
   if (typeof expected !== "object" || expected === null) return expected === stored ? null : path;
   for (const [name, field] of Object.entries(expected)) {
-    const lost = findLostField(field, Object(stored)[name], path ? `${path}.${name}` : name);
+    const storedField = objectOrEmpty(stored)[name];
+    const lost = findLostField(field, storedField, path ? `${path}.${name}` : name);
     if (lost !== null) return lost;
   }
   return null;

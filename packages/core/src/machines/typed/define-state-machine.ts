@@ -1,4 +1,11 @@
-import { anObject, checkArgument, checkOptions, rule, withMethods } from "@octopii/common";
+import {
+  anObject,
+  checkArgument,
+  checkOptions,
+  isObject,
+  rule,
+  withMethods,
+} from "@octopii/common";
 import type { Immutable } from "immer";
 import type {
   CallOptions,
@@ -56,7 +63,7 @@ export interface StateMachineDefinition<Commands, Queries> {
 }
 
 const aName = rule("1 to 64 letters, digits and ._-/@: characters", isStateMachineName);
-const aState = rule("an object, array, Map or Set", (value) => Object(value) === value);
+const aState = rule("an object, array, Map or Set", isObject);
 const aHandler = rule("a synchronous function", (value) => value?.constructor?.name === "Function");
 
 /**

@@ -1,4 +1,4 @@
-import { describeCause, getErrorCode, onAbort } from "@octopii/common";
+import { describeCause, getErrorCode, isObject, onAbort } from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
@@ -62,7 +62,10 @@ const isRefused = (attempt: Attempt): boolean =>
 const isRejected = (attempt: Attempt): boolean =>
   hasCode(attempt, "OCTOPII_TRANSPORT_PEER_REJECTED");
 const hasReason = (attempt: Attempt, reason: string): boolean =>
-  "error" in attempt && Object(attempt.error).details?.reason === reason;
+  "error" in attempt &&
+  isObject(attempt.error) &&
+  isObject(attempt.error.details) &&
+  attempt.error.details.reason === reason;
 
 /** Selects the failure that explains why neither protocol connected. */
 function selectFailure(quic: Failure | null, tcp: Failure): Failure {

@@ -74,7 +74,10 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
     else if (foreignPattern.test(path)) continue;
     else if (group !== undefined && !unreadableNames.includes(field)) {
       const owner = known.get(group) as string;
-      options[owner] = { ...Object(options[owner]), [field]: parseValue(path, text) };
+      options[owner] = {
+        ...(options[owner] as object | undefined),
+        [field]: parseValue(path, text),
+      };
     } else if (logger === undefined) process.emitWarning(`${variable} names no option of a node.`);
     else logger.warn({ variable }, "Ignored an environment variable that names no option");
   }

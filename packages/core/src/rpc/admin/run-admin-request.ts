@@ -1,4 +1,4 @@
-import { describeCause } from "@octopii/common";
+import { describeCause, isObject } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { Membership } from "@octopii/raft-server";
 import type { RpcContext } from "@octopii/rpc";
@@ -172,7 +172,7 @@ async function resetTime(
   await group.raft.readIndex(limits);
   await timekeeper.waitUntilCurrent();
   await replicatedTime.reset().catch((cause: unknown) => {
-    const outcome = Object(cause).outcome === "failed" ? "failed" : "unknown";
+    const outcome = isObject(cause) && cause.outcome === "failed" ? "failed" : "unknown";
     const message = `The leader could not reset the time: ${describeCause(cause)}. Retry.`;
     throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause });
   });

@@ -1,4 +1,12 @@
-import { getErrorCode, getErrorMessage, integer, readU32, toHex, writeU32 } from "@octopii/common";
+import {
+  getErrorCode,
+  getErrorMessage,
+  integer,
+  objectOrEmpty,
+  readU32,
+  toHex,
+  writeU32,
+} from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
 import {
@@ -110,13 +118,14 @@ function decodeManifest(chunk: Uint8Array): Manifest {
   const version = readU32(chunk, magic.length);
   if (version !== formatVersion)
     throw new Error(`it has format ${version}, but this release reads format ${formatVersion}`);
-  const { cluster, stateMachine, createdAt } = Object(
+  const { cluster, stateMachine, createdAt } = objectOrEmpty(
     JSON.parse(decoder.decode(chunk.subarray(manifestOffset))),
   );
   const isValid =
     typeof cluster === "string" &&
     !/\p{C}/u.test(cluster) &&
     (stateMachine === null || typeof stateMachine === "string") &&
+    typeof createdAt === "number" &&
     integer(0, maxDateMs).accepts(createdAt);
   if (!isValid) throw new Error("its manifest is invalid");
   return { cluster, stateMachine, createdAt };

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
-import { concatBytes, describeCause, noopLogger } from "@octopii/common";
+import { concatBytes, describeCause, isObject, noopLogger, objectOrEmpty } from "@octopii/common";
 import { configurationError } from "@octopii/core/embedding";
 import { DestinationError, sliceWithProgress } from "../limit-operations.js";
 import type { BackupDestination } from "../types.js";
@@ -133,7 +133,8 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
       try {
         return (await upload("head", bytes, condition, signal)).ETag as string;
       } catch (error) {
-        const hasChanged = ["PreconditionFailed", "NoSuchKey"].includes(Object(error).name);
+        const hasChanged =
+          isObject(error) && (error.name === "PreconditionFailed" || error.name === "NoSuchKey");
         return hasChanged ? null : reportFailure("PutObject", "head")(error);
       }
     },
@@ -151,11 +152,12 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
 const reportFailure =
   (operation: string, name: string) =>
   (cause: unknown): never => {
-    const { name: code, $metadata: response } = Object(cause);
+    const { name: code, $metadata } = objectOrEmpty(cause);
+    const { httpStatusCode: status, clockSkewCorrected } = objectOrEmpty($metadata);
     // The SDK corrects a wrong clock for the next request.
     const isLasting =
       code === "CredentialsProviderError" ||
-      (lastingStatuses.includes(response?.httpStatusCode) && !response.clockSkewCorrected);
+      (typeof status === "number" && lastingStatuses.includes(status) && !clockSkewCorrected);
     const message = `S3 ${operation} of ${name} failed with ${code}: ${describeCause(cause)}`;
     throw new (isLasting ? DestinationError : Error)(message, { cause });
   };

@@ -8,7 +8,7 @@ import {
   selectCertificateFiles,
   withCertificateReload,
 } from "@octopii/certificates";
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, objectOrEmpty } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { type Client, type ClientOptions, createClient } from "@octopii/core";
 import type { ClientDependencies } from "@octopii/core/client";
@@ -196,11 +196,11 @@ async function readDirectoryConfig(directory: string): Promise<ClientConfig> {
 
 /** Returns the addresses of the nodes in a client's or a node's configuration. */
 export function findAddresses(file: ConfigFile): string[] {
-  const members = [file.get("members")].flat().map((member) => Object(member).address);
+  const members = [file.get("members")].flat().map((member) => objectOrEmpty(member).address);
   const all = [
     file.get("addresses"),
     file.get("join"),
-    Object(file.get("discovery")).name,
+    objectOrEmpty(file.get("discovery")).name,
     members,
   ];
   return all.flat().filter((address) => typeof address === "string");

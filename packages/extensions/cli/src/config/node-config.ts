@@ -1,5 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { continuousBackup } from "@octopii/backup";
+import { objectOrEmpty } from "@octopii/common";
 import {
   createNode,
   isCoreError,
@@ -78,7 +79,7 @@ export function readNodeOptions(
   );
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
   // `octopii restore` needs OCTOPII_BACKUP_PRIVATE_KEY also for a node that has no backup itself.
-  if (Object.keys(Object(plain.backup)).join() === "privateKey") delete plain.backup;
+  if (Object.keys(objectOrEmpty(plain.backup)).join() === "privateKey") delete plain.backup;
   const options = {
     ...plain,
     transport:
@@ -124,7 +125,7 @@ export function readNodeVariables(extraNames: readonly string[] = []): Record<st
 /** Makes a directory in the `backup` option absolute. Core reports invalid values. */
 function resolveDirectory(base: string, backup: unknown): unknown {
   const options = typeof backup === "string" ? { destination: backup } : backup;
-  const { destination } = Object(options);
+  const { destination } = objectOrEmpty(options);
   if (typeof destination !== "string" || /^$|:\/\//.test(destination)) return options;
   return { ...(options as object), destination: resolve(base, destination) };
 }

@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "@octopii/common";
 import type { DataReads, DataWrites, LockClaim } from "@octopii/dashboard";
 import { isStoreRejection, type Job } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
@@ -124,19 +125,21 @@ async function listClaims(admin: AdminClient, cursor: string | undefined, signal
     admin.scan({ table: "lockHolders", ...names }, { signal }),
     admin.scan({ table: "leases", reverse: true, limit: 1_000 }, { signal }),
   ]);
-  const holderByName = new Map(holders.rows.map(({ key, value }) => [String(key), Object(value)]));
+  const holderByName = new Map(
+    holders.rows.map(({ key, value }) => [String(key), objectOrEmpty(value)]),
+  );
   const leaseByClaim = new Map(
     leases.rows.map(({ key, value }) => {
-      const { claim, ttlMs } = Object(value);
+      const { claim, ttlMs } = objectOrEmpty(value);
       return [String(claim), { id: Number(key), ttlMs: Number(ttlMs) }];
     }),
   );
   const claims = keys.map((key, index): LockClaim => {
     const [lockName, position] = key;
-    const claim = Object(page.rows[index]?.value);
+    const claim = objectOrEmpty(page.rows[index]?.value);
     // Once a claim is granted, only the holder's row has its value and mode.
     const holder = claim.token ? holderByName.get(lockName) : undefined;
-    const mode: unknown = holder?.group?.mode ?? claim.mode;
+    const mode = objectOrEmpty(holder?.group).mode ?? claim.mode;
     const [, kind = "lock", name = lockName] = /^(lock|election)\/(.*)$/s.exec(lockName) ?? [];
     return {
       name: String(name),

@@ -48,7 +48,10 @@ async function parseTerms(
     const path = fields[at]?.replace(/\[\]$/, ".0").split(".") ?? [];
     return parseLike(
       term,
-      path.reduce((value, name) => Object(value)[name], sample?.value),
+      path.reduce<unknown>(
+        (value, name) => (value as Record<string, unknown> | null)?.[name],
+        sample?.value,
+      ),
     );
   });
   if (operator === "equal" || operator === "prefix") return { prefix: values };

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, type Stats, statSync } from "node:fs";
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, isObject } from "@octopii/common";
 import { isStoreError, isStoreRejection } from "@octopii/store";
 import type { ImportRejectionCode, ImportRow, StoreDescription } from "@octopii/store/admin";
 import { rmSync, systemClock } from "@octopii/system";
@@ -358,7 +358,7 @@ class Import {
     } catch (error) {
       // The idempotency key is new, so no earlier attempt can have applied this batch. If this
       // attempt definitely failed, the batch is no longer pending.
-      if (Object(error).outcome === "failed")
+      if (isObject(error) && error.outcome === "failed")
         this.#checkpoint = { ...this.#checkpoint, pending: undefined };
       if (!isStoreError(error, "OCTOPII_TOO_LARGE") || error.outcome !== "failed") throw error;
       if (batch.length === 1) throw createLineError(this.#context.input, number, error.message);

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, objectOrEmpty } from "@octopii/common";
 import type { ImportBatch, ImportRow } from "@octopii/store/admin";
 import { type CliError, inputError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
@@ -86,14 +86,19 @@ export async function readHeader(input: ImportInput): Promise<ExportSource | und
 }
 
 function parseHeader(text: string): ExportSource {
-  const header = Object(Object(parseValue(text, "The header")).$export);
-  const { format, store, version, revision, clusterId } = header;
+  const { $export: header } = objectOrEmpty(parseValue(text, "The header"));
+  const { format, store, version, revision, clusterId } = objectOrEmpty(header);
   if (format !== 1)
     throw new Error(`The export has format ${showValue(format)}. Use the CLI that wrote it.`);
   if (typeof store !== "string" || ![version, revision].every(Number.isSafeInteger))
     throw new Error('The header needs "store", "version" and "revision". Export the rows again.');
   // Omit an undefined field, because a batch must be the same after a checkpoint has saved it.
-  return { store, version, revision, ...(clusterId !== undefined && { clusterId }) };
+  return {
+    store,
+    version,
+    revision,
+    ...(clusterId !== undefined && { clusterId }),
+  } as ExportSource;
 }
 
 /**
@@ -198,7 +203,7 @@ async function* readCsv(file: InputFile, mapping: RecordMapping): AsyncGenerator
 /** Parses a row as `formatLine` writes it. */
 function parseRow(text: string, allowsTags: boolean): ImportRow {
   const row = parseValue(text, "The row");
-  const { table, key, value, expiresAt, hasDefaultTtl, ...rest } = Object(row);
+  const { table, key, value, expiresAt, hasDefaultTtl, ...rest } = objectOrEmpty(row);
   if (typeof table !== "string" || key === undefined || value === undefined)
     throw new Error(
       'Expected an object with "table", "key" and "value". For other objects, pass --table and --key.',
@@ -209,12 +214,13 @@ function parseRow(text: string, allowsTags: boolean): ImportRow {
       'The row has a tag such as "$date", but the file is no export. Pass --tags to convert tags.',
     );
   if (!isKey(key)) throw new Error('"key" must be a string, a number, or an array of those.');
-  if (typeof (expiresAt ?? 0) !== "number" || Number.isNaN(expiresAt))
+  const deadline = expiresAt ?? Infinity;
+  if (typeof deadline !== "number" || Number.isNaN(deadline))
     throw new Error('"expiresAt" must be a time in epoch milliseconds, or null.');
   if (hasDefaultTtl !== undefined && typeof hasDefaultTtl !== "boolean")
     throw new Error('"hasDefaultTtl" must be true or false.');
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined) throw new Error(`Unknown field ${showValue(unknown)}. Remove it.`);
   if (expiresAt === undefined) return { table, key, value };
-  return { table, key, value, expiresAt: expiresAt ?? Infinity, hasDefaultTtl };
+  return { table, key, value, expiresAt: deadline, hasDefaultTtl };
 }

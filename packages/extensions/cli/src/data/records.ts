@@ -1,4 +1,6 @@
 // Converts the records that other databases write to rows.
+
+import { objectOrEmpty } from "@octopii/common";
 import type { ImportRow } from "@octopii/store/admin";
 import { InvalidArgumentError } from "commander";
 import { truncate } from "../terminal/text.js";
@@ -146,7 +148,7 @@ function convertExtendedJson(value: unknown): unknown {
   if (!isRecord(value)) return value;
   const entries = Object.entries(value);
   const [tag, content] = (entries.length === 1 && entries[0]) || [];
-  if (tag === "$binary") return fromJson({ $bytes: Object(content).base64 ?? content });
+  if (tag === "$binary") return fromJson({ $bytes: objectOrEmpty(content).base64 ?? content });
   if (typeof content === "string") {
     if (tag === "$oid" || tag === "$numberDecimal") return content;
     if (tag === "$numberLong") return convertField(tag, content, "bigint");

@@ -2,6 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { open } from "node:fs/promises";
+import { getErrorCode } from "@octopii/common";
 
 /**
  * Bounds the memory for a row that never ends. The limit is several times the size of the largest
@@ -151,7 +152,7 @@ export async function* splitCsv(file: InputFile): AsyncGenerator<Piece<CsvFields
     );
     yield* pieces.splice(0);
     if (error instanceof Error)
-      throw new SplitError(number, `The CSV is malformed: ${Object(error).code ?? error.message}`);
+      throw new SplitError(number, `The CSV is malformed: ${getErrorCode(error) ?? error.message}`);
   }
   for await (const chunk of readChunks(file)) yield* feed(chunk);
   yield* feed();

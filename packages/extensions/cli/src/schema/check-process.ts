@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
 import { pathToFileURL } from "node:url";
-import { getMessageWithCause } from "@octopii/common";
+import { getMessageWithCause, objectOrEmpty } from "@octopii/common";
 import type { Engine, StoreDefinition } from "@octopii/store";
 import type { SchemaCheck } from "@octopii/store/admin";
 import type { CheckRequest, CheckResponse } from "./run-check.js";
@@ -35,10 +35,13 @@ async function check(request: CheckRequest): Promise<SchemaCheck> {
 
 function selectDefinition(exports: object, { module, exportName }: CheckRequest): StoreDefinition {
   // A CommonJS module has its exports in `default`.
-  const found = Object.entries({ ...Object(exports).default, ...exports }).filter(([, value]) => {
-    const { onElected, migrations } = Object(value);
-    return Array.isArray(onElected) && migrations !== undefined;
-  });
+  const defaultExport = objectOrEmpty(exports).default;
+  const found = Object.entries({ ...objectOrEmpty(defaultExport), ...exports }).filter(
+    ([, value]) => {
+      const { onElected, migrations } = objectOrEmpty(value);
+      return Array.isArray(onElected) && migrations !== undefined;
+    },
+  );
   const selected = found.filter(([name]) => name === (exportName ?? name));
   const definitions = new Set(selected.map(([, value]) => value as StoreDefinition));
   const [definition] = definitions;

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
+import { isObject } from "@octopii/common";
 import type { SchemaCheck, SchemaCheckOptions } from "@octopii/store/admin";
 import { withTemporaryDirectory } from "../data/replace-file.js";
 import { resolveLoaderArguments } from "../dev/app.js";
@@ -57,7 +58,8 @@ export function runCheck(
     let response: CheckResponse | undefined;
     child.on("message", (message: CheckResponse) => {
       // Ignore the application's own messages, such as "ready" for a process manager.
-      if (!("result" in Object(message) || "error" in Object(message))) return;
+      const isResponse = isObject(message) && ("result" in message || "error" in message);
+      if (!isResponse) return;
       response = message;
       child.kill("SIGKILL");
     });

@@ -4,6 +4,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  isObject,
   maxTimerMs,
   onAbort,
   positive,
@@ -38,7 +39,8 @@ const maxRevocationsInFlight = 256;
 const acquireRules = { ttlMs: aTtl, timeoutMs: positive(maxTimerMs), signal: aSignal };
 const aStore = rule(
   "a node or a client of a store that includes coordination()",
-  (store) => typeof Object(store).commands?.leaseGrant === "function",
+  (store) =>
+    isObject(store) && isObject(store.commands) && typeof store.commands.leaseGrant === "function",
 );
 
 /** Returns the key-value store, leases, locks and elections of a node or a remote client. */
@@ -209,7 +211,8 @@ function createKeyValue(store: CoordinationStore): KeyValue {
   return {
     get: (key, options) => queries.kvGet(key, options),
     put(key, value, options) {
-      if (!("lease" in Object(options))) return commands.kvPut({ key, value }, options);
+      const hasLease: boolean = isObject(options) && "lease" in options;
+      if (!hasLease) return commands.kvPut({ key, value }, options);
       const { lease, ...rest } = options ?? {};
       return commands.kvPut({ key, value, lease }, rest);
     },

@@ -1,4 +1,4 @@
-import { getErrorCode, onAbort, type Semaphore, sleep } from "@octopii/common";
+import { getErrorCode, isObject, onAbort, type Semaphore, sleep } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isRetryable, isStoreError, type ModuleDefinition, type Store } from "@octopii/store";
 import type { Claim, CoordinationTypes } from "../module/types.js";
@@ -26,7 +26,7 @@ export const retryDelayMs = 100;
 /** Whether repeating an idempotent call can succeed. */
 export const isTransient = (error: unknown): boolean =>
   isRetryable(error, true) ||
-  Object(error).outcome === "unknown" ||
+  (isObject(error) && error.outcome === "unknown") ||
   // The nodes are at their connection limit. That can pass, so it must not end a lease.
   isStoreError(error, "OCTOPII_TOO_MANY_CLIENTS");
 

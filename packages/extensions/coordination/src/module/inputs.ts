@@ -5,7 +5,9 @@ import {
   boolean,
   formatValue,
   integer,
+  isObject,
   maxTimerMs,
+  objectOrEmpty,
   oneOf,
   optional,
   type Rule,
@@ -117,7 +119,7 @@ const checkComparisonFields = objectOf({
  */
 const checkComparison: Check = (value, path) => {
   const names = Object.keys(comparedFields);
-  const isEmpty = names.every((name) => Object(value)[name] === undefined);
+  const isEmpty = names.every((name) => objectOrEmpty(value)[name] === undefined);
   const problem = checkComparisonFields(value, path);
   return problem ?? (isEmpty ? `${path} must have one of ${names.join(", ")}` : undefined);
 };
@@ -129,7 +131,7 @@ const operations = Object.entries({
 });
 
 const checkOperation: Check = (value, path) => {
-  const check = operations.find(([name]) => name in Object(value))?.[1];
+  const check = operations.find(([name]) => isObject(value) && name in value)?.[1];
   return check === undefined ? `${path} must have one of get, put, delete` : check(value, path);
 };
 
@@ -161,7 +163,7 @@ const checkModeClaim = objectOf({ ...claimFields, value: oneOf("") });
  * One transaction can grant many of them, and their values could make it too large.
  */
 export const checkClaim: Check = (value, path) =>
-  (Object(value).mode === undefined ? checkLockClaim : checkModeClaim)(value, path);
+  (objectOrEmpty(value).mode === undefined ? checkLockClaim : checkModeClaim)(value, path);
 
 export const aClaimKey: Rule = rule(
   "a lock name and a position",
@@ -182,7 +184,7 @@ export const checkRange: Check = objectOf({
 
 /** Requires a prefix or a bound, so that `{ prefix: undefined }` cannot delete every key. */
 export const checkBoundedRange: Check = (value, path) => {
-  const { prefix, gt, gte, lt, lte } = Object(value);
+  const { prefix, gt, gte, lt, lte } = objectOrEmpty(value);
   if ((prefix ?? gt ?? gte ?? lt ?? lte) !== undefined) return checkRange(value, path);
   return `${path} must have a prefix or a bound; the prefix "" selects all keys`;
 };

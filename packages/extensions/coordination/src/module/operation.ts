@@ -1,13 +1,15 @@
-import { checkArgument, type Rule, rule, text } from "@octopii/common";
+import { checkArgument, isObject, objectOrEmpty, type Rule, rule, text } from "@octopii/common";
 import { StoreError } from "@octopii/store";
 import type { toSchema } from "./inputs.js";
 
 /** Leaves room for a prefix and a suffix within the 64 characters of a handler's name. */
 export const aModuleName: Rule = text("1 to 40 letters, digits, _ and -", /^[\w-]{1,40}$/);
 
+type Caller = (input: unknown, options?: object) => unknown;
+
 const aTarget = rule(
   "a handler's context, a node or a client",
-  (value) => (Object(value).db ?? Object(value).commands) !== undefined,
+  (value) => isObject(value) && (value.db ?? value.commands) !== undefined,
 );
 
 interface Handler<Context, Input> {
@@ -38,7 +40,7 @@ export function toOperation<Context, Input>(
   return (target, input, options) => {
     checkArgument(call, "the first argument", target, aTarget);
     if (!("db" in target)) return getCaller(target, kind, name)(input, options) as never;
-    if (!(module in Object(target.db))) throw createNotIncludedError(name);
+    if (!(module in objectOrEmpty(target.db))) throw createNotIncludedError(name);
     const result = schema["~standard"].validate(input);
     if ("value" in result) return run(target as Context, result.value) as never;
     const message = `${call} got invalid input: ${result.issues[0]?.message}`;
@@ -51,8 +53,9 @@ export function getCaller(
   store: object,
   kind: "commands" | "queries" | "live",
   name: string,
-): (input: unknown, options?: object) => unknown {
-  return Object(store)[kind]?.[name] ?? (() => Promise.reject(createNotIncludedError(name)));
+): Caller {
+  const callers = (store as Partial<Record<typeof kind, Record<string, Caller>>> | null)?.[kind];
+  return callers?.[name] ?? (() => Promise.reject(createNotIncludedError(name)));
 }
 
 function createNotIncludedError(name: string): StoreError {

@@ -4,7 +4,9 @@ import {
   checkArgument,
   checkOptions,
   integer,
+  isObject,
   nullable,
+  objectOrEmpty,
   optional,
   rule,
 } from "@octopii/common";
@@ -25,11 +27,15 @@ const maxPageMessages = 1_000;
 const anOffset = integer(0);
 const aSchema = rule(
   "a Standard Schema",
-  (value) => typeof Object(value)["~standard"]?.validate === "function",
+  (value) =>
+    isObject(value) &&
+    isObject(value["~standard"]) &&
+    typeof value["~standard"].validate === "function",
 );
 
 const aMessage = rule("the offset and the time of a message", (value) => {
-  const { offset, time } = Object(value);
+  if (!isObject(value)) return false;
+  const { offset, time } = value;
   return anOffset.accepts(offset) && Number.isFinite(time);
 });
 const startRules = { from: anOffset, after: aMessage, consumer: aName, signal: aSignal };
@@ -41,7 +47,7 @@ const checkRangeFields = objectOf({
   limit: optional(integer(1, maxPageMessages)),
 });
 const rangeSchema = toSchema<TopicRange | undefined>((value = {}, path) => {
-  const { from, after, consumer } = Object(value);
+  const { from, after, consumer } = objectOrEmpty(value);
   const starts = [from, after, consumer].filter((start) => start !== undefined);
   if (starts.length <= 1) return checkRangeFields(value, path);
   return `${path} must have at most one of from, after and consumer`;

@@ -1,4 +1,4 @@
-import { checkArgument, checkOptions, integer, rule } from "@octopii/common";
+import { checkArgument, checkOptions, integer, isObject, rule } from "@octopii/common";
 import {
   type CommandContext,
   defineModule,
@@ -65,7 +65,7 @@ export interface Etcd
 
 const aContext = rule(
   "the context of a handler whose store includes etcd()",
-  (value) => "etcd.keys" in Object(Object(value).db),
+  (value) => isObject(value) && isObject(value.db) && "etcd.keys" in value.db,
 );
 
 /**
@@ -98,10 +98,8 @@ export function etcd(options: EtcdOptions = {}): Etcd {
     } catch (error) {
       // Mark the whole handler as rejected, so that the transaction's partial writes are rolled
       // back even if the application catches the error.
-      context.reject(
-        isStoreRejection(error) ? error.code : "REQUEST_TOO_LARGE",
-        Object(error).message,
-      );
+      const message = isObject(error) ? error.message : undefined;
+      context.reject(isStoreRejection(error) ? error.code : "REQUEST_TOO_LARGE", message);
       throw error;
     }
   }

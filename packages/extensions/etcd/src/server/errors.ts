@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, objectOrEmpty } from "@octopii/common";
 import { isStoreRejection } from "@octopii/store";
 import type { EtcdRejectionCode } from "../module/types.js";
 import { Code, GrpcError } from "./service.js";
@@ -59,7 +59,7 @@ export const losesRemedy = (error: unknown): boolean =>
   ["TOO_LARGE", "PERMISSION_DENIED"].includes(getErrorName(error));
 
 function getErrorName(error: unknown): string {
-  const { code = "", outcome } = Object(error) as { code?: unknown; outcome?: string };
+  const { code = "", outcome } = objectOrEmpty(error);
   // A timeout is the only error after which etcd's clients assume that a write may have committed.
   if (outcome === "unknown") return "TIMEOUT";
   const stripped = isStoreRejection(error) ? error.code : String(code).replace("OCTOPII_", "");

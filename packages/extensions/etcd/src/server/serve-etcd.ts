@@ -18,6 +18,7 @@ import {
   type HostPort,
   integer,
   isLoopback,
+  isObject,
   maxTimerMs,
   onAbort,
   parseListenAddress,
@@ -113,7 +114,11 @@ const urlPattern = /^https?:\/\/(?!0\.0\.0\.0:|\[::\])[^\s/,]+:\d{1,5}$/;
 
 const aNode = rule(
   "a started node whose store includes etcd()",
-  (value) => Object(value).cluster !== undefined && "etcd.txn" in Object(Object(value).commands),
+  (value) =>
+    isObject(value) &&
+    value.cluster !== undefined &&
+    isObject(value.commands) &&
+    "etcd.txn" in value.commands,
 );
 const optionRules = {
   address: rule("host:port", (value) => typeof value === "string" && !!parseListenAddress(value)),

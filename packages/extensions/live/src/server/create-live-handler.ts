@@ -9,6 +9,7 @@ import {
   type LiveQuerySource,
   liveQueryHandleKey,
   maxTimerMs,
+  objectOrEmpty,
   orAborted,
   rule,
   withMethods,
@@ -164,7 +165,7 @@ async function forward(
       if (stream.hasEnded) return;
       return stream.send([{ index, failure: toFailure(error, onError) }]);
     }
-    const handle: LiveQueryHandle | undefined = Object(returned)[liveQueryHandleKey];
+    const handle = objectOrEmpty(returned)[liveQueryHandleKey] as LiveQueryHandle | undefined;
     if (handle === undefined) {
       const message = `The subscription ${path} must return live.NAME(input) itself, so that it can advance with a page's other queries. Replace a generator with an async function, and shape the result in the query.`;
       return stream.send([{ index, failure: toFailure(new TypeError(message), onError, "final") }]);

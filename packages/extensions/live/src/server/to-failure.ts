@@ -1,3 +1,5 @@
+import { getErrorCode, isObject, objectOrEmpty } from "@octopii/common";
+import type { TRPCError } from "@trpc/server";
 import { getHTTPStatusCodeFromError } from "@trpc/server/http";
 import { encodeValue, type Failure, isTemporaryStatus } from "../protocol.js";
 
@@ -28,22 +30,26 @@ export function toFailure(
   onError: (error: unknown) => void,
   unexpected: "temporary" | "final" = "temporary",
 ): Failure {
-  const outer = Object(thrown);
+  const outer = objectOrEmpty(thrown);
   // tRPC wraps what a resolver or a middleware throws.
   const isWrapped = outer.name === "TRPCError" && outer.code === "INTERNAL_SERVER_ERROR";
   const error = isWrapped ? (outer.cause ?? thrown) : thrown;
-  const { name, code, message: full, data, details } = Object(error);
+  const { name, message: full, data, details } = objectOrEmpty(error);
+  // Every kind of error whose code is returned below has a string as its code.
+  const code = getErrorCode(error) as string;
   // Copy the text, because a slice keeps the whole string alive.
   const message = Buffer.from(String(full).slice(0, maxMessageLength)).toString();
   if (name === "StoreRejection") {
     // The store adds the key of the other row, which may belong to another user.
     const shown = code === "UNIQUE_VIOLATION" ? undefined : data;
-    return { code, message, data: encodeValue(shown), isFinal: data?.retryAfterMs === undefined };
+    const { retryAfterMs } = objectOrEmpty(data);
+    return { code, message, data: encodeValue(shown), isFinal: retryAfterMs === undefined };
   }
   if (code === "OCTOPII_STORE_INVALID_INPUT") return { code, message, isFinal: true };
-  if (code === "OCTOPII_BUSY" && details?.reason === "budget") return toBudgetFailure(message);
+  if (code === "OCTOPII_BUSY" && isObject(details) && details.reason === "budget")
+    return toBudgetFailure(message);
   if (outageCodes.has(code)) return { code, message: "The store is unavailable.", isFinal: false };
-  const status = name === "TRPCError" ? getHTTPStatusCodeFromError(error) : 500;
+  const status = name === "TRPCError" ? getHTTPStatusCodeFromError(error as TRPCError) : 500;
   const isFinal = status === 500 ? unexpected === "final" : !isTemporaryStatus(status);
   if (status < 500) return { code, message, isFinal };
   onError(error);

@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { trackFileOperation } from "@octopii/common";
+import { objectOrEmpty, trackFileOperation } from "@octopii/common";
 import type { EngineReader } from "@octopii/store";
 import { type Database, open, type RootDatabase } from "lmdb";
 import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
@@ -215,5 +215,7 @@ function* scan(
     if (last === undefined ? precedes(edge.key, start) : edge.key === last) return;
     throw new Error("a range ends before the last row");
   }
-  if (Object(rows.getStats()).entryCount > 0) throw new Error("the last row cannot be read");
+  const { entryCount } = objectOrEmpty(rows.getStats());
+  if (typeof entryCount === "number" && entryCount > 0)
+    throw new Error("the last row cannot be read");
 }

@@ -3,6 +3,8 @@ import {
   findOptionsError,
   formatValue,
   integer,
+  isObject,
+  objectOrEmpty,
   optional,
   type Rule,
   rule,
@@ -18,6 +20,7 @@ import type {
   StoreDefinition,
 } from "./definition.js";
 import { StoreError } from "./errors.js";
+import { isStandardSchema } from "./is-standard-schema.js";
 import { jobRules } from "./job-settings.js";
 import type { DeadLetter, JobSettings } from "./jobs.js";
 import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.js";
@@ -335,12 +338,12 @@ function checkDeadLetterCommands({ jobs, commands }: ModuleDefinition): void {
 
 const checks = {
   tables(path: string, value: unknown): void {
-    if (Object(value).kind !== "table" || !Array.isArray(Object(value).indexes))
+    if (!isObject(value) || value.kind !== "table" || !Array.isArray(value.indexes))
       throw invalid(`${path} must be created by table()`);
   },
   commands: checkHandler,
   queries(path: string, query: unknown): void {
-    if (Object(query).access !== undefined)
+    if (isObject(query) && query.access !== undefined)
       throw invalid(`${path} is a query, so it has no access`);
     checkHandler(path, query);
   },
@@ -357,9 +360,9 @@ const checks = {
     if (typeof job === "function") return;
     const error = findOptionsError("Invalid definition", job ?? null, jobRules, path);
     if (error !== null) throw new StoreError("OCTOPII_STORE_INVALID_DEFINITION", error.message);
-    const { input, run } = Object(job);
+    const { input, run } = objectOrEmpty(job);
     check(`${path}.run`, run, aFunction);
-    if (input !== undefined && typeof input?.["~standard"]?.validate !== "function")
+    if (input !== undefined && !isStandardSchema(input))
       throw invalid(`${path}.input must be a Standard Schema`);
   },
 };
@@ -417,9 +420,9 @@ function getEntries(path: string, value: unknown): [string, unknown][] {
 }
 
 function checkHandler(path: string, handler: unknown): void {
-  const { input, run, access } = Object(handler);
+  const { input, run, access } = objectOrEmpty(handler);
   const needsSchema = typeof handler !== "function" && (input !== undefined || !access);
-  if (needsSchema && typeof input?.["~standard"]?.validate !== "function")
+  if (needsSchema && !isStandardSchema(input))
     throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
   if (typeof handler === "function") return checkSynchronous(path, handler);
   checkSynchronous(`${path}.run`, run);
@@ -440,7 +443,8 @@ function check(path: string, value: unknown, { expected, accepts }: Rule): void 
 
 function checkSynchronous(path: string, value: unknown): void {
   check(path, value, aFunction);
-  if (Object(value)[Symbol.toStringTag] === "AsyncFunction") throw createAsyncError(path);
+  if (isObject(value) && value[Symbol.toStringTag] === "AsyncFunction")
+    throw createAsyncError(path);
 }
 
 /** The error for a handler that is `async` or returned a promise. */

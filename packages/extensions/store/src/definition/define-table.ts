@@ -1,5 +1,6 @@
 import { arrayOf, checkArgument, checkOptions, rule, text } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
+import { isStandardSchema } from "./is-standard-schema.js";
 import type { ExpiryOptions, Key } from "./table.js";
 import { aTtl } from "./ttl-rule.js";
 
@@ -103,7 +104,8 @@ const aFieldList = arrayOf(text("a top-level field", /^[^.]+$/));
 const needsSchema = rule("absent, because the table has no schema with defaults", () => false);
 const someFields = rule(
   'an array of one to eight fields, such as ["address.city"]',
-  (value) => aPathList.accepts(value) && Object(value).length >= 1 && Object(value).length <= 8,
+  (value) =>
+    Array.isArray(value) && aPathList.accepts(value) && value.length >= 1 && value.length <= 8,
 );
 const oneArray = rule('fields with at most one "[]", at the end of a field', (fields) => {
   const [first, second] = (fields as string[]).filter((field) => field.includes("[]"));
@@ -130,7 +132,7 @@ export function table<Value, K extends Key = string>(
   options?: ExpiryOptions & { readonly backfill?: readonly NoInfer<keyof Value & string>[] },
 ): TableBuilder<Value, K>;
 export function table(first?: object, second?: ExpiryOptions): TableDefinition {
-  const hasSchema = typeof Object(first)["~standard"]?.validate === "function";
+  const hasSchema = isStandardSchema(first);
   const options = (hasSchema ? second : first) as
     | (ExpiryOptions & Pick<TableDefinition, "backfill">)
     | undefined;

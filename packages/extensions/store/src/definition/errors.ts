@@ -1,4 +1,10 @@
-import { defineError, defineErrorGuard, getErrorMessage } from "@octopii/common";
+import {
+  defineError,
+  defineErrorGuard,
+  getErrorMessage,
+  isObject,
+  objectOrEmpty,
+} from "@octopii/common";
 import { type CallErrorCode, isCallErrorCode } from "@octopii/core/client";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 import type { Key } from "./table.js";
@@ -80,8 +86,9 @@ export const isExpiryBacklog = (error: unknown): boolean =>
 
 /** Whether a node refused a call because it would not have finished within its timeout. */
 export function isOverloadRefusal(error: unknown): boolean {
-  const { code, details } = Object(error) as Partial<StoreError>;
-  return code === "OCTOPII_BUSY" && details?.reason === "overloaded";
+  if (!isObject(error)) return false;
+  const { code, details } = error;
+  return code === "OCTOPII_BUSY" && isObject(details) && details.reason === "overloaded";
 }
 
 /**
@@ -91,7 +98,7 @@ export function isOverloadRefusal(error: unknown): boolean {
  */
 export function toStoreError(cause: unknown, outcome: Outcome): StoreError {
   if (isStoreError(cause) && cause.outcome === outcome) return cause;
-  const { code, details } = Object(cause) as Partial<StoreError>;
+  const { code, details } = objectOrEmpty(cause) as Partial<StoreError>;
   const isKnown = isStoreError(cause) || isCallErrorCode(code);
   return new StoreError(
     isKnown ? (code as StoreErrorCode) : "OCTOPII_INTERNAL",

@@ -5,6 +5,7 @@ import {
   between,
   boolean,
   integer,
+  isObject,
   maxTimerMs,
   positive,
   type Rule,
@@ -42,7 +43,8 @@ export const jobRules: Readonly<Record<keyof JobSettings | "input" | "run", Rule
   timeoutMs: positive(maxTimerMs),
   concurrency: integer(1),
   rateLimit: rule("{ max, durationMs } with positive integers", (value) => {
-    const { max, durationMs, ...rest } = Object(value);
+    if (!isObject(value)) return false;
+    const { max, durationMs, ...rest } = value;
     return [max, durationMs].every(integer(1).accepts) && Object.keys(rest).length === 0;
   }),
   leaseMs: between(1_000, maxTimerMs),

@@ -1,4 +1,4 @@
-import { isThenable, sanitizeText } from "@octopii/common";
+import { isThenable, objectOrEmpty, sanitizeText } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { createAsyncError } from "./define-store.js";
 import { StoreError } from "./errors.js";
@@ -30,7 +30,7 @@ export interface Issue {
 }
 
 const toIssue = ({ message, path = [] }: { message: string; path?: Path | undefined }): Issue => ({
-  path: path.map((at) => (typeof at === "object" ? Object(at).key : at)),
+  path: path.map((at) => (typeof at === "object" ? objectOrEmpty(at).key : at)),
   message,
 });
 
@@ -107,7 +107,8 @@ function findUnknownFields(schema: StandardSchema, input: unknown): Path[] {
   // Standard Schema cannot list a schema's fields, so validate a copy that records each read.
   const objects: TrackedObject[] = [];
   try {
-    readAll(Object(schema["~standard"].validate(track(input, [], objects))).value, new Set());
+    const result = schema["~standard"].validate(track(input, [], objects));
+    readAll(objectOrEmpty(result).value, new Set());
   } catch {
     return [];
   }

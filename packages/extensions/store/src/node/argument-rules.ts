@@ -1,8 +1,8 @@
-import { type Rule, rule, withMethods } from "@octopii/common";
+import { isObject, type Rule, rule, withMethods } from "@octopii/common";
 
 export const aDefinition: Rule = rule(
   "the result of defineStore()",
-  (value) => Array.isArray(Object(value).onElected) && "name" in Object(value),
+  (value) => isObject(value) && Array.isArray(value.onElected) && "name" in value,
 );
 export const anEngine: Rule = withMethods(
   "an engine",

@@ -7,6 +7,7 @@ import {
   checkArgument,
   createDefaultLogger,
   defaultMaxEntryBytes,
+  objectOrEmpty,
   optional,
 } from "@octopii/common";
 import type { Alarm, NodeEvent, NodeOptions } from "@octopii/core";
@@ -278,7 +279,8 @@ function createFailureLog(
     if (!isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED")) return error;
     if (clock.now() - (loggedAt.get(handler) ?? -Infinity) < failureLogIntervalMs) return error;
     loggedAt.set(handler, clock.now());
-    logger.warn({ handler, error, stack: Object(error.cause ?? error).stack }, "Handler failed");
+    const { stack } = objectOrEmpty(error.cause ?? error);
+    logger.warn({ handler, error, stack }, "Handler failed");
     return error;
   };
 }

@@ -147,4 +147,5 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
   }
 }
 
-const isUnknown = (error: unknown): boolean => Object(error).outcome === "unknown";
+const isUnknown = (error: unknown): boolean =>
+  typeof error === "object" && error !== null && "outcome" in error && error.outcome === "unknown";

@@ -7,6 +7,8 @@ import {
   checkArgument,
   createDefaultLogger,
   getErrorCode,
+  isObject,
+  objectOrEmpty,
   optional,
 } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
@@ -153,7 +155,8 @@ async function createAndStart<D extends StoreDefinition>(
  * directory, which would give each process its own data. This one explains how to share the node.
  */
 function explainLock(error: Error, { directory }: StoreNodeOptions): Error {
-  const owner: unknown = Object(error).details?.runningOwner;
+  const { details } = objectOrEmpty(error);
+  const owner = isObject(details) ? details.runningOwner : undefined;
   if (owner === undefined) return error;
   const message = `${directory} is in use by ${owner}. To share the running node, also across hot reloads, call openStore() instead of startNode(). Another program can use connect({ directory: ${JSON.stringify(directory)} }).`;
   return Object.assign(new Error(message), error, { name: error.name, cause: undefined });

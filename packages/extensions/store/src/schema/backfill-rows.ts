@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "@octopii/common";
 import { getPrefixRange } from "../data/encoding/keys.js";
 import { encodeValue, readValue } from "../data/encoding/values.js";
 import type { Catalog, StoredBackfill } from "../data/machine/catalog.js";
@@ -63,7 +64,8 @@ function fillRow(
   if (absent.length === 0) return;
   const { output, issues } = inspectStoredRow(table, schema, structures.decode(stored));
   if (issues.length > 0) throw new Error("The schema rejects the row.");
-  const filled = absent.filter((field) => Object(output)[field] !== undefined);
-  for (const field of filled) row[field] = Object(output)[field];
+  const parsed = objectOrEmpty(output);
+  const filled = absent.filter((field) => parsed[field] !== undefined);
+  for (const field of filled) row[field] = parsed[field];
   if (filled.length > 0) writeRow(tx, table, rowKey, structures.encode(tx, rowKey, row));
 }

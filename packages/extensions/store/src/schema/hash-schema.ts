@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 
 /** Describing a schema can take milliseconds, and each job needs the hash. */
@@ -20,8 +21,10 @@ export function hashSchema(schema: StandardSchema | undefined): string {
 /** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
 function describeSchema(schema: StandardSchema): string {
   const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
-  const { jsonSchema } = Object(schema["~standard"]);
-  for (const describe of [() => jsonSchema.input(options), () => ({ ...schema })]) {
+  const { jsonSchema } = objectOrEmpty(schema["~standard"]);
+  // This throws if the library cannot produce JSON Schema, and the loop tries the next way.
+  const toJsonSchema = () => (jsonSchema as { input(options: object): unknown }).input(options);
+  for (const describe of [toJsonSchema, () => ({ ...schema })]) {
     try {
       return stringify(describe());
     } catch {

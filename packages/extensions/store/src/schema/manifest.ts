@@ -1,4 +1,6 @@
+import { objectOrEmpty } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+import type { StandardSchema } from "@octopii/rpc";
 import { getPrefixRange } from "../data/encoding/keys.js";
 import { decodeValue } from "../data/encoding/values.js";
 import type { IndexDefinition } from "../definition/define-table.js";
@@ -68,10 +70,10 @@ export function createManifest(definition: StoreDefinition): Manifest {
     settings: new Map(Object.entries(definition.settings)),
     maxHistoryBytes: definition.maxHistoryBytes,
     ...(historyRetentionMs !== undefined && { historyRetentionMs }),
-    commands: describe(definition.commands, (command) => hashSchema(Object(command).input)),
+    commands: describe(definition.commands, hashInput),
     jobs: describe(definition.jobs, (job) => {
       const { input, run, ...policy }: JobPolicy & Record<string, unknown> = getPolicy(job);
-      return { input: hashSchema(Object(job).input), policy };
+      return { input: hashInput(job), policy };
     }),
   };
 }
@@ -97,3 +99,8 @@ export const listManifests = ({ reader }: ReadTransaction): Manifest[] =>
 /** Implements `QueryContext.getSettings`. */
 export const readSettings = (view: ReadTransaction, name: string): unknown[] =>
   listManifests(view).map(({ settings }) => settings.get(name));
+
+function hashInput(handler: unknown): string {
+  const { input } = objectOrEmpty(handler);
+  return hashSchema(input as StandardSchema | undefined);
+}

@@ -10,8 +10,10 @@ export type CallerRelease = { readonly [Key in keyof Release]?: Release[Key] | u
 
 /** Whether a decoded value is a {@link CallerRelease}, or undefined. */
 export function isCallerRelease(value: unknown): boolean {
-  const { version = 1, number = 0 } = Object(value);
-  return value !== null && [version, number].every(Number.isSafeInteger);
+  if (value === undefined) return true;
+  if (value === null) return false;
+  const { version = 1, number = 0 } = value as Record<string, unknown>;
+  return [version, number].every(Number.isSafeInteger);
 }
 
 /** Whether `a` has a higher schema version than `b`, or the same one and a higher number. */

@@ -8,7 +8,8 @@ export function callAsync<T = void>(
 }
 
 /** Returns the `code` of a system error, or undefined if it has none. */
-export const errnoCode = (error: unknown): string | undefined => Object(error).code;
+export const errnoCode = (error: unknown): string | undefined =>
+  (error as NodeJS.ErrnoException | null | undefined)?.code;
 
 /** Creates an error like those of `node:fs`. */
 export const createSystemError = (code: string, message: string): NodeJS.ErrnoException =>

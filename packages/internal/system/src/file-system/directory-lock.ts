@@ -2,7 +2,13 @@ import { randomUUID } from "node:crypto";
 import { constants, readFileSync } from "node:fs";
 import { copyFile, link, open, readdir, readFile, realpath } from "node:fs/promises";
 import { dirname } from "node:path";
-import { shareAcrossCopies, stopFileOperations, trackFileOperation } from "@octopii/common";
+import {
+  isObject,
+  objectOrEmpty,
+  shareAcrossCopies,
+  stopFileOperations,
+  trackFileOperation,
+} from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
 import { onExit } from "../on-exit.js";
 import { flushBufferedFiles } from "./buffered-files.js";
@@ -82,8 +88,10 @@ export function isDirectoryLocked(directory: string, ifUnknown = true): Promise<
     .then(
       () => false,
       (error: unknown) => {
-        if (errnoCode(error) === "ELOCKED")
-          return ifUnknown || Object(error).details?.runningOwner !== undefined;
+        if (errnoCode(error) === "ELOCKED") {
+          const { details } = objectOrEmpty(error);
+          return ifUnknown || (isObject(details) && details.runningOwner !== undefined);
+        }
         if (errnoCode(error) === "ENOENT" || errnoCode(error) === "ENOTDIR") return false;
         throw error;
       },

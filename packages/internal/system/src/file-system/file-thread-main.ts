@@ -77,8 +77,8 @@ function reportProgress(): void {
 
 /** JSON omits the message of an `Error`. */
 const describeError = (error: unknown): object => ({
-  ...Object(error),
-  message: Object(error).message,
+  ...(error as object),
+  message: (error as Error | null | undefined)?.message,
 });
 
 async function runRequest({ id, sequences, content, abortFlag }: ThreadRequest): Promise<void> {

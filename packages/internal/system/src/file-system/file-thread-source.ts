@@ -11,7 +11,7 @@ function callAsync(call) {
     call((error, value) => error ? reject(error) : resolve(value));
   });
 }
-var errnoCode = (error) => Object(error).code;
+var errnoCode = (error) => error?.code;
 var createSystemError = (code, message) => Object.assign(new Error(\`\${code}: \${message}\`), { code });
 var permissionMask = process.platform === "win32" ? 493 : 511;
 function toFileStats(stats) {
@@ -329,8 +329,8 @@ function reportProgress() {
   parentPort?.postMessage(null);
 }
 var describeError = (error) => ({
-  ...Object(error),
-  message: Object(error).message
+  ...error,
+  message: error?.message
 });
 async function runRequest({ id, sequences, content, abortFlag }) {
   let slowCalls = 0;

@@ -1,3 +1,4 @@
+import { isObject, objectOrEmpty } from "@octopii/common";
 import type { EngineReader, Key, StoreDefinition } from "@octopii/store";
 import { checkPendingWork } from "@octopii/store/admin";
 import { formatValue } from "../linearizability/format-value.js";
@@ -69,7 +70,8 @@ export class HarmChecker {
 function checkSchemas(rows: EngineReader, { tables }: StoreDefinition): void {
   for (const [table, { schema }] of Object.entries(tables))
     for (const [key, value] of schema ? readRows(rows, table) : []) {
-      const [issue] = Object(schema?.["~standard"].validate(value)).issues ?? [];
+      const { issues } = objectOrEmpty(schema?.["~standard"].validate(value));
+      const [issue] = (issues ?? []) as Iterable<{ readonly message: string }>;
       if (issue === undefined) continue;
       const message = `the new schema rejects ${describeRow(table, key)} = ${formatValue(value)}: ${issue.message}. Accept the old format, or add a migration.`;
       throw new OracleViolation("rejected row", message);
@@ -83,8 +85,8 @@ const describeRow = (table: string, key: Key): string => `${table}[${formatValue
  * map, such as `user17`, and the contents of arrays, because handlers remove those on purpose.
  */
 function listFields(value: unknown, path: string): string[] {
-  if (Object(value).constructor !== Object || value === null || value === undefined) return [];
-  return Object.entries(value as object)
+  if (!isObject(value) || value.constructor !== Object) return [];
+  return Object.entries(value)
     .filter(([name, field]) => field !== undefined && /^[a-z_]+$/i.test(name))
     .flatMap(([name, field]) => [`${path}.${name}`, ...listFields(field, `${path}.${name}`)]);
 }

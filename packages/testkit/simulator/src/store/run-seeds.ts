@@ -5,6 +5,7 @@ import {
   checkOptions,
   defineErrorGuard,
   integer,
+  isObject,
   type Rule,
   rule,
   sleep,
@@ -24,8 +25,9 @@ import { createStoreService, type StoreScenario } from "./store-service.js";
 const isCoordinationError = defineErrorGuard("CoordinationError");
 
 /** Accepts a store's definition. */
-export const aStore: Rule = rule("the result of defineStore()", (it) =>
-  Array.isArray(Object(it).onElected),
+export const aStore: Rule = rule(
+  "the result of defineStore()",
+  (it) => isObject(it) && Array.isArray(it.onElected),
 );
 
 /**

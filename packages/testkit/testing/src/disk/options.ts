@@ -1,4 +1,12 @@
-import { between, getDefaults, integer, resolveOptions, rule, withDefaults } from "@octopii/common";
+import {
+  between,
+  getDefaults,
+  integer,
+  isObject,
+  resolveOptions,
+  rule,
+  withDefaults,
+} from "@octopii/common";
 import type { OptionTable } from "@octopii/interfaces";
 import { createOptionsError } from "../errors.js";
 
@@ -34,7 +42,8 @@ export interface DiskOptions {
 export type DiskConfig = Required<DiskOptions>;
 
 const aLatency = rule("{ minMs, meanMs }, each from 0 to 3600000", (value) => {
-  const { minMs, meanMs } = Object(value) as Partial<Latency>;
+  if (!isObject(value)) return false;
+  const { minMs, meanMs } = value;
   return [minMs, meanMs].every(between(0, 3_600_000).accepts);
 });
 

@@ -55,8 +55,9 @@ export async function* readEvents(
     if (!hasEvent) throw new Error("the stream ended without a result");
   } catch (error) {
     // The `fetch` of Node.js has its reason in `cause`.
-    const { message: reason = error, cause } = Object(error);
-    const message = `The request to ${endpoint.url} failed: ${cause?.message || reason}`;
+    const thrown = error as { message?: unknown; cause?: { message?: unknown } } | null;
+    const reason = thrown?.message === undefined ? error : thrown.message;
+    const message = `The request to ${endpoint.url} failed: ${thrown?.cause?.message || reason}`;
     yield { from: 0, failure: { ...refusal, message } };
     yield null;
   } finally {

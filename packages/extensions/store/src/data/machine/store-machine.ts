@@ -1,4 +1,4 @@
-import { concatBytes, describeCause, readU32, writeU32 } from "@octopii/common";
+import { concatBytes, describeCause, getErrorCode, readU32, writeU32 } from "@octopii/common";
 import { Rejection, type StatePersistence } from "@octopii/core";
 import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
@@ -335,7 +335,7 @@ function parseEntry(command: Uint8Array): StoreEntry {
   } catch (error) {
     // Every replica must reject with the same message. Replace the message of a Node.js error, such
     // as a read out of bounds, because its text differs between versions.
-    const cause = Object(error).code === undefined ? describeCause(error) : "it is truncated";
+    const cause = getErrorCode(error) === undefined ? describeCause(error) : "it is truncated";
     throw new Rejection(`The proposal is not a store entry: ${cause}. Call a command instead.`);
   }
 }

@@ -1,4 +1,4 @@
-import { describeCause, toHex } from "@octopii/common";
+import { describeCause, isObject, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
 import {
@@ -376,7 +376,7 @@ export class Executor implements Submitter {
       },
       (error: unknown) => {
         const index = this.#inFlight.indexOf(entry);
-        const outcome = Object(error).outcome === "failed" ? "failed" : "unknown";
+        const outcome = isObject(error) && error.outcome === "failed" ? "failed" : "unknown";
         if (index >= 0) this.#abandon(index, outcome, error);
       },
     );

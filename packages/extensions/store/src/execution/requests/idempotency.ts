@@ -68,7 +68,8 @@ function getFingerprint([name, input]: Call): string {
 /** Sorts object keys recursively, so that a retry matches even if its properties are reordered. */
 function sortProperties(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortProperties);
-  if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const entries = Object.entries(value as object).sort(([a], [b]) => (a < b ? -1 : 1));
+  if (typeof value !== "object" || value === null) return value;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
   return Object.fromEntries(entries.map(([name, one]) => [name, sortProperties(one)]));
 }

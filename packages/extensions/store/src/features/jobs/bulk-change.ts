@@ -1,4 +1,4 @@
-import { aString, checkArgument, integer, oneOf, optional, rule } from "@octopii/common";
+import { aString, checkArgument, integer, isObject, oneOf, optional, rule } from "@octopii/common";
 import type { JobState } from "../../definition/jobs.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { type JobAction, jobChanges } from "./job-changes.js";
@@ -48,7 +48,8 @@ const maxPageJobs = 128;
 
 const anAction = oneOf(...Object.keys(actionStates));
 const aProgress = rule("the progress of a bulk change", (value) => {
-  const { endSequence, id, queue, cursor } = Object(value);
+  if (!isObject(value)) return false;
+  const { endSequence, id, queue, cursor } = value;
   const numbers: unknown[] = [endSequence, id, queue];
   return numbers.every((one) => integer(0).accepts(one)) && optional(aCursor).accepts(cursor);
 });

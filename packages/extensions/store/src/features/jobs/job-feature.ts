@@ -137,7 +137,7 @@ export const runWithoutClaims =
   (run: RunCommand): RunCommand =>
   (tx, name, input) => {
     if (name === "$jobs.renew") return run(tx, name, input);
-    const { states } = run(tx, name, { ...Object(input), claims: [] }) as SyncResponse;
+    const { states } = run(tx, name, { ...(input as SyncRequest), claims: [] }) as SyncResponse;
     return { states, claims: [] } satisfies SyncResponse;
   };
 

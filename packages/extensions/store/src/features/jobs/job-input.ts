@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatValue } from "@octopii/common";
+import { formatValue, isObject } from "@octopii/common";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
@@ -155,7 +155,7 @@ function keepGenerated(
   return mapParts(own, (item, key) => {
     const [storedItem, rawItem] = [getPart(stored, key), getPart(raw, key)];
     // Either schema may have reordered an array, so compare the fields that the caller passed.
-    const passed = Object.keys(Object(rawItem)).filter((name) => getPart(rawItem, name) !== null);
+    const passed = Object.keys(rawItem ?? {}).filter((name) => getPart(rawItem, name) !== null);
     const isMoved =
       Array.isArray(own) &&
       passed.some((name) => isChanged(getPart(storedItem, name), getPart(item, name)));
@@ -172,7 +172,7 @@ const getPart = (value: unknown, key: string | number): unknown =>
 const getKind = (value: unknown): string => Object.prototype.toString.call(value);
 
 const isRecord = (value: unknown): value is Fields =>
-  Object(value) === value && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+  isObject(value) && [Object.prototype, null].includes(Object.getPrototypeOf(value));
 
 function isStorable(value: unknown): boolean {
   try {

@@ -5,6 +5,7 @@ import {
   checkOptions,
   findOptionsError,
   integer,
+  objectOrEmpty,
   oneOf,
   type Rule,
   rule,
@@ -86,7 +87,7 @@ const enqueueRules = {
   deduplicationKey: aKey,
   deduplicateUntil: oneOf("finished", "started"),
   group: rule(`${aKey.expected}, or an object with such an id`, (group) =>
-    aKey.accepts(typeof group === "object" ? Object(group).id : group),
+    aKey.accepts(typeof group === "object" ? objectOrEmpty(group).id : group),
   ),
 };
 const groupRules = { id: aKey, concurrency: integer(1, 1_000), rateLimit: jobRules.rateLimit };

@@ -1,4 +1,13 @@
-import { anObject, arrayOf, aString, between, integer, type Rule, rule } from "@octopii/common";
+import {
+  anObject,
+  arrayOf,
+  aString,
+  between,
+  integer,
+  isObject,
+  type Rule,
+  rule,
+} from "@octopii/common";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
 import { yearMs } from "../../definition/job-settings.js";
@@ -99,7 +108,8 @@ function isEncoded(value: unknown, maxBytes: number): boolean {
 
 /** A failure is stored outside the quota, so it must be small. */
 function isFailure(value: unknown): boolean {
-  const { message, code = "", ...rest } = Object(value);
+  if (!isObject(value)) return false;
+  const { message, code = "", ...rest } = value;
   const isShort = (text: unknown) => typeof text === "string" && text.length <= maxMessageChars;
   return isShort(message) && isShort(code) && Object.keys(rest).length === 0;
 }
@@ -107,12 +117,14 @@ function isFailure(value: unknown): boolean {
 /** Returns a rule for an array of limited length, which bounds the leader's work for one call. */
 export const listOf = (item: Rule, maxLength: number = maxJobsPerCall): Rule => {
   const list = arrayOf(item);
-  const accepts = (value: unknown) => Object(value).length <= maxLength && list.accepts(value);
+  const accepts = (value: unknown) =>
+    Array.isArray(value) && value.length <= maxLength && list.accepts(value);
   return rule(`an array of at most ${maxLength} valid items`, accepts);
 };
 
 export const aLease: Rule = rule("a lease", (value) => {
-  const { id, token, progress } = Object(value);
+  if (!isObject(value)) return false;
+  const { id, token, progress } = value;
   return (
     typeof id === "string" && typeof token === "number" && isEncoded(progress, maxProgressBytes)
   );
@@ -120,9 +132,11 @@ export const aLease: Rule = rule("a lease", (value) => {
 
 const outcomes = ["completed", "failed", "unrecoverable", "invalid", "released", "postponed"];
 const aReport = rule("a report", (value) => {
-  const { outcome, result, error = { message: "" }, stack = "", retryAfterMs = 0 } = Object(value);
+  if (!isObject(value)) return false;
+  const { outcome, result, error = { message: "" }, stack = "", retryAfterMs = 0 } = value;
   return (
     aLease.accepts(value) &&
+    typeof outcome === "string" &&
     outcomes.includes(outcome) &&
     isEncoded(result, maxResultBytes) &&
     isFailure(error) &&
@@ -141,7 +155,8 @@ const reportList = listOf(aReport);
 const claimList = listOf(aClaim, maxTypesPerCall);
 
 export const aSyncRequest: Rule = rule("a worker's request", (value) => {
-  const { release, reports, claims } = Object(value);
+  if (!isObject(value)) return false;
+  const { release, reports, claims } = value;
   return (
     anObject.accepts(release) &&
     isCallerRelease(release) &&

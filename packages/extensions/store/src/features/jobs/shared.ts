@@ -1,4 +1,4 @@
-import { getErrorCode, getMessageWithCause } from "@octopii/common";
+import { getErrorCode, getMessageWithCause, objectOrEmpty } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import { isStoreError } from "../../definition/errors.js";
 import { maxRetryDelayMs } from "../../definition/job-settings.js";
@@ -58,12 +58,13 @@ export function describeStack(error: unknown): string | undefined {
   try {
     // Use the stack of the cause, because HANDLER_FAILED does not show where the command threw.
     const isWrapped = isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED");
-    const { stack, message } = Object((isWrapped && error.cause) || error);
+    const { stack, message } = objectOrEmpty((isWrapped && error.cause) || error);
+    if (typeof stack !== "string") return undefined;
     const frames: string[] = [];
     let bytes = 0;
     // Remove the message first, because it may quote another stack.
-    for (const [, frame] of stack.replace(message, "").matchAll(/^ +(at .*)/gm)) {
-      const encoded = Buffer.from(frame);
+    for (const [, frame] of stack.replace(message as string, "").matchAll(/^ +(at .*)/gm)) {
+      const encoded = Buffer.from(frame as string);
       bytes += encoded.length + 1;
       if (bytes > maxStackBytes) break;
       frames.push(encoded.toString());

@@ -1,5 +1,13 @@
 import { types } from "node:util";
-import { aString, boolean, checkArgument, checkOptions, formatValue, rule } from "@octopii/common";
+import {
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  formatValue,
+  isObject,
+  rule,
+} from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import { encodeValue } from "../../data/encoding/values.js";
 import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
@@ -18,7 +26,8 @@ const timerRules = {
   ),
 };
 const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
-  const { key, afterMs, at } = Object(value);
+  if (!isObject(value)) return false;
+  const { key, afterMs, at } = value;
   return key !== undefined && (afterMs === undefined) !== (at === undefined);
 });
 

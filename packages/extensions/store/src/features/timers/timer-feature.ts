@@ -5,6 +5,7 @@ import {
   integer,
   type OptionTable,
   OptionValidator,
+  objectOrEmpty,
   rule,
   text,
 } from "@octopii/common";
@@ -123,7 +124,7 @@ export function createTimerFeature(
 }
 
 const isProtected = (commands: Commands, name: string): boolean =>
-  Object(commands[name]).protectsTimers === true;
+  objectOrEmpty(commands[name]).protectsTimers === true;
 
 function validateUnprotected(commands: Commands, name: string): void {
   if (!isProtected(commands, name)) return;

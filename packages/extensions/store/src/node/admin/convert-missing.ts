@@ -1,3 +1,4 @@
+import { isObject } from "@octopii/common";
 import type { RowSelection } from "../../definition/admin.js";
 import { missing } from "../../definition/table.js";
 
@@ -7,7 +8,7 @@ export const encodeMissing = (selection: RowSelection): RowSelection =>
 
 /** Reverses {@link encodeMissing}. */
 export const decodeMissing = (selection: RowSelection): RowSelection =>
-  mapValues(selection, (value) => (Object(value).$missing === true ? missing : value));
+  mapValues(selection, (value) => (isObject(value) && value.$missing === true ? missing : value));
 
 function mapValues(selection: RowSelection, convert: (value: unknown) => unknown): RowSelection {
   if (selection?.index === undefined) return selection;

@@ -77,11 +77,12 @@ function mayRepeatIds(tx: Transaction, source: NonNullable<ImportBatch["source"]
 }
 
 export function validateBatch({ version }: Definition, batch: ImportBatch): void {
-  const { rows, ifExists, validation, source } = Object(batch);
+  const source = batch?.source;
   const error =
     findOptionsError("importRows()", batch ?? null, batchRules) ??
     (source === undefined ? null : findOptionsError("importRows()", source, sourceRules));
   if (error !== null) throw invalid(error.message);
+  const { rows, ifExists, validation } = batch;
   if (!ifExists || !validation || (source !== undefined && source.revision === undefined))
     throw invalid("An import needs ifExists and validation, and its source needs a revision.");
   validateList(rows);
@@ -101,7 +102,8 @@ export function importRow(
   { ifExists, validation }: ImportBatch,
   row: ImportRow,
 ): ImportOutcome {
-  const { table, key, expiresAt } = Object(row) as ImportRow;
+  // A client can send null as a row, which `validateEdit` rejects below.
+  const { table, key, expiresAt } = row ?? {};
   // An export also has the rows that remain of a table that the code no longer defines.
   const isRemoved =
     validation === "none" && !Object.hasOwn(tables, table) && /^[\w.-]{1,64}$/.test(table);

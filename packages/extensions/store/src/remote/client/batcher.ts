@@ -1,4 +1,4 @@
-import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
+import { getErrorMessage, isObject, onAbort, PendingWork, toHex } from "@octopii/common";
 import { RetryState } from "@octopii/core/client";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
 import {
@@ -363,7 +363,7 @@ export class Batcher {
 
   #fail(group: Group, error: unknown): void {
     const delayMs = group.retries.recordFailure(error);
-    if (Object(error).outcome !== "failed") group.lostAttempts++;
+    if (!isObject(error) || error.outcome !== "failed") group.lostAttempts++;
     // An attempt that is in flight may still run, so this error cannot decide the outcome.
     if (group.attempts > 0)
       return this.#schedule(group, replacementDelayMs, () => this.#hedge(group));

@@ -13,6 +13,7 @@ import {
   createDefaultLogger,
   getErrorMessage,
   integer,
+  isObject,
   maxTimerMs,
   parseAddress,
   type Rules,
@@ -382,7 +383,7 @@ const fetchInputLimit = (
     .catch((error: unknown) => {
       const cause = toAttemptError(error);
       // As a StoreError, the RPC layer's `BUSY` would pass for the leader's refusal.
-      throw Object(cause).outcome === "failed" ? cause : toStoreError(cause, "failed");
+      throw isObject(cause) && cause.outcome === "failed" ? cause : toStoreError(cause, "failed");
     });
 
 // A node's `maxEntryBytes` may be lower than the client's, so the client checks large batches

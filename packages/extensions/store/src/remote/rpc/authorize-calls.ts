@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
 import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { RpcContext } from "@octopii/rpc";
@@ -57,7 +58,8 @@ const maxLoggedEdits = 20;
 export function getAccess(commands: Commands, name: string): Access | "audited" | undefined {
   if (name[0] === "$") return builtInAccess[name] ?? "internal";
   const command = commands[name];
-  return command && (Object(command).access ?? "read-write");
+  if (command === undefined) return undefined;
+  return (command as { readonly access?: Access }).access ?? "read-write";
 }
 
 /**
@@ -76,7 +78,7 @@ export function authorizeCalls(
     // `$jobs.complete` runs the command that its input names. Check the access of that command, or
     // a worker could use a completion to run a restricted one.
     const isCompletion = name === "$jobs.complete";
-    const command = isCompletion ? String(Object(unpack(input)).command) : name;
+    const command = isCompletion ? String(objectOrEmpty(unpack(input)).command) : name;
     const access = retriesRestrictedTimer(store, call) ? "admin" : getAccess(commands, command);
     if (access === undefined) return call;
     const isControl = name[0] === "$" && !isCompletion && access !== "read-write";
@@ -104,7 +106,7 @@ function retriesRestrictedTimer(
 ): boolean {
   if (name !== "$jobs.retry" && name !== "$jobs.changeAll") return false;
   const input = unpack(packed);
-  const { action, name: selected } = Object(input);
+  const { action, name: selected } = objectOrEmpty(input);
   const type: unknown =
     typeof input === "string" ? findJobName(input) : action === "retry" && selected;
   if (typeof type !== "string" || !type.startsWith(timerPrefix)) return false;
@@ -114,14 +116,14 @@ function retriesRestrictedTimer(
 /** Summarizes a built-in command's input for the audit log: names and keys, but never values. */
 function describeInput(command: string, input: unknown): object {
   if (command === "$jobs.changeAll") {
-    const { action, name, states } = Object(input);
+    const { action, name, states } = objectOrEmpty(input);
     return { action: formatKey(action), target: formatKey(name), states: formatKey(states) };
   }
   if (command !== editCommand && command !== importCommand)
     return typeof input === "string" ? { target: formatKey(input) } : {};
-  const edits = [command === importCommand ? Object(input).rows : input].flat();
+  const edits = [command === importCommand ? objectOrEmpty(input).rows : input].flat();
   const rows = edits.slice(0, maxLoggedEdits).map((edit) => {
-    const { table, key, value } = Object(edit);
+    const { table, key, value } = objectOrEmpty(edit);
     return `${value === undefined ? "delete" : "set"} ${formatKey(table)} ${formatKey(key)}`;
   });
   return { count: edits.length, rows };

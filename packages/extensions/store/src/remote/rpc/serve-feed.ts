@@ -1,4 +1,4 @@
-import { describeCause } from "@octopii/common";
+import { describeCause, isObject, objectOrEmpty } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
@@ -104,17 +104,20 @@ export function serveFeed(
   });
 }
 
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
-const isKey = (text: unknown): boolean => typeof text === "string" && text.length <= maxKeyBytes;
+const isCount = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && (value as number) >= 0;
+const isKey = (text: unknown): text is string =>
+  typeof text === "string" && text.length <= maxKeyBytes;
 
 function isGroup(value: unknown): boolean {
-  const { caller, maxBytes, size } = Object(value);
+  if (!isObject(value)) return false;
+  const { caller, maxBytes, size } = value;
   return isKey(caller) && isCount(maxBytes) && isCount(size) && size <= maxSessionWatches;
 }
 
 function checkRequest(value: unknown): WatchRequest {
   const { type, id, credit, table, prefix, name, input, group, after, store, release } =
-    Object(value);
+    objectOrEmpty(value);
   const isOpen =
     type === "open" &&
     isCount(credit) &&
@@ -133,7 +136,9 @@ function checkRequest(value: unknown): WatchRequest {
     isCallerRelease(release) &&
     (store === undefined || isKey(store)) &&
     (after === undefined ||
-      (isCount(after?.revision) && (after.rowKey === undefined || isKey(after.rowKey)))) &&
+      (isObject(after) &&
+        isCount(after.revision) &&
+        (after.rowKey === undefined || isKey(after.rowKey)))) &&
     (isOpen || isSubscribe || type === "credit" || type === "close");
   if (!isValid) throw new TypeError("The watch request is malformed.");
   return value as WatchRequest;

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { objectOrEmpty } from "@octopii/common";
 import { isSameIndex } from "../../../data/machine/catalog.js";
 import type { SchemaFinding } from "../../../definition/schema-check.js";
 import type { Manifest } from "../../../schema/manifest.js";
@@ -36,8 +37,10 @@ function listRetentions({ jobs, settings }: Manifest): Map<string, number> {
   for (const [name, { policy }] of jobs)
     limits.set(`${name}.deadLetterRetentionMs`, policy.deadLetterRetentionMs);
   for (const [name, value] of settings)
-    for (const key of ["maxAgeMs", "maxBytes"])
-      if (typeof Object(value)[key] === "number") limits.set(`${name}.${key}`, Object(value)[key]);
+    for (const key of ["maxAgeMs", "maxBytes"]) {
+      const limit = objectOrEmpty(value)[key];
+      if (typeof limit === "number") limits.set(`${name}.${key}`, limit);
+    }
   return limits;
 }
 

@@ -251,7 +251,7 @@ export class SharedStore {
 function toRetryable(cause: unknown): unknown {
   const code = getErrorCode(cause);
   if (code !== "OCTOPII_CLOSED" && code !== "OCTOPII_HALTED") return cause;
-  const { outcome = "unknown" } = Object(cause);
+  const { outcome = "unknown" } = cause as Partial<StoreError>;
   return new StoreError("OCTOPII_UNAVAILABLE", getErrorMessage(cause), { outcome, cause });
 }
 
