@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { resolveAppArguments } from "../src/dev/app.js";
 import { openDevCluster } from "../src/dev/cluster.js";
+import { loadInterceptor } from "../src/dev/load-interceptor.js";
 import { temporaryDirectory } from "./support/directories.js";
 
 const root = temporaryDirectory();
@@ -24,6 +25,15 @@ describe("a development cluster with an application", () => {
     await expect(opened).rejects.toThrow("Node 1 failed to start: Error: No luck");
     expect(lines[0]).toBe(data);
     expect(existsSync(data)).toBe(!fresh);
+  });
+
+  it.each([
+    ["throws.mjs", 'throw new Error("No luck");', /Cannot load .*No luck/],
+    ["empty.mjs", "export {};", /Cannot use .*exports the function "intercept"/],
+  ])("explains why %s cannot intercept requests", async (name, source, message) => {
+    const path = join(root, name);
+    writeFileSync(path, source);
+    await expect(loadInterceptor(path)).rejects.toThrow(message);
   });
 
   it("lets it fork a helper, and ends the helper with it", async () => {

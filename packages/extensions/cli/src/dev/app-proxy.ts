@@ -30,10 +30,12 @@ export async function connectToPort(port: number): Promise<Socket | null> {
  * Serves a load balancer on the loopback interface. If a node fails before it responds, a GET, a
  * HEAD or a request with an `Idempotency-Key` header is sent to another node.
  * @param listPorts - Returns the ports of the nodes that may receive a request now.
+ * @param intercept - Sees each request first, and returns true if it has responded.
  */
 export async function serveAppProxy(
   port: number,
   listPorts: () => readonly number[],
+  intercept?: (request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>,
 ): Promise<HttpServer> {
   let turn = 0;
   const connectToNode = async (client: Duplex): Promise<Socket> => {
@@ -49,8 +51,12 @@ export async function serveAppProxy(
     }
     throw new Error("no node listens on its PORT at 127.0.0.1");
   };
+  const respond = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
+    if (intercept !== undefined && (await intercept(incoming, response))) return;
+    await forward(incoming, response, () => connectToNode(incoming.socket));
+  };
   const server = createHttpServer((incoming, response) => {
-    forward(incoming, response, () => connectToNode(incoming.socket)).catch((error: unknown) => {
+    respond(incoming, response).catch((error: unknown) => {
       if (response.headersSent) return void response.destroy();
       response.writeHead(502, { "content-type": "text/plain; charset=utf-8" });
       response.end(`The application did not respond: ${getErrorMessage(error)}.\n`);

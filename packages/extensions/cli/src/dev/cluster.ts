@@ -1,4 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
@@ -46,6 +47,7 @@ const optionRules: Rules<DevClusterOptions> = {
   program: aPath,
   app: aPath,
   port: aPort,
+  intercept: aFunction,
   fresh: boolean,
   getNodeArguments: aFunction,
   onOutput: aFunction,
@@ -85,6 +87,17 @@ export interface DevClusterOptions {
    * this port plus N. Default: 3000, or a free one.
    */
   readonly port?: number | "auto";
+  /**
+   * Sees each request to {@link DevCluster.appUrl} before the nodes do, except for upgrades, and
+   * returns true if it has responded. It runs in this process, so it works while all nodes are
+   * down. If it throws, the response has status 502. Any web page can send it requests, so check
+   * their `Host` and `Origin`. Default: all requests go to the nodes.
+   */
+  readonly intercept?: (
+    request: IncomingMessage,
+    response: ServerResponse,
+    cluster: DevCluster,
+  ) => boolean | Promise<boolean>;
   /** Deletes the nodes' data before they start. Default: false. */
   readonly fresh?: boolean;
   /** Returns further arguments for the `octopii node` of a node. Default: none. */
@@ -136,7 +149,7 @@ export interface DevCluster {
   /** Shuts a node down cleanly. Resolves when its process has exited. */
   stop(id: number): Promise<void>;
   /**
-   * Starts a node that is not running.
+   * Starts a node that is not running. Does nothing once `close()` has been called.
    * @throws `OCTOPII_CLI_INVALID_INPUT` or `OCTOPII_CLI_FAILED` if it exits during startup.
    */
   start(id: number): Promise<void>;
@@ -190,9 +203,16 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
       if (onOutput) process.onOutput = (line) => onOutput(id, line);
       return new NodeWatch(process, clientConfig, onChange);
     });
-    const proxy =
-      app && (await serveAppProxy(app.port, () => listServing(watches).map((id) => app.port + id)));
-    const dev = await createCluster(description, clientConfig, watches, proxy, lock);
+    let dev: DevCluster | undefined;
+    let proxy: HttpServer | null = null;
+    if (app !== null) {
+      const listPorts = () => listServing(watches).map((id) => app.port + id);
+      proxy = await serveAppProxy(app.port, listPorts, (request, response) => {
+        if (dev === undefined || options.intercept === undefined) return false;
+        return options.intercept(request, response, dev);
+      });
+    }
+    dev = await createCluster(description, clientConfig, watches, proxy, lock);
     await startAll(dev, signal);
     return dev;
   } catch (error) {
@@ -295,6 +315,9 @@ async function createCluster(
     kill: (id) => getProcess(id).kill(),
     stop: (id) => getProcess(id).stop(),
     start(id) {
+      // The proxy still accepts requests while `close()` stops the nodes. If `intercept` started
+      // one then, nothing would stop it again.
+      if (closing !== undefined) return Promise.resolve();
       return getProcess(id).start(this.release);
     },
     killAll() {

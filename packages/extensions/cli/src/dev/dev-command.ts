@@ -11,6 +11,7 @@ import { findSecretSource } from "../config/secret-config.js";
 import { type DevCluster, openDevCluster } from "../dev/cluster.js";
 import { serveDashboard } from "../dev/dashboard.js";
 import { createLayout } from "../dev/layout.js";
+import { loadInterceptor } from "../dev/load-interceptor.js";
 import { Shell } from "../dev/shell.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
 import { watchSources } from "../dev/watch-sources.js";
@@ -63,6 +64,7 @@ interface DevOptions {
   readonly app?: string;
   readonly schema?: string;
   readonly watch?: string;
+  readonly intercept?: string;
   readonly port?: number | "auto";
   readonly fresh?: boolean;
   /** The etcd port of node 1, or true if `--etcd` was given without a port. */
@@ -88,6 +90,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .option("--schema <module>", "check this definition before each deploy of --app", parsePath)
     .option("--watch <dir>", "deploy --app when a source file in here is saved", parsePath)
     .option("--port <port>", 'port of --app, or "auto" (default: 3000, or a free port)', parsePort)
+    .option("--intercept <module>", "pass requests to --port to this module first", parsePath)
     .option("--directory <dir>", "where to keep all files", parsePath, defaultDirectory)
     .option("--fresh", "delete the nodes' data first")
     .option("--nodes <n>", "number of nodes, 1 to 9 (default: 3)", integerParser(1, maxNodes))
@@ -113,7 +116,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .action((options: DevOptions) => {
       const { json, once, basePort, nodes = maxNodes } = options;
       if (json && !once) throw usageError("--json requires --once");
-      for (const name of ["port", "schema", "watch"] as const)
+      for (const name of ["port", "schema", "watch", "intercept"] as const)
         if (options[name] !== undefined && options.app === undefined)
           throw usageError(`--${name} requires --app`);
       if (options.etcd && options.app)
@@ -146,11 +149,8 @@ function adaptToDebugger(options: DevOptions, io: Io): DevOptions {
   return { ...options, nodes, directory: debugDirectory };
 }
 
-async function runDev(
-  { once = false, json = false, http, etcd, etcdInsecure, schema, ...clusterOptions }: DevOptions,
-  commands: CommandQueue,
-  io: Io,
-): Promise<void> {
+async function runDev(options: DevOptions, commands: CommandQueue, io: Io): Promise<void> {
+  const { once, json, http, etcd, etcdInsecure, schema, intercept, ...clusterOptions } = options;
   let cluster: DevCluster | null = null;
   let dashboard: HttpServer | null = null;
   const stopper = new Stopper(() => cluster?.killAll());
@@ -177,6 +177,7 @@ async function runDev(
     };
     cluster = await openDevCluster({
       ...clusterOptions,
+      ...(intercept && { intercept: await loadInterceptor(intercept) }),
       ...(etcd && { getNodeArguments: (id) => toEtcdArguments(etcd, id, etcdInsecure) }),
       onUpdate,
       ...(clusterOptions.app &&
@@ -184,7 +185,7 @@ async function runDev(
       onChange: () => view?.update(),
       signal: stopper.signal,
     });
-    if (view === null) return await showOnce(cluster, json, stopper.signal, io);
+    if (view === null) return await showOnce(cluster, json === true, stopper.signal, io);
     if (cluster.appUrl !== null) printAppHint(cluster, view, io);
     if (etcd) printEtcdHint(cluster, etcd, etcdInsecure, view);
     dashboard = await serveDashboard(cluster, http);
