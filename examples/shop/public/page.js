@@ -20,15 +20,19 @@ function h(tag, properties, ...children) {
 
 /** Calls the API. A request with a key takes effect once, so it is repeated after a failure. */
 async function call(method, path, body, key) {
-  const headers = { "Content-Type": "application/json", ...(key && { "Idempotency-Key": key }) };
+  const headers = { "Content-Type": "application/json" };
+  if (key) headers["Idempotency-Key"] = key;
   for (let attempt = 1; ; attempt++) {
     const request = { method, headers, body: JSON.stringify(body) };
     const response = await fetch(`/api/${path}`, request).catch(() => Response.error());
     const result = await response.json().catch(() => null);
     if (response.ok && result) return result;
-    if (!key || attempt === 5 || (response.status >= 400 && response.status < 500)) {
+    const isRefused = response.status >= 400 && response.status < 500;
+    if (!key || attempt === 5 || isRefused) {
       const message = messages[result?.code] ?? result?.message ?? "The shop did not respond.";
-      throw Object.assign(new Error(message), { code: result?.code });
+      const error = new Error(message);
+      error.code = result?.code;
+      throw error;
     }
     await sleep(500 * attempt);
   }
@@ -41,7 +45,8 @@ const handle = (action) => async (event) => {
   button.disabled = true;
   byId("error").textContent = "";
   try {
-    await action(event.submitter && Object.fromEntries(new FormData(event.target)));
+    const fields = event.submitter ? new FormData(event.target) : [];
+    await action(Object.fromEntries(fields));
   } catch (error) {
     byId("error").textContent = error.message;
   }
@@ -97,11 +102,16 @@ const loadLater = () => void setTimeout(() => void load(), 1_000);
 
 async function load() {
   unsubscribe?.();
-  const account = await call("GET", "account").catch((error) => error);
-  const isLoggedIn = !(account instanceof Error);
-  if (!isLoggedIn && account.code !== "UNAUTHENTICATED") return loadLater();
+  let account;
+  try {
+    account = await call("GET", "account");
+  } catch (error) {
+    if (error.code !== "UNAUTHENTICATED") return loadLater();
+  }
+  const isLoggedIn = account !== undefined;
   byId("welcome").hidden = isLoggedIn;
-  byId("shop").hidden = byId("log-out").hidden = !isLoggedIn;
+  byId("shop").hidden = !isLoggedIn;
+  byId("log-out").hidden = !isLoggedIn;
   byId("title").textContent = isLoggedIn ? account.name : "Shop";
   if (!isLoggedIn) return;
   byId("webhook").url.value = account.webhook?.url ?? "";
@@ -122,13 +132,21 @@ byId("order").onsubmit = handle(async (fields) => {
   await call("POST", "orders", { ...fields, quantity: Number(fields.quantity) }, orderKey);
   orderKey = undefined;
 });
-byId("sign-up").onsubmit = handle((form) =>
-  call("POST", "tenants", form).then(() => location.reload()),
-);
-byId("log-in").onsubmit = handle((form) =>
-  call("POST", "session", form).then(() => location.reload()),
-);
-byId("log-out").onclick = handle(() => call("DELETE", "session").then(() => location.reload()));
-byId("webhook").onsubmit = handle((form) => call("PUT", "webhook", form).then(load));
+byId("sign-up").onsubmit = handle(async (fields) => {
+  await call("POST", "tenants", fields);
+  location.reload();
+});
+byId("log-in").onsubmit = handle(async (fields) => {
+  await call("POST", "session", fields);
+  location.reload();
+});
+byId("log-out").onclick = handle(async () => {
+  await call("DELETE", "session");
+  location.reload();
+});
+byId("webhook").onsubmit = handle(async (fields) => {
+  await call("PUT", "webhook", fields);
+  await load();
+});
 byId("filter").onchange = () => showOrders();
 await load();

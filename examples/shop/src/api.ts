@@ -51,11 +51,15 @@ function serveLive({ live, queries }: Store<typeof shop>) {
   return createLiveHandler({
     router,
     // Each user has one budget, for all of their sessions.
-    identify: async ({ session }) => (await queries.account(session)).email,
+    identify: async ({ session }) => {
+      const account = await queries.account(session);
+      return account.email;
+    },
     maxQueries: 20,
-    createContext: ({ headers }) => ({
-      session: hashToken(parseCookies(headers.get("cookie") ?? "").session ?? ""),
-    }),
+    createContext: ({ headers }) => {
+      const cookies = parseCookies(headers.get("cookie") ?? "");
+      return { session: hashToken(cookies.session ?? "") };
+    },
   });
 }
 
@@ -66,50 +70,61 @@ export function createApi(store: Store<typeof shop>) {
   api.onError((error) => toErrorResponse(error, statuses));
 
   api.post("/tenants", async (c) => {
-    const [user, { name }] = [await readNewUser(c), await c.req.json()];
+    const user = await readNewUser(c);
+    const { name } = await c.req.json();
     return openSession(c, (session) => commands.signUp({ session, name, user }));
   });
   api.post("/session", async (c) => {
     const { email, password } = parse(credentials, await c.req.json());
     const found = await commands.attemptLogIn(email);
-    if (!(await verifyPassword(password, found?.passwordHash)) || !found)
-      throw new StoreRejection("WRONG_PASSWORD", undefined);
+    // Verify even for an unknown email, so that both failures take equally long.
+    const isCorrect = await verifyPassword(password, found?.passwordHash);
+    if (!found || !isCorrect) throw new StoreRejection("WRONG_PASSWORD", undefined);
     return openSession(c, (session) => commands.logIn({ session, user: found.user }));
   });
   api.delete("/session", async (c) => {
-    await commands.logOut(hashToken(deleteCookie(c, "session") ?? ""));
+    const token = getCookie(c, "session") ?? "";
+    deleteCookie(c, "session");
+    await commands.logOut(hashToken(token));
     return c.json({});
   });
 
   // The routes below need a session, and count toward the rate limit of its tenant.
   api.use(async (c, next) => {
-    c.set("session", hashToken(getCookie(c, "session") ?? ""));
-    c.set("tenant", await commands.admit(c.var.session));
+    const session = hashToken(getCookie(c, "session") ?? "");
+    const tenant = await commands.admit(session);
+    c.set("session", session);
+    c.set("tenant", tenant);
     c.header("Cache-Control", "no-store");
     await next();
   });
 
   api.get("/account", async (c) => c.json(await queries.account(c.var.session)));
   api.post("/users", async (c) => {
-    await commands.addUser({ session: c.var.session, user: await readNewUser(c) });
+    const user = await readNewUser(c);
+    await commands.addUser({ session: c.var.session, user });
     return c.json({}, 201);
   });
   api.put("/webhook", async (c) => {
-    const url = (await c.req.json())?.url;
+    const body = await c.req.json();
+    const url = body?.url;
     const webhook = url ? { url, secret: createToken() } : null;
     await commands.setWebhook({ session: c.var.session, webhook });
     return c.json({ webhook });
   });
 
   api.post("/orders", async (c) => {
+    const headers = parse(requestKey, c.req.header());
     // A repeated request, on any node, places one order. All tenants share the store's keys.
-    const idempotencyKey = `${c.var.tenant}/${parse(requestKey, c.req.header())["idempotency-key"]}`;
+    const idempotencyKey = `${c.var.tenant}/${headers["idempotency-key"]}`;
     const input = { session: c.var.session, order: await c.req.json() };
-    return c.json(await commands.placeOrder(input, { idempotencyKey }), 201);
+    const placed = await commands.placeOrder(input, { idempotencyKey });
+    return c.json(placed, 201);
   });
   api.patch("/orders/:number", async (c) => {
-    const [number, status] = [Number(c.req.param("number")), (await c.req.json())?.status];
-    await commands.setStatus({ session: c.var.session, number, status });
+    const number = Number(c.req.param("number"));
+    const body = await c.req.json();
+    await commands.setStatus({ session: c.var.session, number, status: body?.status });
     return c.json({});
   });
   api.get("/orders", async (c) =>

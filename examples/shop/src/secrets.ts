@@ -20,19 +20,23 @@ function deriveKey(password: string, salt: string): Promise<Buffer> {
         error ? reject(error) : resolve(key),
       ),
     );
-  const key = previous.then(derive, derive).finally(() => waiting--);
+  const key = previous.then(derive, derive).finally(() => {
+    waiting--;
+  });
   previous = key;
   return key;
 }
 
 export async function hashPassword(password: string): Promise<string> {
   const salt = createToken();
-  return `${salt}:${(await deriveKey(password, salt)).toString("base64url")}`;
+  const key = await deriveKey(password, salt);
+  return `${salt}:${key.toString("base64url")}`;
 }
 
 /** Takes equally long without a hash, so that its duration does not reveal who has an account. */
 export async function verifyPassword(password: string, hash = ""): Promise<boolean> {
   const [salt = "", stored = ""] = hash.split(":");
-  const [expected, key] = [Buffer.from(stored, "base64url"), await deriveKey(password, salt)];
+  const expected = Buffer.from(stored, "base64url");
+  const key = await deriveKey(password, salt);
   return expected.length === key.length && timingSafeEqual(expected, key);
 }

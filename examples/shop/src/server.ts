@@ -15,8 +15,8 @@ import { shop } from "./store.js";
 // build.
 const locate = (name: string) => fileURLToPath(new URL(`../public/${name}`, import.meta.url));
 const entryPoints = [locate("page.js")];
-const [script] = (await build({ entryPoints, bundle: true, format: "esm", write: false }))
-  .outputFiles;
+const bundle = await build({ entryPoints, bundle: true, format: "esm", write: false });
+const [script] = bundle.outputFiles;
 await stop();
 
 // The OCTOPII_* variables describe the cluster.
@@ -30,8 +30,11 @@ app.get("/readyz", (c) => monitoring.fetch(c.req.raw));
 for (const name of ["index.html", "page.js", "style.css", "icon.svg"]) {
   const text = name === "page.js" && script ? script.text : readFileSync(locate(name), "utf8");
   const headers = { "Content-Type": String(getMimeType(name)) };
-  app.get(name === "index.html" ? "/" : `/${name}`, (c) => c.body(text, 200, headers));
+  const path = name === "index.html" ? "/" : `/${name}`;
+  app.get(path, (c) => c.body(text, 200, headers));
 }
 
-const { HTTP_HOST: hostname = "127.0.0.1", PORT = 3000 } = process.env;
-closeOnSignal(node, { server: serve({ fetch: app.fetch, hostname, port: Number(PORT) }) });
+const hostname = process.env.HTTP_HOST ?? "127.0.0.1";
+const port = Number(process.env.PORT ?? 3000);
+const server = serve({ fetch: app.fetch, hostname, port });
+closeOnSignal(node, { server });

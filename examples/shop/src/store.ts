@@ -75,7 +75,8 @@ const store = defineStore({
         const { allowed, retryAfterMs } = logins.take(context, { key: email });
         if (!allowed) return context.reject("RATE_LIMITED", { retryAfterMs });
         const found = context.db.users.by.email.find([email]);
-        return found && { user: found.key, passwordHash: found.value.passwordHash };
+        if (!found) return undefined;
+        return { user: found.key, passwordHash: found.value.passwordHash };
       },
     },
     logIn: ({ db }, { session, user }: { session: string; user: number }) =>
@@ -91,7 +92,8 @@ const store = defineStore({
     setWebhook: {
       input: z.object({ session, webhook: tenant.shape.webhook }),
       run({ db }, { session, webhook }) {
-        db.tenants.update(authenticate(db, session).id, { webhook });
+        const { id } = authenticate(db, session);
+        db.tenants.update(id, { webhook });
       },
     },
 
@@ -139,7 +141,8 @@ const store = defineStore({
         const start = new Date(Math.ceil(scheduledAt / dayMs - 1) * dayMs);
         const day = start.toISOString().slice(0, 10);
         const page = db.orders.by.time.page({ gte: [start], lt: [new Date(scheduledAt)], cursor });
-        for (const { tenant, number, status, totalCents } of page.entries.map((row) => row.value)) {
+        for (const row of page.entries) {
+          const { tenant, number, status, totalCents } = row.value;
           const sum = db.reports.get([tenant, day]) ?? { orders: 0, totalCents: 0, lastOrder: 0 };
           // With `lastOrder`, a second run for the same day counts no order twice.
           if (status === "cancelled" || number <= sum.lastOrder) continue;

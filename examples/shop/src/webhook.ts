@@ -7,8 +7,7 @@ import { BlockList } from "node:net";
 import { UnrecoverableError } from "@octopii/store";
 
 /** The IPv4 ranges that are not on the public internet (RFC 6890). */
-const internal = new BlockList();
-for (const [address, prefix] of Object.entries({
+const internalRanges = {
   "0.0.0.0": 8,
   "10.0.0.0": 8,
   "100.64.0.0": 10,
@@ -19,8 +18,9 @@ for (const [address, prefix] of Object.entries({
   "192.168.0.0": 16,
   "198.18.0.0": 15,
   "224.0.0.0": 3,
-}))
-  internal.addSubnet(address, prefix);
+};
+const internal = new BlockList();
+for (const [address, prefix] of Object.entries(internalRanges)) internal.addSubnet(address, prefix);
 
 /**
  * Posts a signed event, and throws unless the status is 2xx. A tenant chooses the URL, so this
@@ -41,7 +41,9 @@ export async function postWebhook(
   const signature = createHmac("sha256", secret).update(body).digest("hex");
   const headers = { Host: host, "Content-Type": "application/json", "Shop-Signature": signature };
   const options = { method: "POST", hostname: address, headers, signal };
-  const request = (protocol === "https:" ? https : http).request(url, options).end(body);
+  const client = protocol === "https:" ? https : http;
+  const request = client.request(url, options);
+  request.end(body);
   const [{ statusCode }] = await once(request, "response");
   request.destroy();
   if (statusCode < 200 || statusCode > 299) throw new Error(`${host} returned ${statusCode}.`);
