@@ -1,4 +1,4 @@
-/** `pnpm start`: builds the packages and runs examples/shop on three nodes. */
+/** `pnpm start`: builds the packages and runs the demonstration of examples/shop on three nodes. */
 import { buildJavaScript } from "../build/build-javascript.js";
 import { watchLaunchers } from "./launchers.js";
 
@@ -10,10 +10,6 @@ const env = { ...process.env, OCTOPII_COMMAND: "npx -y pnpm octopii" };
 // pnpm forwards the `--` in `pnpm start -- --option`.
 const options = process.argv.slice(process.argv[2] === "--" ? 3 : 2);
 const stopWatching = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
-process.exitCode = await run(["dev", "--app", "examples/shop/src/server.ts", ...options], {
-  stdin,
-  stdout,
-  stderr,
-  env,
-});
+const shop = ["--app=examples/shop/src/server.ts", "--intercept=examples/shop/demo/intercept.ts"];
+process.exitCode = await run(["dev", ...shop, ...options], { stdin, stdout, stderr, env });
 stopWatching();
