@@ -8,7 +8,7 @@ import { listUnrecorded, readRuns, renderFiles } from "./render-results.js";
 parseCommandLine(
   `Usage: pnpm bench:page
 
-Generates bench/RESULTS.md and the table in docs/benchmarks.md from the files that
+Generates bench/RESULTS.md and the tables in docs/benchmarks.md and README.md from the files that
 "pnpm bench --record" wrote to bench/results.`,
   {},
 );

@@ -34,3 +34,13 @@ export const pageRows: Readonly<Record<string, string>> = {
   "quiet/idle-cpu": "CPU use of an idle node, on a new cluster",
   "quiet/settled/idle-cpu": "CPU use of an idle node, on a settled cluster",
 };
+
+/** The rows of {@link pageRows} that the README repeats. */
+export const readmeRows: readonly string[] = [
+  "cluster/node/put-256B-64-in-flight-vs-etcd",
+  "cluster/node/put-256B-one-at-a-time-vs-etcd",
+  "cluster/embedded/transfer-64-in-flight-vs-postgres",
+  "cluster/embedded/transfer-64-in-flight-vs-redis",
+  "failover/sigkill",
+  "quiet/settled/idle-memory",
+];

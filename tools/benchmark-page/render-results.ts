@@ -4,7 +4,7 @@ import type { Row } from "../../bench/src/row.js";
 import type { Run } from "../../bench/src/run.js";
 import { repositoryRoot } from "../shared/root.js";
 import { readJson } from "../shared/workspace.js";
-import { pageRows } from "./page-rows.js";
+import { pageRows, readmeRows } from "./page-rows.js";
 
 type Runs = ReadonlyMap<string, Run>;
 
@@ -49,11 +49,19 @@ export function listUnrecorded(runs: Runs): string[] {
 
 /** Returns the text of each file that shows results, by its path. */
 export function renderFiles(runs: Runs): Record<string, string> {
-  const page = readFileSync(join(repositoryRoot, "docs/benchmarks.md"), "utf8");
+  const rows = listRows(runs);
+  const selected = rows.filter((row) => readmeRows.includes(row.name));
   return {
     "bench/RESULTS.md": renderResults(runs),
-    "docs/benchmarks.md": page.replace(/(^\|.*\n)+/m, () => renderPageTable(listRows(runs))),
+    "docs/benchmarks.md": replaceTable("docs/benchmarks.md", rows),
+    "README.md": replaceTable("README.md", selected),
   };
+}
+
+/** Returns the text of a document, with `rows` in its table of comparisons. */
+function replaceTable(path: string, rows: readonly Row[]): string {
+  const text = readFileSync(join(repositoryRoot, path), "utf8");
+  return text.replace(/^\| Work \|.*\n(\|.*\n)*/m, () => renderPageTable(rows));
 }
 
 function renderPageTable(rows: readonly Row[]): string {
