@@ -76,7 +76,12 @@ export async function openWalrus(
       clock: dependencies.clock ?? systemClock,
       scheduler,
       onSync: dependencies.onSync ?? null,
-      ...context,
+      config,
+      fileSystem,
+      directory: config.directory,
+      directorySyncer: context.directorySyncer,
+      hasher: context.hasher,
+      logger: context.logger,
       ...opened,
     });
   } catch (error) {
@@ -131,7 +136,15 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   await removeTemporaries(files);
   const log = await restoreMissingBits(files, found, context.logger);
   const createSegmentWriter = (logId: Uint8Array): SegmentWriter =>
-    new SegmentWriter({ fileSystem, directorySyncer, logId, hasher, ...context.config });
+    new SegmentWriter({
+      fileSystem,
+      directory,
+      directorySyncer,
+      logId,
+      hasher,
+      segmentBytes: context.config.segmentBytes,
+      preallocateBytes: context.config.preallocateBytes,
+    });
   if (log === null) {
     const logId = random.bytes(logIdBytes);
     const segments = createSegmentWriter(logId);

@@ -91,6 +91,7 @@ export class WalrusLog implements Walrus {
 
   constructor(context: WalrusLogDependencies) {
     const { config, fileSystem, hasher, scheduler, state, segments } = context;
+    const { logger, directorySyncer, loss } = context;
     const seed = (number: number): bigint => segments.seed(number);
     const wakeWriter = (): void => this.#writer.wakeWriter();
     this.#context = context;
@@ -99,9 +100,9 @@ export class WalrusLog implements Walrus {
     // If the sync of an interval fails, the next call reports it.
     this.#policy = new SyncPolicy(config, scheduler, () => void this.#syncAll());
     const checkOpen = (): void => this.#checkOpen();
-    // Named properties precede the spread, here and below. V8 is 20 times slower the other way
-    // round.
     this.#budget = new DiskBudget({
+      config,
+      state,
       queue: this.#queue,
       checkOpen,
       wakeWriter,
@@ -109,38 +110,32 @@ export class WalrusLog implements Walrus {
       isReclaiming: () => this.#reclaimer.isRunning,
       onFull: () => this.#cursors.releaseConsumed(),
       isReleasing: () => this.#cursors.isReleasing,
-      ...context,
     });
     this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget, wakeWriter);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
-    const { segmentBytes, blocking } = config;
-    const onSettled = (onlyAppended: boolean): void => {
-      this.#changes.notify();
-      // Without a disk limit, new entries give no reason to reclaim before the next segment.
-      if (onlyAppended && config.maxDiskBytes === null) return;
-      this.#reclaimer.maybeStart();
-      this.#budget.admitWaiters();
-    };
-    const onSealed = index.hold.bind(index);
-    this.#writer = new LogWriter(
-      {
-        segmentBytes,
-        overlaps: !blocking,
-        queue: this.#queue,
-        policy: this.#policy,
-        onSealed,
-        onSettled,
-        ...context,
-      },
-      context.active,
-    );
-    const own = { admission: this.#admission, budget: this.#budget, wakeWriter };
+    this.#writer = this.#createWriter(index);
     // A rewrite adds bytes before it frees any. If appends push an evicting log far over its limit
     // meanwhile, the rewrite stops, so that the reclaimer can evict instead.
     const isStopping = (): boolean =>
       this.#closing !== null || this.#writer.failure !== null || this.#budget.isFarOverLimit;
-    this.#cursors = new CursorRegistry({ reader: this.#reader, checkOpen, ...own, ...context });
+    this.#cursors = new CursorRegistry({
+      config,
+      state,
+      loss,
+      admission: this.#admission,
+      budget: this.#budget,
+      reader: this.#reader,
+      checkOpen,
+      wakeWriter,
+    });
     this.#reclaimer = new Reclaimer({
+      config,
+      fileSystem,
+      directorySyncer,
+      logger,
+      state,
+      admission: this.#admission,
+      budget: this.#budget,
       files: this.#files,
       index,
       rewriter: new Rewriter(state, this.#reader, this.#admission, wakeWriter, isStopping),
@@ -149,10 +144,40 @@ export class WalrusLog implements Walrus {
       isSynced: () => this.#writer.active.unsyncedBytes === 0,
       findOwnershipError: () => this.#writer.findOwnershipError("failed"),
       poison: (error) => this.#writer.poison(error),
-      ...own,
-      ...context,
     });
     this.#reclaimer.maybeStart();
+  }
+
+  #createWriter(index: IndexCache): LogWriter {
+    const { config, clock, scheduler, logger, onSync, hasher } = this.#context;
+    const { directory, lock, state, segments, active } = this.#context;
+    const onSettled = (onlyAppended: boolean): void => {
+      this.#changes.notify();
+      // Without a disk limit, new entries give no reason to reclaim before the next segment.
+      if (onlyAppended && config.maxDiskBytes === null) return;
+      this.#reclaimer.maybeStart();
+      this.#budget.admitWaiters();
+    };
+    return new LogWriter(
+      {
+        clock,
+        scheduler,
+        logger,
+        onSync,
+        hasher,
+        directory,
+        lock,
+        state,
+        segments,
+        segmentBytes: config.segmentBytes,
+        overlaps: !config.blocking,
+        queue: this.#queue,
+        policy: this.#policy,
+        onSealed: index.hold.bind(index),
+        onSettled,
+      },
+      active,
+    );
   }
 
   append(topic: string, payload: Uint8Array, options?: AppendOptions): Promise<number> {
