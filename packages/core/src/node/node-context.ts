@@ -31,8 +31,8 @@ export function createNodeContext(
     config.shippingLane,
   );
   const { authorize, onOffer, onRequest, allowLaneClients } = dependencies;
-  const permissions = new Permissions(config.cluster, authorize, logger);
-  permissions.showsStatusToRemoved = config.discovery !== null;
+  const showsStatusToRemoved = config.discovery !== null;
+  const permissions = new Permissions(config.cluster, authorize, logger, showsStatusToRemoved);
   lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
   lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
   const recorders = new Recorders(clock);

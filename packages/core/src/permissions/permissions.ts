@@ -99,7 +99,7 @@ export class Permissions {
   /** Null until the group has opened. Until then no node is a member. */
   group: RaftGroup | null = null;
   /** With `discovery`, a removed replica needs the status to find the leader and rejoin. */
-  showsStatusToRemoved = false;
+  readonly #showsStatusToRemoved: boolean;
   /** The removed nodes that may join now, because they were found at their replica's address. */
   readonly readmitted: Set<NodeId> = new Set();
   readonly gate: RevocationGate;
@@ -107,10 +107,16 @@ export class Permissions {
   readonly #authorize: Authorize | null;
   readonly #logger: Logger;
 
-  constructor(cluster: string, authorize: Authorize | null, logger: Logger) {
+  constructor(
+    cluster: string,
+    authorize: Authorize | null,
+    logger: Logger,
+    showsStatusToRemoved: boolean,
+  ) {
     this.#cluster = cluster;
     this.#authorize = authorize;
     this.#logger = logger;
+    this.#showsStatusToRemoved = showsStatusToRemoved;
     this.gate = new RevocationGate(logger);
   }
 
@@ -208,7 +214,7 @@ export class Permissions {
   }
 
   #mayReturn({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
-    if (operation === "status") return this.showsStatusToRemoved;
+    if (operation === "status") return this.#showsStatusToRemoved;
     return operation === "join" && nodeId !== null && this.readmitted.has(nodeId);
   }
 
