@@ -99,7 +99,7 @@ export function createStoreNode<D extends StoreDefinition>(
       if (event.type === "configuration") recorder.onConfiguration();
     },
   });
-  const { cluster, handlers, clock, scheduler, random, logger, releaseGate } = parts;
+  const { cluster, executor, handlers, clock, scheduler, random, logger, releaseGate } = parts;
   const { requestTimeoutMs = defaultRequestTimeoutMs, recordStacks = true, tracing } = options;
   const feed = createFeedFeature(parts, requestTimeoutMs, forwardLiveQueries);
   const recorder: ManifestRecorder = new ManifestRecorder(parts, () => features);
@@ -126,7 +126,7 @@ export function createStoreNode<D extends StoreDefinition>(
   const jobs: JobService = new JobService({ ...connection, recordStacks, tracing }, settings);
   addNodeLink(parts, { ...link, open: feed.open, closeWorkers: () => jobs.close() });
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
-  const closing = { ...parts, caller, jobs, leadership, feed, engine };
+  const closing = { cluster, executor, clock, scheduler, caller, jobs, leadership, feed, engine };
   const shutdown: Shutdown = new Shutdown(closing, closeTimeoutMs);
   return addMonitor<StoreNode<D>>(parts, dependencies, {
     cluster,

@@ -10,7 +10,7 @@ import type { Leadership } from "./leadership.js";
 /** Equals the default of core's option `closeTimeoutMs`. */
 export const defaultCloseTimeoutMs = 8_000;
 
-interface Parts extends StoreParts {
+interface Parts extends Pick<StoreParts, "cluster" | "executor" | "clock" | "scheduler"> {
   readonly caller: Caller;
   readonly jobs: JobService;
   readonly leadership: Leadership;

@@ -45,8 +45,17 @@ export function createFeedFeature(
     },
     onRestored: () => feed.reset(),
   });
-  const maxResultBytes = executor.maxEntryBytes;
-  const runner = new LiveQueryRunner({ ...parts, maxResultBytes, maxTotalBytes: maxLiveBytes });
+  const runner = new LiveQueryRunner({
+    machine,
+    reads,
+    releaseGate,
+    clock,
+    scheduler,
+    handlers: parts.handlers,
+    logFailure: parts.logFailure,
+    maxResultBytes: executor.maxEntryBytes,
+    maxTotalBytes: maxLiveBytes,
+  });
   const open = route(async function* (commands, signal) {
     watches.closed.throwIfAborted();
     yield* new FeedSession(feed, runner, parts).run(commands, signal);
