@@ -8,8 +8,10 @@ export function readRelease(): number {
   const { NODE_ENV, SOURCE_DATE_EPOCH } = process.env;
   if (NODE_ENV === "development") return 0; // `octopii dev` numbers its own deploys.
   // Reproducible images often set the variable to 0, which orders nothing.
-  const release = Number(SOURCE_DATE_EPOCH) || Number(readCommitTime());
-  if (Number.isSafeInteger(release) && (release > 0 || NODE_ENV !== "production")) return release;
+  let release = Number(SOURCE_DATE_EPOCH);
+  if (Number.isNaN(release) || release === 0) release = Number(readCommitTime());
+  const isMissingInProduction = NODE_ENV === "production" && release <= 0;
+  if (Number.isSafeInteger(release) && !isMissingInProduction) return release;
   throw new Error(
     "This code has no release. Run it from a git checkout, or set " +
       "SOURCE_DATE_EPOCH to the output of `git log -1 --format=%ct` when you package it.",
