@@ -169,6 +169,8 @@ export function selectLinked<Item extends Link>(
   const later = new Set(last === null ? [] : successors.get(last));
   for (const { id } of later) for (const next of successors.get(id) ?? []) later.add(next);
   const proven = new Set([last ?? 0, ...successors.keys()]);
+  // The upper half of an ID is its predecessor's tag plus 1. These are therefore the tags of the
+  // objects that have a proven successor.
   const continuedTags = new Set([...proven].map((id) => Math.floor(id / tagRange) - 1));
   const hasRival = ({ previous }: Link): boolean =>
     successors.get(previous)?.length !== 1 || continuedTags.has(getTag(previous));

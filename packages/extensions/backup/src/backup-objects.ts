@@ -305,6 +305,7 @@ export function encodeLog(
   getTime: (index: number) => number,
   leaderTerm = 0,
 ): Uint8Array {
+  // The version and the checksum take 5 bytes.
   const bytes = new Uint8Array(entries.reduce((sum, entry) => sum + measureEntry(entry), 5));
   bytes[0] = logVersion;
   let at = 1;

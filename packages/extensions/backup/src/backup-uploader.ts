@@ -45,6 +45,7 @@ type Barrier = Pick<BackupMoment, "index" | "time">;
 
 /** The next snapshot. Its parts are uploaded beside the log, so that a large one delays nothing. */
 type SnapshotState =
+  // `lost` means that the destination has lost objects, so a new snapshot is due at once.
   | { readonly name: "none" | "lost" }
   /**
    * The node has taken the snapshot, but not all parts are stored. A retry continues with it, so
@@ -79,7 +80,10 @@ type SnapshotState =
 export class BackupUploader {
   /** Makes it upload without the usual delay. */
   isClosing = false;
-  /** Set while an operator's claim is pending. `replaces` is the history that it first found. */
+  /**
+   * Set while an operator's claim is pending. `replaces` is the history that it first found, and
+   * `displaced` is the head that it overwrites, for the report to the operator.
+   */
   claim: { replaces?: number; displaced?: BackupHead | null } | null = null;
   /** The last error of each task that is being retried. */
   readonly failures: Map<"head" | "snapshot" | "prune", unknown> = new Map();
@@ -223,6 +227,8 @@ export class BackupUploader {
   async #acquire(head: BackupHead, version: string | null): Promise<void> {
     const { nonces, clusterId } = this.#node;
     const nonce = this.#nonce;
+    // `headNonce` is the nonce in the stored head, or 0 for a new history. An `ownerId` of 0 leaves
+    // the recorded owner unchanged.
     const propose = (headNonce: number) =>
       this.#node.proposeNonce({ nonce, headNonce, ownerId: headNonce && clusterId }, this.#signal);
     if (nonces.getLastIndex(nonce) === 0) await propose(head.writer.nonce);
@@ -374,8 +380,10 @@ export class BackupUploader {
         stored: new Map(),
       };
     }
+    // Upload the node's newest snapshot, which may have replaced the one that was taken.
     const index = Math.max(this.#snapshot.index, node.status().snapshotIndex);
     this.#moments.recordApplied(node);
+    // The snapshot's name needs a time. If its index has none yet, the next round continues.
     if (index > this.#moments.lastIndex) return;
     const moment = { ...this.#moments.describe(index), id: this.#snapshot.id };
     const parts = await uploadParts(

@@ -39,6 +39,7 @@ async function deleteHistory(destination: BackupDestination, history: number): P
       await destination.delete(`${history}/${kind}/${name}`);
   const field = `.${String(history).padStart(16, "0")}.`;
   for await (const name of destination.list("histories")) {
+    // A record's name starts with a sequence number of 16 digits, followed by the history's ID.
     if (!name.startsWith(field, 16)) continue;
     // The record also says where the previous history ends, so it stays with the ID 0.
     await destination.put(

@@ -22,6 +22,8 @@ export async function downloadHistory(
   const dependencies = resolveStorageDependencies(provided);
   const destination = await openDestination({ destination: directory }, dependencies);
   const options = { idempotent: true, ...(signal && { signal }) };
+  // The stream has each object's bytes in pieces, and then its name. The head, which says where the
+  // history ends, comes last. Its expected version is null, because the directory has none yet.
   const pieces: Uint8Array[] = [];
   for await (const item of client.stream(historyMethod, [], options)) {
     if (typeof item !== "string") pieces.push(item);

@@ -109,6 +109,7 @@ async function sendWithRetries<Result>(
     let timer: Timer | null = null;
     const onProgress = (): void => {
       timer?.cancel();
+      // An abandoned request may still report progress. `timer` is null by then, and stays so.
       timer &&= startTimer();
     };
     const startTimer = () =>

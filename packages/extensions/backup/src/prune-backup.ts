@@ -39,6 +39,8 @@ export async function pruneBackup(
 
 /** Whether `objects` include or name another object with the same predecessor. */
 function hasRival({ id, previous }: Link, objects: readonly Link[]): boolean {
+  // Half of an ID is derived from the predecessor. If linking `other` to `previous` reproduces the
+  // ID, it has that predecessor, even if its object is no longer listed.
   const isRival = (other: number): boolean =>
     other !== id && other === createLink(previous, other).id;
   return objects.some(

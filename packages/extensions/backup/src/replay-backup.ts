@@ -153,6 +153,7 @@ function checkArguments(source: BackupSource, path: string, options: ReplayOptio
   checkArgument(name, "options.createStateMachine", options.createStateMachine, aFunction);
   checkOptions(name, options, {
     createStateMachine: aFunction,
+    // The latest time that a `Date` can hold.
     time: integer(0, 8.64e15),
     revision: integer(0),
     start: anObject,
@@ -169,6 +170,8 @@ async function downloadOnce(
   destination: BackupDestination,
   cache: ReplayOptions["cache"],
 ): Promise<Uint8Array | null> {
+  // A failure of the cache must count as a failed request. Any other error of a download would be
+  // reported as damage to the backup.
   const useCache = <Result>(use: () => Result): Result => {
     try {
       return use();
@@ -241,6 +244,7 @@ function findBases(
     const remedy = previous ? ` The history before it is read with --history ${previous}.` : "";
     throw invalidError(source, `history ${history} ${problem}${remedy}`);
   }
+  // Prefer a snapshot whose state a majority of the voters has confirmed, and then the newest.
   if (start === undefined)
     return bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
   const { time = Infinity, revision = Infinity } = start;

@@ -205,6 +205,8 @@ export class Replay {
     const selected: TimedEntry[] = [];
     const next = entries.find((entry) => {
       const isLater = target.time < Infinity && this.#getTime(entry) > target.time;
+      // One entry of a store can hold several revisions. `truncate` returns the same array if all
+      // are within the target, a shorter one if some are, and null if none is.
       const data = isLater ? null : this.#replica.truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
       return data !== entry.data;

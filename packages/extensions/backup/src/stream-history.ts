@@ -13,6 +13,7 @@ export async function* streamHistory(
   node: BackedUpNode,
 ): AsyncGenerator<Uint8Array | string, void, void> {
   const { cluster, clusterId } = node;
+  // The copy has only one history, for which the cluster's ID serves as the ID.
   const names = new HistoryNames(clusterId);
   const completeAt = Math.floor(node.getClusterTime() ?? unknownTime);
   const base = await node.openOldestSnapshot(unknownTime);
@@ -52,6 +53,7 @@ export async function* streamHistory(
     yield name;
     firstIndex = index + 1;
   }
+  // A `key` of 0 means that the objects are not encrypted.
   const own = { history: clusterId, cluster, clusterId, key: 0 };
   const position = { ...moment, index: appliedIndex };
   yield encodeHead({ ...createHead(null, own), last, position, completeAt });

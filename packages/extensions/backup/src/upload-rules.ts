@@ -11,6 +11,7 @@ const minLogBytesPerSnapshot = 256 * 1024 * 1024;
 export interface OwnerFacts {
   readonly nodeId: number;
   readonly clusterId: number;
+  /** The fingerprint of the public keys to which it encrypts, or 0 without encryption. */
   readonly key: number;
   readonly hasUploaded: boolean;
   /** The last index of the term that has the head's nonce; 0 if it has no such term. */

@@ -122,6 +122,8 @@ export function createStoreNode<D extends StoreDefinition>(
   const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
   const connection = { command, query, live, clock, scheduler, random, logger };
+  // A closing node first lets its running jobs finish, and only then starts its own timeout. The
+  // two waits add up, so by default the jobs extend a close by only half of that timeout.
   const settings = { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 };
   const jobs: JobService = new JobService({ ...connection, recordStacks, tracing }, settings);
   addNodeLink(parts, { ...link, open: feed.open, closeWorkers: () => jobs.close() });
@@ -152,6 +154,8 @@ export function createStoreNode<D extends StoreDefinition>(
 
 function createLeadership(parts: StoreParts, recorder: ManifestRecorder, features: Feature[]) {
   const schema = new SchemaMigrator(parts, recorder);
+  // A claim records that this process is retrying a batch that may have crashed another leader. The
+  // only hook of `BatchClaims` is `drain`, which `Leadership` calls when the node closes.
   const claims = new BatchClaims(parts);
   return { schema, claims, leadership: new Leadership(parts, schema, [...features, claims]) };
 }
@@ -188,8 +192,12 @@ function createParts(
     // Reject entries that clients propose directly, because they would bypass the handlers.
     remoteProposals: false,
     ...hooks,
+    // Core moves the leadership away from a busy process. The target must run the same release, and
+    // the store's own work does not count as a reason, because it would follow the leadership.
     mayHandOverTo: (id) => releaseGate.isRunBy(id),
     measureLeaderWork: () => executor.runMs + handlers.measureQueries(),
+    // The store's time never goes back by itself, so wrong clocks can leave it ahead of the
+    // cluster's. Core raises an alarm for that lead, and calls `reset` at an operator's request.
     replicatedTime: { measureLead: () => storeClock.measureLead(), reset: resetTime },
     onEvent(event) {
       if (event.type === "alarm" && event.alarm.type === "stateDamaged")
@@ -226,6 +234,8 @@ function createParts(
     storeClock,
     handlers,
     releaseGate,
+    // If newer code ran this node before, its indexes, TTLs and job types are withdrawn by default,
+    // as in a rollback. `openStore` keeps them when an older process only fills in for a newer one.
     keepsNewerReleases: keepsNewerReleases ?? false,
     clock,
     scheduler,

@@ -31,6 +31,7 @@ export class DirectQueries implements DirectReader {
   #matchedHead: Head | null = null;
   #turnQueries = 0;
   #turnEndsAt = 0;
+  /** Set during a handler. A query that it starts goes in a batch instead of running inside it. */
   #isRunning = false;
 
   constructor(parts: StoreParts, run: RunQuery, matchesSchema: () => boolean) {
@@ -68,6 +69,8 @@ export class DirectQueries implements DirectReader {
       if (getSize(packed) >= largeResponseBytes) this.#turnEndsAt = 0;
       return unpack(packed);
     } catch (error) {
+      // These errors pass, for example when an index is ready. After `notRun`, the caller sends the
+      // query in a batch, which is retried.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE") || mustWait(error)) return notRun;
       throw copyError(error);
     } finally {

@@ -54,6 +54,7 @@ export class HealthMonitor {
   /** The last entry that `#replicated` reflects. */
   #entryId = "";
   #checkedAt = 0;
+  /** The monitor's time: the sum of the intervals between checks, each at most `maxStepMs`. */
   #timeMs = 0;
 
   constructor(parts: StoreParts, schema: SchemaMigrator) {
@@ -126,7 +127,7 @@ export class HealthMonitor {
       const message = `Jobs of type ${name} are overdue. Start a worker for the type, raise its concurrency, or pause it.`;
       const overdue = { type: "jobsOverdue", message, delayMs: overdueMs } as const;
       if (isClaimable && counts.active === 0) yield { ...overdue, progress: attempts.ended };
-      // A rate limit holds jobs back on purpose.
+      // A rate limit holds jobs back on purpose. `starts` lists the starts that count against one.
       if (oldestWaitingMs > stalledMs && starts.length === 0 && !rateLimitedUntil) yield overdue;
     }
   }

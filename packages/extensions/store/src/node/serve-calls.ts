@@ -102,6 +102,7 @@ function refuseBatch(
     // caller's outcome is `failed` instead of `unknown`.
     const run: RunCommand = (tx, name, input) => {
       if (!isAttemptCommand(name)) throw error;
+      // A worker's report can also request new jobs. Accept the report, but give it no jobs.
       return runWithoutClaims(runCommand)(tx, name, input);
     };
     return submitBatch(parts, (tx) => runBatch(tx, batch, run, clock));

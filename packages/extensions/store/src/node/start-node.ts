@@ -74,6 +74,8 @@ export async function startNode<D extends StoreDefinition>(
   // Other processes attach through a real socket and file in the data directory. With injected I/O,
   // as in a simulation, that directory may not exist.
   const isAttachable = !dependencies.fileSystem && !dependencies.transport && !dependencies.runtime;
+  // `run` holds credentials that last for this run of the node. Attached processes authenticate
+  // with them, and so does a single node that has no certificates.
   const needsRun = isAttachable || (isSingle && !dependencies.transport);
   const run = needsRun ? await issueRunCredentials() : undefined;
   const credentials = await getCredentials(completed, run);
@@ -133,6 +135,7 @@ async function createAndStart<D extends StoreDefinition>(
   dependencies: StoreNodeDependencies,
 ): Promise<StoreNode<D>> {
   const released = withDevelopmentRelease(definition);
+  // A pause at a breakpoint must not expire a job's lease, or count as a handler that hangs.
   const node = isDebugging()
     ? createStoreNode(extendJobTimeouts(released), options, {
         runContained: false,

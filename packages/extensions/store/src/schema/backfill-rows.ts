@@ -12,7 +12,7 @@ import { isStoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { readStepRows } from "./build-indexes.js";
 
-/** Returns the first table whose backfill is unfinished. */
+/** Returns the first table whose backfill is unfinished. Only the last step sets `skippedRows`. */
 export const findBackfill = ({ tables }: Catalog): string | undefined =>
   [...tables].find(([, { backfill }]) => backfill && backfill.skippedRows === undefined)?.[0];
 
@@ -35,6 +35,8 @@ export function backfillRows(tx: Transaction, tables: Tables): void {
       tx.attemptIfSpace(() => fillRow(tx, table, tables[table]?.schema, backfill, rowKey, stored));
     } catch (error) {
       if (isStoreError(error, "OCTOPII_NO_SPACE")) throw error;
+      // The row may fit in the next step's empty transaction. Skip one that fails by itself, so
+      // that it cannot block the backfill.
       if (isStoreError(error, "OCTOPII_TOO_LARGE") && tx.bytes > 0) return;
       skippedRows++;
     }
@@ -62,6 +64,7 @@ function fillRow(
   const row = structures.decode(stored) as Record<string, unknown>;
   const absent = fields.filter((field) => row[field] === undefined);
   if (absent.length === 0) return;
+  // Decode a second copy, because a schema may change its argument.
   const { output, issues } = inspectStoredRow(table, schema, structures.decode(stored));
   if (issues.length > 0) throw new Error("The schema rejects the row.");
   const parsed = objectOrEmpty(output);

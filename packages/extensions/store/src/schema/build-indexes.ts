@@ -35,6 +35,7 @@ export function hasIndexWork(access: RowAccess): boolean {
   if (catalog.dropped.length > 0) return true;
   return listUnready(catalog).some(([table, index]) => {
     if (index.state === "building") return true;
+    // A failed index can continue once the first row that blocked it has been changed or deleted.
     const [first] = listProblems(access, table, index.id, 1);
     return first === undefined || findProblem(access, table, index, first) === null;
   });
@@ -140,6 +141,8 @@ function indexRow(
   stored: Uint8Array | undefined,
 ): boolean {
   if (stored === undefined) return true;
+  // Delete an expired row instead of indexing it. Callers cannot see it, so it must not fail the
+  // index as a duplicate.
   if (getRowExpiry(tx, table, stored) <= tx.now) {
     writeRow(tx, table, rowKey, undefined);
     return true;

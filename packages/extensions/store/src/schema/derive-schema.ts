@@ -95,6 +95,7 @@ export function applyBackfills(catalog: Catalog, schema: DerivedSchema): void {
   for (const [name, table] of catalog.tables) {
     const fields = schema.get(name)?.backfill ?? [];
     if (isDeepStrictEqual(fields, table.backfill?.fields ?? [])) continue;
+    // A backfill stores its progress under its ID, as an index does, and is cleaned up like one.
     if (table.backfill) catalog.dropped.push(table.backfill.id);
     if (fields.length > 0) table.backfill = { id: catalog.nextId++, fields };
     else delete table.backfill;

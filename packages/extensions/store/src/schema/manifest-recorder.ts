@@ -183,6 +183,7 @@ export class ManifestRecorder implements Feature {
   }
 }
 
+/** Stores which members declare each index, so that its status can show why it still exists. */
 function recordDeclarers(tx: Transaction, schema: DerivedSchema): void {
   const declarers = new Map<number, NodeId[]>();
   for (const [table, { indexes }] of schema)

@@ -31,6 +31,7 @@ interface Progress {
   readonly repeats: number;
 }
 
+/** The table has one row, whose key is the empty string. */
 const getProgress = (tx: Transaction) => tx.table<Progress>("$migration");
 
 class NoProgressError extends Error {}

@@ -203,6 +203,10 @@ export class SchemaMigrator {
     await executor.submit((tx) => setHandovers(tx, release, 0)).catch(() => undefined);
   }
 
+  /**
+   * Hands over if a follower has announced newer code. Returns false to make the follower repeat
+   * its announcement, which is how a handover is retried.
+   */
   async #receive(report: CodeReport): Promise<boolean> {
     const { release, scheduler } = this.#parts;
     const signal = this.#leading;
@@ -327,6 +331,9 @@ export class SchemaMigrator {
         const progress =
           cursor === undefined ? { version: target } : { version: stored.version, cursor };
         const minCallerVersion = Math.min(definition.minCallerVersion, target);
+        // A watch cannot resume from before `migratedAt`, because those changes have an older
+        // format. A definition that still serves older callers declares that the format is
+        // unchanged.
         const migratedAt = minCallerVersion < target ? (stored.migratedAt ?? 0) : tx.revision;
         setSchema(tx, { ...progress, isMigrating: true, migratedAt, minCallerVersion });
       });

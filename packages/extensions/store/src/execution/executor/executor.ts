@@ -312,6 +312,8 @@ export class Executor implements Submitter {
   #run(queued: QueuedTransaction, { time, revision, requests }: PendingEntry): OverlayTransaction {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    // Measuring growth costs a read for each write, so do it only with a quota or while space is
+    // short. An infinite step is never tolerated, so this call detects any shortage.
     const isLimited =
       this.#dependencies.hasQuota === true ||
       this.#getNoSpaceReason(queued.lane, 0, Infinity) !== null;

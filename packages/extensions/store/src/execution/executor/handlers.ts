@@ -153,6 +153,7 @@ export class Handlers {
     } catch (cause) {
       limitReads(tx, Infinity);
       tx.foreignFields = undefined;
+      // No handler was running, so the timeout interrupted the store's own code.
       if (this.#endPromiseCheck === null) {
         tx.isTorn = true;
         return;
@@ -355,6 +356,8 @@ export class Handlers {
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
     limitReads(tx, this.#maxReadRows);
+    // Only a command's context has `enqueue`. A command may copy a row with fields that another
+    // release wrote and this one's schema lacks. `ForeignFields` tracks those, to allow the write.
     if (this.#hasSchemas && "enqueue" in features) tx.foreignFields = new ForeignFields();
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:
@@ -494,6 +497,7 @@ function call(subject: string, run: () => unknown): unknown {
   } catch (cause) {
     if (isStoreRejection(cause) || (isStoreError(cause) && contextCodes.has(cause.code)))
       throw cause;
+    // A scan found too many expired rows. The call can succeed once the leader has deleted them.
     if (isExpiryBacklog(cause)) throw cause;
     const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
     throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });

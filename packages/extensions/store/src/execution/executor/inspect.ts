@@ -27,6 +27,7 @@ export function readTables<D extends ModuleDefinition>(
       return decodeCatalog(engine.get(catalogKey));
     },
   };
+  // The time and the revision are 0. At that time, no row has expired.
   const view = new ReadView(source, 0, 0);
   const tables = Object.entries(definition.tables).map(([name, one]) => [
     name,

@@ -13,11 +13,16 @@ export interface RowSource {
   readonly catalog: Catalog;
   /** A running count of the uncommitted deletions that scans have stepped over. */
   readonly skippedRows?: number;
-  /** The value of the row at `timeOffsetKey`, if the source has cached it. */
+  /**
+   * The time of log entries minus the time that handlers see, if the source has cached it. It is
+   * stored at `timeOffsetKey`, and is 0 until an operator resets the time; see `StoreClock`.
+   */
   readonly timeOffsetMs?: number | undefined;
   /**
-   * Returns a table's cached structures, which are the lists of field names that its rows refer to.
-   * Without this method, they are read each time, and rows are validated.
+   * Returns a table's cached structures: the lists of field names that its rows refer to, with the
+   * decoder for those rows. A running node validates the CBOR of rows when they arrive, so its
+   * decoder can skip that check. A source without this method, such as a backup file, gets a
+   * decoder that checks each row.
    */
   getStructures?(table: string): Structures;
 }
@@ -59,6 +64,7 @@ export class Overlay implements EngineReader, RowSource {
   }
 
   getStructures(table: string): Structures {
+    // Each structure is a row of its own. Append those that pending writes have added.
     let structures = this.#source.getStructures?.(table) ?? readStructures(this.#engine, table);
     for (;;) {
       const pending = this.#writes.get(structures.nextKey)?.value;
@@ -68,11 +74,14 @@ export class Overlay implements EngineReader, RowSource {
   }
 
   get(key: string, borrow?: boolean): Uint8Array | undefined {
+    // With `borrow`, the engine may return its own memory, which is valid only until its next call.
     const write = this.#writes.get(key);
     return write === undefined ? this.#engine.get(key, borrow) : write.value;
   }
 
   peek(key: string): Uint8Array | undefined {
+    // `peek` reads the value that a write replaces. It is a cheaper `get` with `borrow`, which may
+    // return undefined instead of throwing if the stored key is corrupt.
     if (this.#writes.has(key) || this.#engine.peek === undefined) return this.get(key);
     return this.#engine.peek(key);
   }
@@ -101,6 +110,7 @@ export class Overlay implements EngineReader, RowSource {
     let change = 0;
     for (const [key, { value }] of this.#scanWrites(from, to, false))
       change += Number(value !== undefined) - Number(this.#engine.get(key, true) !== undefined);
+    // Pending deletions lower the result, so count that many stored rows beyond the limit.
     const stored = countRows(this.#engine, from, to, limit + Math.max(0, -change));
     return Math.min(stored + change, limit);
   }

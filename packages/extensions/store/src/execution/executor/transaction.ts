@@ -356,6 +356,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
       writes: this.writes.slice(ends[index - 1] ?? 0, end),
     }));
     const writes = this.writes.slice(ends.at(-1) ?? 0);
+    // Writes to system tables alone use up no revision, so they carry the previous one.
     const revision = writes.some(isApplicationWrite) ? this.revision : this.revision - 1;
     if (writes.length > 0) transactions.push({ revision, writes });
     return transactions;

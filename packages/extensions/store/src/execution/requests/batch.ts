@@ -108,6 +108,7 @@ export const maxIdempotencyKeyChars = 256;
 /** @throws {StoreError} `INVALID_VALUE`. */
 export function pack(value: unknown, subject: string): Packed {
   if (value === undefined || value === null || typeof value === "boolean") return value;
+  // -0 goes through the codec, which turns it into 0, so that local and remote calls agree.
   return typeof value === "number" && !Object.is(value, -0) ? value : encodeValue(value, subject);
 }
 
@@ -149,6 +150,7 @@ export const getCallSize = (call: Call): number =>
 /** Returns an upper bound of the encoded size. */
 export function getSize(result: Result): number {
   const bytes = isFailure(result) ? result[0] : result;
+  // A CBOR number, or the header of a byte string, takes at most 9 bytes.
   return 9 + (bytes instanceof Uint8Array ? bytes.length : 0);
 }
 

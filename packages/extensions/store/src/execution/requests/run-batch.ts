@@ -21,8 +21,10 @@ import { encodeError } from "./wire-error.js";
 export type RunCommand = (tx: Transaction, name: string, input: unknown) => unknown;
 
 /**
- * Lets consecutive calls share a fixed cost. In a first attempt, calls of one command can run
- * together through its `runAll`. In a retry, they share the watchdog of `Handlers.guard`.
+ * Lets consecutive calls share a fixed cost. Normally, calls of one command can run together
+ * through its `runAll`. But if an earlier attempt got no response, one of the calls may have
+ * crashed or blocked a leader. They then run one by one under `Handlers.guard`, and share its
+ * watchdog, the thread that enforces the time limit.
  */
 export type Sharing = Partial<Pick<Handlers, "findRunAll" | "shareWatchdog">>;
 
@@ -41,7 +43,7 @@ const recordRetentionMs = 120_000;
 const maxRecordBytes = 64 * 1024 * 1024;
 /**
  * A transaction starts no command after this long, so that slow handlers delay neither Raft
- * heartbeats nor the other lanes.
+ * heartbeats nor the batches of other callers.
  */
 const maxRunMs = 3;
 /** The same under a shared watchdog, whose thread can take this long to start on a busy host. */
@@ -91,9 +93,9 @@ export function writeRecord(
  * One transaction may run only the first calls. Once the caller has received their results, it
  * sends the other calls in a batch with a new ID. Resuming the old batch after that would run them
  * twice.
- * @param isResumed - Whether to run the calls after the recorded ones. Unless `run` only
- *   throws, that is safe only if no attempt has responded with the record, or can do so before this
- *   transaction.
+ * @param isResumed - Whether to run the calls after the recorded ones. Set it only if the caller
+ *   cannot have received the record: `QueuedBatch` does so for its next transaction, while it holds
+ *   back the response. It is also safe if `run` always throws, because then no command runs.
  */
 export function runBatch(
   tx: Transaction,
@@ -107,6 +109,7 @@ export function runBatch(
   const recorded = getRecords(tx).get([batch.time, batch.id]);
   if (recorded !== undefined && !isResumed) return { time, results: recorded };
   const [, keptFrom] = tx.requests;
+  // The caller dates its next batch by the response's time, which must not precede `keptFrom`.
   if (!canRecord(tx, batch)) return { time: Math.max(time, keptFrom), results: null };
   const record = (getResults: () => Result[]): BatchSlice =>
     tx.attempt(() => {
@@ -164,6 +167,8 @@ function runCalls(
       if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) return false;
       next = [[encodeError(error)]];
     }
+    // The store's revision numbers the changes to the application's tables, and each command that
+    // writes gets the next one. `runAll` is a single call of a handler, so its calls share one.
     tx.endRevision();
     for (const result of next) {
       results.push(result);
@@ -219,7 +224,11 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   const [name, input, key, lease] = call;
   if (lease !== undefined) run(tx, checkLeaseCommand, lease);
   const execute = () => pack(run(tx, name, unpack(input)), "The result");
+  // `attempt` undoes the writes of a function that throws. `attemptIfSpace` also undoes them, and
+  // throws `NO_SPACE`, if they grow the data while the quota is reached or a disk is almost full.
   if (key === undefined) return tx.attemptIfSpace(execute);
+  // A rejection is the command's answer, so it is stored under the idempotency key like a result.
+  // Any other error stores nothing, and a retry with the key runs the command again.
   const executeOrReject = (): Result => {
     try {
       return tx.attemptIfSpace(execute);
@@ -228,6 +237,7 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
       return [encodeError(error)];
     }
   };
+  // No check of the space here: `runWithKey` decides whether the key's own rows need one.
   return tx.attempt(() => runWithKey(tx, key, call, executeOrReject));
 }
 

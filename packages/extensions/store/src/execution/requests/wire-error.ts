@@ -88,6 +88,9 @@ function fromWireError({ name, message, cause: wireCause, ...fields }: WireError
   return Object.assign(new Class(message, cause), fields, name !== Class.name && { name });
 }
 
+/**
+ * Shortens a text, and replaces lone surrogates, which the cut can create and UTF-8 cannot hold.
+ */
 const toText = (text: unknown): string =>
   String(text)
     .slice(0, maxMessageChars)

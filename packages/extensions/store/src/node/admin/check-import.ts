@@ -63,6 +63,11 @@ export function checkImport(
   });
 }
 
+/**
+ * Yields a hash of each value that the imported row takes in a unique index, and the key of any
+ * other row that holds it now. Rows are checked one at a time, so only the caller can find two
+ * imported rows with the same value, by comparing these hashes.
+ */
 function* listUniqueEntries(
   before: ReadTransaction,
   after: ReadTransaction,
@@ -92,6 +97,7 @@ function* listUniqueEntries(
 function findOtherType({ reader }: ReadTransaction, { table, key }: ImportRow): Key | undefined {
   const rowKey = encodeKey(table, key);
   const [from, to] = getPrefixRange(table);
+  // The flags are `reverse` and `borrow`. Only the keys are used, so the values need no copy.
   const [before] = reader.range(from, rowKey, true, true);
   const [after] = reader.range(rowKey, to, false, true);
   const neighbors = [before, after].flatMap((row) => (row ? [decodeKey(row[0])] : []));

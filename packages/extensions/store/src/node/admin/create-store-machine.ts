@@ -20,6 +20,8 @@ export function createStoreMachine(
 ): StateMachine {
   checkArgument("createStoreMachine()", "name", name, aString);
   const machine = new StoreMachine(name, engine, time);
+  // The change history for watches is not in the log: each node derives its rows from the entries
+  // that it applies. The replay must do the same to reach the same state.
   machine.subscribe({
     onApplied: (entry, encoded) =>
       void recordChanges(machine.rows, machine.head.history, entry, encoded),

@@ -44,6 +44,8 @@ export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdi
       throw new StoreError(error.code, message, { details: { ...error.details, position } });
     }
   }
+  // `tx.revision` is used up only by a write. Without one, the store stays at the previous
+  // revision.
   return tx.writeCount === writeCount ? tx.revision - 1 : tx.revision;
 }
 

@@ -45,6 +45,7 @@ export async function openBackup(
   return {
     describe: async () => ({
       name: stateMachine.slice("store/".length),
+      // Report version 1 if no leader had stored a version yet.
       ...describeState(backup.view(), 1),
       tables: backup.reader().describe([...backup.sizes.keys()], declared),
       commands: [],
@@ -80,6 +81,7 @@ async function summarize(readRows: ReadRows): Promise<Summary> {
         decodeValue(stored);
         settings.push([rowKey, stored.slice()]);
       }
+      // The keys of an index's entries start with "e". Its other rows track the build.
       if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
       const size = sizes.get(table) ?? { rows: 0, bytes: 0 };
       sizes.set(table, size);
@@ -103,6 +105,7 @@ class Backup {
 
   view(rows: EngineReader = this.#load([])): ReadView {
     const { revision = 0 } = readValue<Head>(rows, headKey) ?? {};
+    // At time 0, no row has expired.
     return new ReadView({ rows, catalog: decodeCatalog(rows.get(catalogKey)) }, 0, revision);
   }
 
@@ -133,6 +136,7 @@ class Backup {
     const { table, index, limit = 100 } = selection;
     const rows = await this.#readWindow(range, limit + 1);
     if (index !== undefined) {
+      // An index's entries only point to rows, which takes a second pass over the file.
       const wanted = new Set(rows.map(([, pointer]) => toRowKey(table, pointer)));
       for await (const batch of this.#readRows())
         for (const [key, stored] of batch) if (wanted.has(key)) rows.push([key, stored.slice()]);

@@ -48,6 +48,8 @@ export function readRowChanges(
   };
   for (let step = 0, bytes = 0; step < maxSteps; step++) {
     const page = readChanges(view.reader, selection, next, head, (stored) => {
+      // A stored row refers to its table's lists of field names, which the client lacks. Inline
+      // them.
       const value = structures.expand(stored);
       expiries.set(value, describeExpiry(view, table, stored));
       return value;

@@ -21,7 +21,7 @@ export type ReadRows = () => AsyncIterable<[string, Uint8Array][]>;
 export interface EarlierState {
   readonly readRows: ReadRows;
   readonly catalog: Catalog;
-  /** The structures of each of the application's tables. */
+  /** For each of the application's tables, the lists of field names that decode its rows. */
   readonly structures: ReadonlyMap<string, Structures>;
   /** Whether the running code can read a table. */
   isDeclared(table: string): boolean;

@@ -125,6 +125,10 @@ const refuse = (finding: SchemaFinding): SchemaCheck => ({
   findings: [finding],
 });
 
+/**
+ * Whether a table belongs to a module, as opposed to the application. A manifest does not name the
+ * module, so a move from one module to another cannot be detected.
+ */
 const isOwned = ({ tables }: Manifest, table: string): boolean =>
   tables.get(table)?.owner !== undefined;
 
@@ -141,7 +145,9 @@ async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<Schem
   const earlier = {
     readRows,
     catalog: start.catalog,
+    // Rows refer to shared lists of field names, called structures. They decode the earlier rows.
     structures: new Map([...countsBefore.keys()].map((name) => [name, start.getStructures(name)])),
+    // Without manifests the running code is unknown, so assume that it uses every table.
     isDeclared: (table: string) => members.length === 0 || running.has(table),
     isReassigned: (table: string) =>
       members.length > 0 &&
@@ -212,6 +218,7 @@ function findMismatch(
   { version, migrations }: StoreDefinition,
   stored: StoredSchema,
 ): SchemaFinding | undefined {
+  // A cursor means that some rows already have the format of the next version.
   const needed = stored.version + (stored.cursor === undefined ? 0 : 1);
   if (version < needed) {
     const message = `Version ${version} is older than the data, and a migration cannot be undone. Deploy version ${needed} or later.`;

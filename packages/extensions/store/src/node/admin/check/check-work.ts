@@ -21,6 +21,7 @@ export function* checkPendingWork(
   definition: StoreDefinition,
   rows: EngineReader,
 ): Generator<SchemaFinding> {
+  // The time and the revision are 0, because all pending work is checked, whenever it is due.
   const view = new ReadView({ rows, catalog: decodeCatalog(rows.get(catalogKey)) }, 0, 0);
   const rejected = { job: new Map<string, Tally>(), timer: new Map<string, Tally>() };
   const check = (kind: "job" | "timer", name: string, id: string, read: () => unknown) => {

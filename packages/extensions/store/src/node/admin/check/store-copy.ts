@@ -56,6 +56,7 @@ export class StoreCopy {
     this.#bufferedBytes += tx.bytes;
     if (this.#bufferedBytes < maxBufferedBytes) return result;
     this.#bufferedBytes = 0;
+    // The argument is the checkpoint from which a node would restart. A copy needs none.
     await engine.persistence?.persist(new Uint8Array(0));
     return result;
   }

@@ -65,7 +65,8 @@ export class Bundles {
 
   #use(bundle: Bundle): void {
     if (bundle.edits === this.#edits) return;
-    // The caller may be a leftover timer of old code, so the newest bundle can take the node back.
+    // The caller may be a leftover timer of old code. -1 matches no count of edits, so the newest
+    // bundle takes the node back at its next use.
     (this.#newest as Bundle).edits = -1;
     bundle.edits = this.#edits;
     this.shared.reload(bundle.application);

@@ -256,6 +256,7 @@ export class Candidate {
     await this.#registry.touch();
     try {
       const client = await this.#remote.opening;
+      // This cheap method serves as a ping. Its result does not matter.
       await client.call(mayEditMethod, null, { timeoutMs: pingTimeoutMs, retry: false });
       this.#enter("attached", this.#remote);
       return pollMs;
@@ -318,6 +319,7 @@ export class Candidate {
     // would warn if the application's bundle lacks the QUIC binary.
     if (isSingleNode(this.options) && !this.options.transport)
       options = { ...options, transport: "tcp" };
+    // The timers of `backgroundScheduler` do not keep the process alive, so a script can end.
     if (!dependencies.runtime) dependencies = { scheduler: backgroundScheduler, ...dependencies };
     return startNode(definition, { ...options, directory: this.#directory }, dependencies);
   }
@@ -357,6 +359,7 @@ export class Candidate {
   async #recordDataVersion(node: StoreNode, { rows }: NodeLink): Promise<void> {
     const recorded = await this.#registry.readDataVersion();
     const { version = 0, cursor } = readSchema(rows) ?? {};
+    // A cursor means that a migration has already given some rows the next version's format.
     const needed = cursor === undefined ? version : version + 1;
     // Until the node executes commands, its rows may be behind its log and show an old version.
     // Recording that would give the node to a server that cannot use the data, so until then the

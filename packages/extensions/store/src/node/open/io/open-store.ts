@@ -72,6 +72,7 @@ export function openStore<D extends StoreDefinition>(
   const application = { definition, options, dependencies };
   const bundles = findInFirstCopy(application);
   const isProduction = process.env.NODE_ENV === "production";
+  // Each bundle has its own `openStore` function, which therefore identifies it.
   const store = isProduction ? bundles.shared.store : bundles.load(openStore, application);
   return store as OpenedStore<D>;
 }

@@ -143,6 +143,7 @@ export class ServerRegistry {
 
   /** Whether a process that is known to be running has called {@link lockNode}. Never rejects. */
   isNodeLocked(): Promise<boolean> {
+    // The argument is the result for an owner that cannot be probed, such as one on another host.
     return isDirectoryLocked(this.#path, false).catch(() => false);
   }
 }

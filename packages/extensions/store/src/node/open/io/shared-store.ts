@@ -146,6 +146,7 @@ export class SharedStore {
   async #start(): Promise<void> {
     if (isBuilding()) return;
     await this.#declare({ kind: "server" });
+    // Closed feeds mean that a shutdown has begun, and holding the process would prevent its exit.
     if (!this.#feeds[0].closed.aborted) this.#releaseProcess ??= holdProcess();
   }
 
@@ -156,6 +157,7 @@ export class SharedStore {
 
   /** Resolves once this process runs the node, or is attached to it. */
   async #declare(role: Role): Promise<void> {
+    // A candidate's role is fixed, so close it. The loop below creates one with the new role.
     if (this.#role.kind !== "server") {
       this.#role = role;
       void this.suspend();
