@@ -64,6 +64,7 @@ export async function createAuthority(
 ): Promise<IssuedCertificate> {
   checkDependencies("createAuthority()", dependencies);
   const { cluster, validityDays } = resolveOptions("authority", authorityTable, options);
+  // A common name has at most 64 characters (RFC 5280 appendix A.1).
   const commonName = `${cluster} authority`.slice(0, 64);
   const subject = { kind: "authority", cluster } as const;
   return issue({ commonName, subject, ...createValidity(validityDays, dependencies) }, null);

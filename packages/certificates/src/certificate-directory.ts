@@ -124,6 +124,10 @@ export async function readCertificateFiles(
   return credentials;
 }
 
+/**
+ * A user may pass the cluster's secret where a path belongs. The error for a missing file quotes
+ * its path, and would leak the secret into logs. This check fails first, without quoting it.
+ */
 function rejectSecret(path: string): void {
   if (!containsSecret(path)) return;
   throw new CertificatesError(

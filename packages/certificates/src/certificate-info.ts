@@ -79,6 +79,7 @@ function describe(certificate: X509Certificate): CertificateInfo {
   const named = findSubject(certificate.subjectAltName);
   // The URI and the basic constraints must agree on whether this is an authority.
   const subject = named !== null && (named.kind === "authority") === certificate.ca ? named : null;
+  // Despite its name, `keyUsage` in Node.js lists the extended key usages.
   const usages = (certificate.keyUsage as string[] | undefined) ?? [];
   return {
     kind: subject?.kind ?? "other",

@@ -184,6 +184,9 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     throw new RuntimeError("OCTOPII_RUNTIME_BUSY", message);
   }
 
+  /**
+   * Work gets half of the time to finish. It is then cancelled, and gets the other half to stop.
+   */
   async #close(deadlineMs: number): Promise<CloseSummary> {
     for (const task of this.#tasks)
       if (task.onClose === "cancel") task.cancel(this.#closedError("unknown", task.name));

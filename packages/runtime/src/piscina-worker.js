@@ -16,6 +16,7 @@ const modules = new Map();
 
 export default async function call(request) {
   const outcome = await run(request);
+  // Lets the main thread distinguish an outcome that cannot be cloned from a thread that exited.
   Atomics.store(request.hasReturned, 0, 1);
   return outcome;
 }

@@ -199,6 +199,8 @@ class GroupedRuntime implements Runtime {
     const deadline = clock.now() + deadlineMs;
     const leftMs = (): number => Math.max(0, deadline - clock.now());
     const groups = [...this.#groups];
+    // A group's owner, such as a node, may need the group's tasks in order to close. Owners
+    // therefore go first, but only for half of the time, so that a stuck one leaves time for tasks.
     const owners = Promise.all(
       groups.flatMap(([group, { beforeClose }]) =>
         beforeClose === undefined ? [] : [group.closeOwner(beforeClose)],

@@ -235,6 +235,8 @@ class QuicTransport
     const endpointHost: EndpointOwner = {
       context: this.context,
       getEngine: () => this.#currentEngine(),
+      // The endpoint derives its stateless reset tokens (RFC 9000 §10.3) from the key. A restarted
+      // process has the same key, so it can reset the connections that the old process left open.
       getPrivateKey: () => this.#credentials.privateKey,
       getLinkPayloadBytes: (remoteHost) => this.#links.getPayloadBytes(remoteHost),
       onUnused: (unused) => this.#linger(unused),

@@ -50,6 +50,7 @@ function formatSerialNumber(bytes: Uint8Array): string {
   return Buffer.from(positive).toString("hex");
 }
 
+/** The last boolean argument of an extension marks it as critical (RFC 5280 section 4.2). */
 async function createExtensions(
   x509: X509,
   request: CertificateRequest,
@@ -66,6 +67,7 @@ async function createExtensions(
   if (kind === "node") alternatives.push({ type: "dns", value: nodeServerName });
   for (const value of new Set(request.hosts))
     if (value !== nodeServerName) alternatives.push({ type: isIP(value) ? "ip" : "dns", value });
+  // A node both accepts and dials connections. A client must not be able to act as a server.
   const usages = kind === "node" ? [serverAuth, clientAuth] : [clientAuth];
   return [
     // Path length 0: the authority cannot sign intermediate authorities.

@@ -43,8 +43,10 @@ export class Attempts {
   /** Ends a wait for a connection or a retry. */
   protected signal: AbortSignal | undefined;
   #deadline: number;
+  /** The number of backoffs so far, which determines the next delay. */
   #failures = 0;
   #failovers = 0;
+  /** Consecutive attempts that failed as `refused`. `Failure.kind` defines the kinds. */
   #refusals = 0;
   #previous: unknown = null;
   #mayHaveRun = false;

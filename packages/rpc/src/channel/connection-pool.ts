@@ -255,6 +255,7 @@ export class ConnectionPool {
   getBackoffMs(failures: number): number {
     const { maxBackoffMs, random } = this.#settings;
     const limitMs = Math.min(maxBackoffMs, minBackoffMs * 2 ** (failures - 1));
+    // Removes up to half of the delay at random, so that clients do not all retry together.
     return Math.ceil(limitMs * (1 - random.uint32() / 2 ** 33));
   }
 

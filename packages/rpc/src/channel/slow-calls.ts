@@ -52,7 +52,10 @@ export class SlowCalls {
     let ageMs = -1;
     let requestBytes = 0;
     for (const call of link.client.pendingCalls) {
+      // These calls keep waiting even if the policy abandons the server, so they are not reported.
       if (link.keptCalls.has(call.response)) continue;
+      // The first call is the oldest, and started at its deadline minus its timeout. A stream,
+      // which has a `duplex`, may have no deadline, and always counts as slow.
       if (ageMs < 0) ageMs = call.duplex === null ? now - call.deadline + call.timeoutMs : slowMs;
       if (ageMs < slowMs) return Math.max(0, ageMs);
       requestBytes += call.requestBytes;

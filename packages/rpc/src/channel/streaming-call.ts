@@ -34,6 +34,7 @@ export class StreamingCall<Request, Response>
     requests: Messages<Request>,
     options: ChannelCallOptions,
   ) {
+    // The deadline 0 is a placeholder. `#open` sets the real one at the first `next()`.
     super(channel, method.name, options, 0);
     this.#method = method;
     this.#requests = Array.isArray(requests)
@@ -118,6 +119,8 @@ export class StreamingCall<Request, Response>
   }
 
   async #fail(error: unknown, link: Link, sentAt: number): Promise<never> {
+    // The caller has seen responses, so the stream must not restart. With `canResend` false,
+    // `recover` always rejects, but still moves later calls away from a failed server.
     const last = await this.recover(error, link, sentAt, false).catch((thrown: unknown) => thrown);
     throw this.toFinalError(last);
   }

@@ -159,6 +159,11 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     }
   }
 
+  /**
+   * Returns a method to call before the request, if the connection has been idle. Its server may
+   * have died silently, and a request sent there would end with an unknown outcome. If the probe
+   * times out instead, the request is still unsent, and can safely go to another server.
+   */
   #getProbe(link: Link, now: number): string | undefined {
     const { connectTimeoutMs, pool, policy } = this.channel;
     if (now - (link.usedAt ?? now) < connectTimeoutMs || pool.addresses.length === 1)

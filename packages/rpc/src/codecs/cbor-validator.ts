@@ -91,6 +91,7 @@ class CborValidator {
     if (++this.#items > this.#maxItems)
       return `The CBOR message has more than ${this.#maxItems} items (maxItems). Split it.`;
     if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
+    // An `#info` of 31 means an indefinite length.
     switch (this.#major) {
       case majorTypes.bytes:
       case majorTypes.text:
@@ -104,6 +105,7 @@ class CborValidator {
       case majorTypes.tag:
         return this.#readTag();
       case majorTypes.simple:
+        // 20 to 23 are false, true, null and undefined, and 25 to 27 are floats (RFC 8949 §3.3).
         return this.#info < 20 || this.#info === 24
           ? "The CBOR item has an unknown simple value."
           : null;
@@ -120,6 +122,7 @@ class CborValidator {
     this.#major = first >> 5;
     this.#info = first & 0x1f;
     this.#argument = this.#info;
+    // Below 24, `#info` is the argument. 24 to 27 mean that it follows in 1, 2, 4 or 8 bytes.
     if (this.#info < 24) return true;
     if (this.#info === 31)
       return this.#major === majorTypes.array || this.#major === majorTypes.map;
@@ -174,6 +177,7 @@ class CborValidator {
     if (typedArrayTags.has(tag) || tag === utf16StringTag) return this.#major === majorTypes.bytes;
     if (bigIntegerTags.has(tag))
       return this.#major === majorTypes.bytes && this.#argument <= maxBigIntegerBytes;
+    // A date holds an integer (major type 0 or 1) or a float.
     if (tag === dateTag)
       return (
         this.#major < majorTypes.bytes || (this.#major === majorTypes.simple && this.#info > 24)

@@ -16,6 +16,7 @@ export interface Codec<T> {
  * application then reused its buffer, the peer would accept a mix of two messages.
  */
 export function toOwnedBytes<T>(codec: Codec<T>, bytes: Uint8Array): Uint8Array {
+  // An `encode` with `allocatingKey` returns bytes that nothing else modifies, which need no copy.
   // The caller reports a result of the wrong type.
   if (allocatingKey in codec.encode || !(bytes instanceof Uint8Array)) return bytes;
   // Buffer's pool makes a small copy faster than a new array.

@@ -42,7 +42,10 @@ export class ObjectEntries {
   readonly items: unknown[] = [];
 }
 
-/** An object encoded as the index of its structure and its values. */
+/**
+ * An object encoded as its values and the index of its "structure", which is a list of keys that
+ * the decoder also has.
+ */
 export class StructuredValues {
   readonly structure: number;
   readonly values: unknown[];
@@ -107,6 +110,10 @@ class Converter {
     return copy;
   }
 
+  /**
+   * The decoder counts a CBOR tag as one level. A tagged value, such as a date or a UTF-16 string,
+   * is therefore checked at `depth + 1`, and the items of a tagged container at `depth + 2`.
+   */
   #checkDepth(depth: number): void {
     if (depth > this.#maxDepth)
       this.#reject(`nesting deeper than ${this.#maxDepth} levels`, "Flatten it.");

@@ -129,6 +129,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     const { counters } = this.#endpoint;
     if (!this.frames.open) return null;
     counters.framesReceived += 1;
+    // Only a caller sends END. A server ends a streaming call with RESPONSE or ERROR. If END from a
+    // server were accepted, the reader would finish successfully before the call has a result.
     if (isStreamFrame(type) && type !== frameTypes.end) {
       const streaming = this.#pending.get(callId);
       if (streaming?.duplex && !streaming.unsent)

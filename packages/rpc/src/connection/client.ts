@@ -69,7 +69,10 @@ export interface CloseOptions {
   readonly timeoutMs?: number;
 }
 
-/** A channel, a connection-level client, or the client of `@octopii/core`. */
+/**
+ * An object that makes calls: the `RpcClient` of one connection, a `Channel`, which reconnects and
+ * fails over between several servers, or the client of `@octopii/core`.
+ */
 export interface CallTarget<Options = CallOptions, StreamOptions = Options> {
   /**
    * Calls a method and waits for the response.
@@ -177,7 +180,10 @@ export class ConnectionClient implements RpcClient {
     this.#stream?.cancel(call, "UNAVAILABLE", message);
   }
 
-  /** Sends an encoded request for a channel, which has validated the options. */
+  /**
+   * Sends one attempt for a `Channel`, the client that retries calls across connections. It has
+   * already encoded the request and validated the options, once for all attempts.
+   */
   callEncoded(method: string, payload: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     try {
       return this.#start(method, payload, options).response;

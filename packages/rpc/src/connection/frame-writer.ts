@@ -184,11 +184,14 @@ export class FrameWriter {
   #writeFragment(): boolean {
     const isAlone = this.#head === this.#queue.length;
     if (!isAlone && !this.#isFragmentDue) return false;
+    // `drop` can remove small frames without counting them in `#position`, which may then never
+    // reach the position that a large frame waits for. With no small frame left, it need not wait.
     const position = isAlone ? Number.POSITIVE_INFINITY : this.#position;
     const fragment = this.#fragments.take(position, this.#endpoint.clock.now());
     if (fragment === null) return false;
     const { frame, head, payload, frameBytes, isLast } = fragment;
     this.#isFragmentDue = false;
+    // `#write` subtracts all that it writes, so add the FRAGMENT header, which was never queued.
     this.#addQueuedBytes(head.length + payload.length - frameBytes);
     frame.frameState = "started";
     this.#write(head);
@@ -341,6 +344,9 @@ class FragmentQueue {
     const payload = frame.payload.subarray(this.#offset, this.#offset + fragmentBytes);
     const frameBytes = prefixBytes + payload.length;
     const head = new Uint8Array(fragmentHeaderBytes + prefixBytes);
+    // The peer buffers a frame until its whole length has arrived. As the body of FRAGMENT, these
+    // bytes would be buffered twice: there, and in the frame that they belong to. FRAGMENT
+    // therefore has no body, and its otherwise unused call ID field counts the bytes after it.
     const header = new PlainFrame({ frameType: frameTypes.fragment, callId: frameBytes });
     encodePrefix(header, head, 0, now);
     if (prefixBytes > 0) encodePrefix(frame, head, fragmentHeaderBytes, now);

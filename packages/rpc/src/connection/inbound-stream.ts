@@ -27,6 +27,8 @@ export function runStreamHandler(
           const message = `A response of "${method}" is too large (maxFrameBytes is ${config.maxFrameBytes}).`;
           throw new RpcError("RESOURCE_EXHAUSTED", message);
         }
+        // Without memory, a large message fails the call. A small one is still sent, but the result
+        // `false` pauses the handler until it is written.
         const hasMemory = owner.hasMemory();
         if (hasMemory || bytes <= smallPayloadBytes) return hasMemory;
         const { status, message } = createMemoryRejection(config);

@@ -90,6 +90,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
         callId: call.callId,
         send: (frame) => stream.frames.send(frame),
         grow: (bytes) => stream.frames.grow(bytes),
+        // Only a server counts unread messages against a memory budget.
         hold: () => undefined,
         admit: (bytes) => {
           if (headerBytes + bytes <= maxFrameBytes) return true;

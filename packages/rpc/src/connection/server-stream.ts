@@ -118,6 +118,11 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     return frames.writer.queuedBytes < this.endpoint.config.maxQueuedBytes / 4;
   }
 
+  /**
+   * Whether the memory budget has room, if necessary after resetting slow streams. `ownBytes` is
+   * the memory already counted for the frame or call in question. It is left out, so that a large
+   * frame is not rejected only because of its own size.
+   */
   hasMemory(ownBytes = 0): boolean {
     this.memory.update();
     if (this.memory.hasRoom(ownBytes)) return true;
@@ -163,6 +168,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     else {
       const body = decodeRequestBody(type, flags, extra, bytes, start, end);
       if (typeof body === "string") return { code: rpcStreamCodes.malformedFrame, reason: body };
+      // Call ID 0 is reserved for one-way messages, which have no response to match.
       if ((type === frameTypes.oneWay) !== (callId === 0)) {
         return {
           code: rpcStreamCodes.malformedFrame,
@@ -381,6 +387,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   /** Rejects a request that is still arriving, without buffering the rest of it. */
   #skipRequest(): void {
+    // The ID is 0 for a one-way message, and null if no frame was skipped.
     const callId = this.#frames.open ? this.#frames.decoder.skipFrame() : null;
     const { counters } = this.endpoint;
     const call = this.#requests.get(callId ?? 0);
@@ -437,6 +444,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
         `"${call.method}" ran, but its response was discarded. ${message}`,
       );
     }
+    // The response of a streaming call is empty, so an error in its place would save no space.
     if (call.duplex !== null || this.#frames.writer.hasRoom(bytes)) return null;
     return new RpcError(
       "RESOURCE_EXHAUSTED",

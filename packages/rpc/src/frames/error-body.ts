@@ -25,6 +25,7 @@ export function encodeErrorBody(
   onDetailsLost: (reason: unknown) => void,
 ): Uint8Array {
   const details = encodeDetails(body.details, onDetailsLost);
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
   const text = new Uint8Array(Math.min(maxMessageBytes, 3 * body.message.length));
   // `encodeInto` writes only whole characters, so the truncated message is valid UTF-8.
   const { written } = encoder.encodeInto(body.message, text);

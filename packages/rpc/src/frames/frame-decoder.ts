@@ -74,6 +74,7 @@ export class FrameDecoder {
     const reader = this.#reader;
     if (this.#nested !== null && this.#nested.allocatedBytes > reader.allocatedBytes)
       return this.#nested.skipFrame();
+    // The call ID is at offset 4, after the version and type, the flags and the `extra` field.
     return reader.bufferedBytes < lengthBytes + headerBytes ? null : readU32(reader.skip(), 4);
   }
 
@@ -121,6 +122,8 @@ export class FrameDecoder {
     const extra = readUint16(bytes, start + 2);
     const callId = readU32(bytes, start + 4);
     if ((kind & 0x0f) === frameTypes.fragment) {
+      // In a FRAGMENT, this field counts the bytes that follow the frame. They are a piece of a
+      // large frame, which `#nested` reassembles while small frames arrive between the pieces.
       this.#fragmentBytes = callId;
       if (this.#isNested)
         this.#problem = { code: rpcStreamCodes.malformedFrame, reason: "Fragments are nested." };

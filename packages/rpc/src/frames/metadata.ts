@@ -26,6 +26,7 @@ export function encodeMetadata(metadata: RpcMetadata): Uint8Array {
     const value = encoder.encode(text);
     if (key.length === 0 || key.length > 255)
       throw new RangeError(`The metadata key "${name}" must have 1 to 255 bytes of UTF-8.`);
+    // The key's length takes one byte, and the value's length takes two.
     size += 3 + key.length + value.length;
     if (size > maxMetadataBytes)
       throw new RangeError(`The metadata is too large (the limit is ${maxMetadataBytes} bytes).`);

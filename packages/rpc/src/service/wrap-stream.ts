@@ -28,6 +28,8 @@ export function wrapStream(
   return {
     next: () => generator.next(),
     async return() {
+      // Closing the source ends a pending `next()`, so that the generator can return. The second
+      // `close()` returns the same promise, and so reports the error that is ignored here.
       close().catch(() => undefined);
       await generator.return();
       return close();

@@ -41,6 +41,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   readonly #codec: Codec<Message>;
   readonly #frames: UnreadFrame[] = [];
   readonly #readers: ((result: Promise<Result<Message>>) => void)[] = [];
+  /** The bytes that the peer may still send. Its last frame may overdraw them (see `Duplex`). */
   #credit = streamWindowBytes;
   #consumed = 0;
   #isEnded = false;

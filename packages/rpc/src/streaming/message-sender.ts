@@ -114,6 +114,7 @@ export class MessageSender<Message> {
         };
       });
       interrupted.then(close).then(resolve, reject);
+      // A `stop()` before `run` had no source to close, so repeat it.
       if (this.#isStopped) this.stop();
       const settle = (action: () => void): void => {
         this.#interrupt = null;

@@ -46,6 +46,8 @@ export class DatagramSizer {
   }
 
   recordSent(bytes: number): void {
+    // At the base size, only a datagram near that limit ("full") shows a need for larger ones. At
+    // the large size, only a datagram above the base size tests the path.
     if (this.#isLarge ? bytes <= basePayloadBytes : bytes < fullDatagramBytes) return;
     this.#sent += 1;
     this.#sentBytes += bytes;

@@ -112,13 +112,16 @@ export class StreamReceiver {
 
   /** Reads the next data of a stream, for the application or else for the stream's buffer. */
   receive(stream: QuicStream, isForBuffer = false): Uint8Array | null {
+    // A local stream has no ID until the peer's stream limit lets it open.
     if (stream.id < 0) return null;
     const length = this.#engine.streamReceive(stream.id, shared.room());
     if (!this.#engine.finished) {
       if (length > 0) return shared.take(length);
+      // The only lower value is `engineGone`, which a correct peer never causes.
       if (length < engineNone) this.#owner.failProtocol(unexpectedAbort);
       return null;
     }
+    // The last byte of a stream is not data. This "mark" distinguishes a normal end from a reset.
     const mark = shared.room()[length - 1];
     if (mark === endMark) {
       const bytes = length > 1 ? shared.take(length - 1) : null;
@@ -186,6 +189,7 @@ export class StreamReceiver {
   }
 
   #accept(id: number): void {
+    // Bit 1 of a stream ID means unidirectional (RFC 9000 §2.1).
     const stream = this.#owner.createIncoming((id & 2) !== 0);
     if (!this.#table.admit(id, stream)) {
       // The stream is not in the table, so it would otherwise count as open indefinitely.

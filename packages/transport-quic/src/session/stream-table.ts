@@ -20,7 +20,9 @@ export class StreamTable extends BaseStreamTable<QuicStream> {
 
   constructor(accepted: boolean, maxIncoming: number) {
     // Each side's first unidirectional stream is its control stream.
+    // Its ID is `reserved`. No credit is `announced` yet, because credit travels on that stream.
     super(accepted, maxIncoming, { announced: 0, reserved: 1 });
+    // That stream has ID 2 for the dialer, whose `localBit` is 0, and ID 3 for the other side.
     this.controlOut = 2 + this.localBit;
     this.controlIn = 3 - this.localBit;
   }

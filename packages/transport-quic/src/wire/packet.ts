@@ -15,7 +15,11 @@ export const quicVersion = 1;
 export const minInitialDatagramBytes = 1_200;
 /** The UDP payload that every QUIC path carries (RFC 9000 §14). */
 export const basePayloadBytes = 1_200;
-/** A shorter datagram is not full, whatever the sender's limit is. */
+/**
+ * A datagram of at least this size counts as full, which suggests that its sender has more data.
+ * Connections use this to batch reads, to time acknowledgements, and to decide when to try larger
+ * datagrams. The value leaves a margin below `basePayloadBytes`, the lowest limit of any sender.
+ */
 export const fullDatagramBytes = 1_150;
 /** The largest UDP payload that the engine builds. */
 export const maxPayloadBytes = 16_383;
@@ -60,6 +64,7 @@ export function connectionKey(bytes: Uint8Array, offset: number): number {
 export function destinationKey(datagram: Uint8Array): number {
   if (!isLongHeader(datagram))
     return datagram.length > connectionIdBytes ? connectionKey(datagram, 1) : -1;
+  // A long header starts with a flags byte, four version bytes and the destination ID's length.
   return datagram[5] === connectionIdBytes && datagram.length > 6 + connectionIdBytes
     ? connectionKey(datagram, 6)
     : -1;

@@ -52,6 +52,7 @@ export class StatelessResets {
   packet(connectionId: Uint8Array, received: number, filler: Uint8Array): Uint8Array | null {
     if (received <= minResetBytes) return null;
     const out = filler.subarray(0, Math.min(received - 1, maxResetBytes));
+    // The top bits 01 make the reset look like a packet with a short header.
     out[0] = 0x40 | ((out[0] ?? 0) & 0x3f);
     out.set(this.token(connectionId), out.length - resetTokenBytes);
     return out;

@@ -60,6 +60,7 @@ export class NodeTlsSocket implements TlsSocket {
       tls.on("error", (error) => this.fail(error));
       tls.on("close", () => this.#tcp.destroy());
     }
+    // A resumed session is refused too, because its handshake verifies no certificate.
     const { applicationProtocol } = this.#options;
     if (
       tls.alpnProtocol !== applicationProtocol ||

@@ -235,9 +235,14 @@ class TlsAcceptor {
       requestCert: true,
       rejectUnauthorized: false,
       ALPNProtocols: [applicationProtocol],
+      // This selects nothing by name: `secure` has the same credentials as the options above, which
+      // serve a client that sends no server name.
       SNICallback: (_name, done) => done(null, secure),
       handshakeTimeout: handshakeLimitMs,
     });
+    // These two events do not identify the accepted socket. The queue passes input to TLS for one
+    // socket at a time, and keeps that socket as `current` until TLS has emitted the resulting
+    // events. An event therefore belongs to `current`.
     tls.on("secureConnection", (socket) => {
       // `open()` takes the socket out of the queue that limits the time spent on handshakes. A peer
       // with an untrusted certificate also completes TLS, and could then occupy the event loop with

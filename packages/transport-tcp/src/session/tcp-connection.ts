@@ -90,6 +90,7 @@ export class TcpConnection
     this.#reader = new FrameReader(this.receiver);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
+    // Bytes that all belong to the current data frame have one reader, which may free their buffer.
     socket.isForOneStream = (length) => length <= this.#reader.dataLeft;
     socket.onDrain = () => {
       sender.isBlocked = false;
@@ -127,6 +128,8 @@ export class TcpConnection
 
   closeWith(close: ConnectionClose): void {
     if (this.isClosingOrClosed) return;
+    // A close frame needs a completed TLS handshake. A peer whose identity is rejected has one,
+    // although the state is still `handshake`, so it can receive the reason.
     const canSendClose =
       this.state !== "handshake" || close.code === transportCodes.identityRejected;
     this.state = "closing";

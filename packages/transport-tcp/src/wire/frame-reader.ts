@@ -125,6 +125,7 @@ export class FrameReader {
 
   #frame(bytes: Uint8Array, at: number, length: number): string | null {
     const type = bytes[at] ?? 0;
+    // The stream ID follows the type and the 3-byte length. IDs and codes have 6 bytes.
     const id = readUnsigned(bytes, at + 4, 6);
     if (type === frameTypes.data) {
       const problem = length === 0 ? "a data frame is empty" : this.#handler.dataBegins(id, length);
