@@ -287,6 +287,7 @@ class Lane implements ShippingLane {
     options.signal?.throwIfAborted();
     if (this.#closed !== null) throw createClosedError();
     checkName(name);
+    // Called only to validate, so that invalid metadata fails before the transfer waits for a slot.
     encodeMetadata(options.metadata ?? {});
     this.#sending += 1;
     try {

@@ -88,6 +88,7 @@ export const foldName = (name: string): string =>
  * @throws {LaneError} `NAME_INVALID` if it is invalid.
  */
 export function checkName(name: string): string {
+  // The peer's platform is unknown here. A peer on Windows applies those rules itself.
   const problem = findNameProblem(name, false);
   if (problem === null) return name;
   const message = `Invalid transfer name ${JSON.stringify(name)}: ${problem}. Choose another name.`;
@@ -110,6 +111,7 @@ export function encodeMetadata(
     return [encoder.encode(key), encoder.encode(value)] as const;
   });
   let bytes = 0;
+  // The key and the value each have a 2-byte length prefix.
   for (const [key, value] of fields) bytes += 4 + key.length + value.length;
   if (fields.length > maxMetadataFields || bytes > maxMetadataBytes) {
     const message = `Metadata is too large: ${fields.length} fields and ${bytes} bytes, but the limits are ${maxMetadataFields} fields and ${maxMetadataBytes} bytes.`;

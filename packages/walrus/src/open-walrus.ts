@@ -149,6 +149,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     const logId = random.bytes(logIdBytes);
     const segments = createSegmentWriter(logId);
     const state = new LogState();
+    // Segment 1 has no predecessor, so the checksum of the previous seal is 0.
     const active = await segments.create(1, 0n, state);
     return {
       state,

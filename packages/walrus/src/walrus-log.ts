@@ -393,6 +393,7 @@ export class WalrusLog implements Walrus {
 
   async sync(): Promise<void> {
     this.#checkOpen();
+    // Earlier appends that wait for space are not queued yet, so the barrier would not cover them.
     const passed = this.#budget.waitForQueued();
     if (passed !== null) await passed;
     await this.#admission.barrier(true);
@@ -469,6 +470,8 @@ export class WalrusLog implements Walrus {
   async #close(): Promise<void> {
     const { directory } = this.#context.config;
     try {
+      // If the lock or a segment was removed or replaced, acknowledged entries may be gone. The
+      // files are still closed, but `close()` then rejects and writes no clean shutdown marker.
       const lost =
         this.#writer.failure === null ? this.#writer.findOwnershipError("unknown") : null;
       await this.#drain();

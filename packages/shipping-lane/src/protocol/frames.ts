@@ -142,6 +142,7 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
   if (size !== unknownSize && size > BigInt(Number.MAX_SAFE_INTEGER))
     return `the size ${size} is too large`;
   const isBatch = (view.getUint32(1, true) & featureBatch) !== 0;
+  // The strings are the name, and a key and a value for each metadata field.
   const count = 1 + 2 * view.getUint16(18 + idBytes, true);
   const decoded = decodeTexts(bytes, fixed, isBatch ? count + 1 : count);
   if (typeof decoded === "string") return decoded;
@@ -205,6 +206,7 @@ function decodeAttributes(bytes: Uint8Array): FileAttributes | undefined | strin
   if (bytes.length !== attributesBytes) return "it has trailing bytes";
   const view = toDataView(bytes);
   const modifiedAtMs = view.getFloat64(2, true);
+  // The negated form also rejects NaN.
   if (!(Math.abs(modifiedAtMs) <= maxTimeMs))
     return `the modification time ${modifiedAtMs} is invalid`;
   // A peer must not be able to create setuid, setgid or sticky files.

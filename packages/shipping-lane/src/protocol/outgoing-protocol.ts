@@ -165,6 +165,7 @@ export class OutgoingProtocol {
     if (kind === frameKinds.abort) throw this.#decodeAbort(frame);
     const read = kind === frameKinds.receipt ? decodeCount(frame) : null;
     if (read !== null) return { type: "receipt", bytes: Number(read) };
+    // The receiver of a batch must send `need` before `accept`.
     if (this.#entries !== undefined) return this.#need(frame, this.#entries);
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);

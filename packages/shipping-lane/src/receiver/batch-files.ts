@@ -89,6 +89,8 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
       plan.unchanged.push(path);
     });
   };
+  // For ordinary files, `prepareEntry` would only check the parents. Other entries are prepared one
+  // at a time, because a directory must exist before its children are checked.
   const hasOnlyFiles = batch.entries.every(({ size, mayCollide }) => size !== null && !mayCollide);
   if (hasOnlyFiles) await checkAllParents(context, batch);
   else await forEachEntry(context, batch, 1, prepareEntry);
@@ -185,6 +187,7 @@ async function saveLink(
     assertReplaceable(batch, path, stats);
     const temporary = `${dirName(path)}/${temporaryName}`;
     await fileSystem.makeSymbolicLink?.(target, temporary);
+    // The link replaces an entry, so it has no creator that may remove it after a failed fsync.
     await directories.track(path, null, () => fileSystem.rename(temporary, path));
   } else if (!batch.replace || stats.modifiedAtMs === modifiedAtMs) return;
   await fileSystem.setAttributes?.(path, { modifiedAtMs }).catch(ignoreUnsupported);
@@ -339,6 +342,7 @@ async function keepIfEqual(
 
 async function hashFile(context: BatchContext, file: File, size: number): Promise<string> {
   const hash = createHash("sha256");
+  // The loop ends at a short read. With one spare byte, a small or empty file needs only one read.
   const buffer = Buffer.allocUnsafe(Math.min(size + 1, compareBytes));
   for (let offset = 0; ; offset += buffer.length) {
     const count = await file.read(buffer, offset);

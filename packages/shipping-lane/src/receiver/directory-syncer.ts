@@ -100,6 +100,7 @@ export class DirectorySyncer {
   /** Returns the unsynced entries among `paths` and their ancestors. */
   #findUnsynced(paths: string[]): string[] {
     const all = new Set(paths);
+    // The loop also visits the paths that it adds, so it climbs to the root.
     for (const path of all) all.add(dirName(path));
     return [...all].filter((path) => this.#unsynced.has(path));
   }
@@ -124,6 +125,8 @@ export class DirectorySyncer {
   /** Removes a transfer's new entries that may be lost, so that a retry creates them again. */
   async #undo(creator: object): Promise<void> {
     const own = [...this.#unsynced].filter(([, entry]) => entry.creator === creator);
+    // Newest first, so that children precede their parents. An entry is at risk only if an fsync
+    // has failed since it was written.
     for (const [path, { failures }] of own.reverse()) {
       if (failures === this.#failures) continue;
       try {

@@ -80,6 +80,7 @@ export class ExistingTarget implements Target {
     // Another program may have changed the file during the comparison.
     if (stats.size !== this.#stats.size || stats.modifiedAtMs !== this.#stats.modifiedAtMs)
       throw this.#createConflictError();
+    // There is nothing to discard, so this only closes the file and releases the lock.
     await this.abandon();
   }
 

@@ -141,6 +141,8 @@ export class FileTarget implements Target {
       await this.#run("fsync", () => file.sync());
     }
     await this.#run("close", () => file.close());
+    // After a failed directory fsync, `DirectorySyncer` removes the files that `creator` added. A
+    // file that replaced another gets no creator, because removing it would leave neither version.
     const isNew =
       !replace ||
       (await fileSystem.stat(path, { followLinks: false }).then(
@@ -177,6 +179,7 @@ export class FileTarget implements Target {
     const { file, fileSystem, temporary, path, attributes, logger } = this.#options;
     return this.#run("set the attributes of", async () => {
       const staged = await fileSystem.stat(temporary);
+      // This transfer created a regular file there, so another program must have replaced it.
       if (!staged.isFile) throw createStorageError(temporary, "publish", { code: "ESTALE" });
       const permissions = (attributes ?? staged).permissions & allowed;
       await file.setAttributes({ ...attributes, permissions }).catch((err: unknown) => {

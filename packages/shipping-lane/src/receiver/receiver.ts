@@ -179,6 +179,7 @@ export class Receiver {
         `${this.#options.peer.name} ended the stream before sending an offer.`,
       );
     const offer = this.#protocol.offer(frame, runsOnWindows);
+    // The minimum leaves room for the `end` frame, however small the offered chunks are.
     this.#frames.maxFrameBytes = chunkHeaderBytes + Math.max(offer.chunkBytes, 64);
     return offer;
   }
@@ -341,7 +342,10 @@ export class Receiver {
       );
       return { result: await this.#publish(offer, target, digest), target };
     } catch (error) {
+      // Force the abort, because `publish()` itself may have failed, and the sender needs the
+      // reason.
       this.#abort(error, true);
+      // Only content of a known size can be resumed.
       await target?.abandon(error, offer.size !== null);
       throw withDetails(error, this.#getDetails(offer));
     } finally {
@@ -358,6 +362,8 @@ export class Receiver {
     onProgress: OnProgress,
   ): Promise<Uint8Array> {
     const hash = createHash("sha256");
+    // The sender paces itself by this side's `receipt` frames, which report the bytes read. The
+    // stream's flow control window can therefore be wider than usual.
     this.#options.stream.widenWindow?.(transferWindowBytes);
     await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
     let writing = Promise.resolve();
@@ -411,6 +417,7 @@ export class Receiver {
     this.#isPublishing = true;
     this.#watchdog.stop();
     await target.publish();
+    // The stream's stop code 0 means no error.
     this.#frames.finish(this.#protocol.done(total), 0);
     const { peer, dependencies } = this.#options;
     return {

@@ -47,6 +47,8 @@ export async function saveSmallFiles(
     return { entry, path, key, temporary: partials.reserve(dirName(path), key) };
   });
   try {
+    // An earlier attempt may have sent one of these files alone, and left a partial file. The whole
+    // content is in memory now, so that file is not needed.
     for (const { path, key } of files) {
       const outdated = await partials.find(dirName(path), key);
       if (outdated !== null) await partials.remove(outdated.path);
@@ -81,6 +83,8 @@ async function writeFiles(
       // The file stays private until it is complete.
       ["open", temporary, "create", permissions & 0o600],
       ["write", start, end],
+      // Follows links. The result shows whether another program has replaced the file, and which
+      // mode it keeps if the next step fails.
       ["stat", temporary, true],
       ["setAttributes", { permissions, modifiedAtMs: entry.attributes.modifiedAtMs }],
       ["sync"],
@@ -106,6 +110,8 @@ async function renameFiles(
   batch: Batch,
   files: readonly StagedFile[],
 ): Promise<void> {
+  // After a failed directory fsync, `DirectorySyncer` removes the files that this batch created. A
+  // file that replaced another must stay, so it is tracked without a creator.
   const isUnused = batch.replace ? await findUnusedPaths(context, batch) : files.map(() => true);
   const sequences = files.map(({ temporary, path }): FileStep[] => {
     const rename: FileStep = ["rename", temporary, path];

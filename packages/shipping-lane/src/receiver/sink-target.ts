@@ -81,6 +81,7 @@ interface SinkWriter {
 export const aSink: Rule = rule("a writable stream or an async function", (value) => {
   if (!isObject(value)) return false;
   const { getWriter, write, end, destroy, on } = value;
+  // A function, a web stream or a Node.js stream, in that order.
   return [[value], [getWriter], [write, end, destroy, on]].some((members) =>
     members.every((member) => typeof member === "function"),
   );
@@ -128,6 +129,8 @@ function createFunctionWriter(consume: SinkFunction): SinkWriter {
   const writer = writable.getWriter();
   let hasSeenEnd = false;
   async function* chunks(): AsyncGenerator<Uint8Array> {
+    // If the sink leaves its loop early, canceling would fail the writer without the sink's error.
+    // The stream stays open instead, until `finished` fails it with that error.
     yield* readable.values({ preventCancel: true });
     hasSeenEnd = true;
   }

@@ -73,6 +73,8 @@ export async function listDirectory(
   for (let visited = 0; visited < found.length; ) {
     const children = found.slice(visited, visited + maxPathsPerJob);
     visited += children.length;
+    // A regular file needs only a stat, which one job does for many paths. `visit` inspects the
+    // rest, and reports the error of a path whose stat failed.
     const results = await statFiles({ dependencies, root, limits }, children);
     const others: Child[] = [];
     for (const [at, child] of children.entries()) {

@@ -48,6 +48,8 @@ export class PacedWriter {
   /** Records that the receiver has read the first `bytes` bytes of the stream. */
   confirm(bytes: number): void {
     this.#pacing.window.confirm(bytes);
+    // While the timer is set, the writer waits for a rate limit, which a receipt must not cut
+    // short.
     if (this.#timer === null) this.#wake();
   }
 

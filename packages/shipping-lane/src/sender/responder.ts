@@ -138,6 +138,7 @@ export class Responder {
   #reject(reason: string): void {
     this.#isDecided = true;
     const message = `The request was rejected: ${reason}`;
+    // `createAbortFrame` adds a period to the reason.
     this.#abort(createLocalError("OCTOPII_LANE_REJECTED", message, reason.replace(/\.$/, "")));
   }
 

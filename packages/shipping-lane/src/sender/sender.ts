@@ -35,6 +35,7 @@ export class Sender {
   readonly #writer: PacedWriter;
   readonly #startedAt: number;
   #hasFailed = false;
+  /** Wakes the sending loop, which waits for either the source or the receiver, never for both. */
   #wake: () => void = () => undefined;
   #reported = -1;
 
@@ -152,6 +153,7 @@ export class Sender {
         this.#wake = resolve;
       });
     }
+    // `responses` has rejected, so this throws the transfer's error.
     if (this.#hasFailed) await responses;
   }
 

@@ -51,6 +51,8 @@ export async function readFiles(
     const { error, bytesRead } = results[at] as StepResult;
     if (error === undefined && bytesRead === size)
       return new Uint8Array(content.buffer, starts[at], size);
+    // `ECHANGED` comes from the `expectVersion` step. A short read also means that the file
+    // changed.
     if (error !== undefined || size !== 0) throw createReadError(tree, path, error, ["ECHANGED"]);
     throw withDetails(createSizeError(`${tree.root}/${path}`), { relativePath: path });
   });

@@ -40,9 +40,12 @@ export async function computeChecksum(source: Source): Promise<string> {
   const hash = createHash("sha256");
   const size = source.size ?? 0;
   for (let offset = 0; offset < size; offset += chunkBytes) {
+    // The earlier chunks are hashed, so the source may reuse their buffers.
     source.release?.(offset);
     hash.update(await source.read(offset, Math.min(chunkBytes, size - offset)));
   }
+  // Reset the released offset. Otherwise the transfer's chunks would count as acknowledged, and
+  // their buffers would be reused while the transport still holds them.
   source.release?.(0);
   return hash.digest("hex");
 }

@@ -21,8 +21,10 @@ export class FrameStream {
   readonly #stream: Stream;
   readonly #reader: FrameReader;
   readonly #createCloseError: (close: StreamClose["error"]) => LaneError;
+  /** The bytes that `onReadable` has read ahead, and that `next()` has not parsed yet. */
   readonly #rest: Uint8Array[] = [];
   #failure: { readonly reason: unknown } | null = null;
+  /** Set when the stream closes. Unlike `#failure`, it lets `next()` return the buffered frames. */
   #closure: { readonly reason: unknown } | null = null;
   /** Whether a write failed because the peer stopped reading. */
   #isStopped = false;

@@ -70,6 +70,7 @@ export class CursorRegistry {
     const position = stored ?? index?.first ?? 1;
     const cursor = new LogCursor(this.#owner, topic, name, position, mode);
     this.#open.set(key, cursor);
+    // Truncations must adjust both the position and the end of the entries that were delivered.
     for (const location of [cursor, cursor.delivered]) state.watch(topic, location);
     // After a restart, another cursor may consume the topic before this one is opened again.
     // Retention would then drop entries that this cursor has not seen, so it is stored at once. If
@@ -210,6 +211,9 @@ export class CursorRegistry {
     const { admission, wakeWriter } = this.#context;
     const { topic, name } = cursor;
     this.#checkNotDropped(cursor);
+    // A queued back truncation below the position lowers it only once it is written. Stored before
+    // then, the old position would follow that truncation in the log, and skip the entries that
+    // replace the truncated ones. So wait, and get the position again.
     while (getPosition() > admission.truncations.lowest(topic)) {
       await this.#waitForApplied();
       this.#checkNotDropped(cursor);

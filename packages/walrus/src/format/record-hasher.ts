@@ -3,6 +3,7 @@ import { type Hasher, scratchAt, scratchBytes } from "./hasher.js";
 import { checksumAt, verifyRecord } from "./record-codec.js";
 
 const noBytes = new Uint8Array(0);
+/** A record of at least this size is copied to the scratch buffer without its neighbors. */
 const minLoneBytes = 16 * 1024;
 
 /**
@@ -61,6 +62,8 @@ export class RecordHasher {
       );
     const view = this.#view;
     const address = this.#locate(at, end);
+    // The checksum is computed with the record's file offset in its own field. Save the stored
+    // value, put the offset there, and then write the hash over it to compare the two.
     const field = address + checksumAt;
     const low = view.getInt32(field, true);
     const high = view.getInt32(field + 4, true);

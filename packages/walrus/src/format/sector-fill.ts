@@ -39,6 +39,8 @@ export class SectorFill {
       while (last > at && bytes[last - 1] === 0) last--;
       if (last > at) {
         const added = position + last - at - this.#filledTo;
+        // The second factor is the sector number. `Math.imul` may wrap, since only 24 bits are
+        // kept.
         const weight = Math.imul(added, (position + room) / sectorBytes - 1);
         this.fill += added;
         this.weightedFill = (this.weightedFill + weight) & (weightedFillModulus - 1);

@@ -6,5 +6,6 @@ import { dirname, join } from "node:path";
 /** Returns the path of the WebAssembly module of xxhash-wasm. Throws if it is not installed. */
 export function findWasmFile(): string {
   const main = createRequire(import.meta.url).resolve("xxhash-wasm");
+  // The package's Node.js build embeds the module. Its build for workerd has it as a file.
   return join(dirname(main), "..", "workerd", "xxhash.wasm");
 }

@@ -63,6 +63,8 @@ async function openCompiled(code: Uint8Array, memoryBytes: number): Promise<Xxha
   mem.grow(Math.max(0, Math.ceil((memoryBytes - mem.buffer.byteLength) / pageBytes)));
   const memory = new Uint8Array(mem.buffer);
   const start = (seed: bigint): RunningXxhash => {
+    // All incremental hashes share the state at address 0. Each keeps its own copy, and loads it
+    // before every call.
     memory.fill(0, 0, stateBytes);
     init64(0, seed);
     const state = memory.slice(0, stateBytes);

@@ -8,6 +8,7 @@ import { decodeLocations } from "../format/segment-footer.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { SegmentFiles } from "./segment-files.js";
 
+/** A location is a u32 record offset and a u32 payload length. */
 const bytesPerEntry = 8;
 /** The fixed memory cost of a table. It dominates when a segment has one entry per topic. */
 const bytesPerTable = 300;
@@ -51,12 +52,15 @@ export class IndexCache {
   }
 
   /**
-   * Returns a table's entry locations, as a promise only on a cache miss. The caller must hold the
-   * segment.
+   * Returns a table's entry locations, as a promise only on a cache miss. A miss reads the
+   * segment's file, which the reclaimer deletes once it has no live entries. A caller that awaits
+   * anything between finding the table and this call must prevent that with `SegmentFiles.hold`.
    */
   locations(table: EntryTable): Uint32Array | Promise<Uint32Array> {
     const { locations } = table;
     if (locations === null) return this.#load(table);
+    // Mark the table as most recently used. `recordAt` is 0 until its segment is sealed. Such a
+    // table is never in `#held`, so the first test only saves a lookup.
     if (table.recordAt > 0 && this.#held.delete(table)) this.#held.add(table);
     return locations;
   }

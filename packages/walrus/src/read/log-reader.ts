@@ -31,7 +31,7 @@ interface ReadRequest {
   readonly maxBytes: number;
 }
 
-/** A part of a run, as it was when the read began. */
+/** A run (consecutive entries of one topic in one segment), as it was when the read began. */
 interface Piece extends Pick<Run, "table" | "first" | "next"> {
   /** A copy of the entry locations, if they could change before the read is planned. */
   readonly locations: Uint32Array | null;
@@ -74,6 +74,8 @@ export class LogReader {
     const estimated: Run[] = [];
     let bytes = 0;
     for (const run of this.#state.topic(name)?.runs ?? []) {
+      // A run that was truncated while its locations were not in memory has only an estimated size.
+      // Its exact size is summed below, from a copy that later truncations cannot change.
       if (run.isEstimated) estimated.push({ ...run });
       else bytes += run.bytes;
       bytes -= (run.next - run.first) * recordHeaderBytes;
@@ -183,6 +185,7 @@ export class LogReader {
     const count = locations.length / 2;
     for (let number = 0; number < count; number++) {
       const index = firstIndex + number * step;
+      // `locations` has an offset and a length per record, in index order even for a reverse read.
       const offset = locations[(step === 1 ? number : count - 1 - number) * 2] ?? 0;
       const at = offset - start;
       const payloadAt = at + recordHeaderBytes;
@@ -243,6 +246,8 @@ function capturePieces({ topic, from, step, maxEntries, maxBytes }: ReadRequest)
         ? run.next - from
         : from - run.first + 1
       : run.next - run.first;
+    // The read may need only a small part of the first run, so its bytes do not count. `run.bytes`
+    // includes record headers and may be an estimate, hence the margin over `maxBytes`.
     if (!isFirst) bytes += run.bytes;
     if (entries >= maxEntries || bytes > 2 * maxBytes) break;
   }

@@ -21,7 +21,7 @@ export interface Span {
 /** The entries of one run that a read may return. */
 export interface SlotRange {
   readonly segment: number;
-  /** As in an {@link EntryTable}. */
+  /** A record offset and a payload length per entry. A slot is the position of one such pair. */
   readonly locations: Uint32Array;
   /** The slot that is read first. */
   readonly slot: number;

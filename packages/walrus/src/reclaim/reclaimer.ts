@@ -164,6 +164,8 @@ export class Reclaimer {
         return true;
     }
     if (!hasOlder(state)) return false;
+    // A full log still accepts cursor records, so it can grow past its limit with no append
+    // waiting.
     const overBytes = bytes - (maxDiskBytes ?? Number.POSITIVE_INFINITY);
     if (Math.min(overBytes, deadBytes) > Math.max(segmentBytes, bytes * overRatio)) return true;
     return deadBytes > Math.max(2 * segmentBytes, bytes * rewriteAtDeadRatio);
@@ -292,6 +294,8 @@ export class Reclaimer {
       for (const topic of state.topics()) {
         for (const run of topic.estimatedRuns()) {
           if (isClosing()) return;
+          // Eviction must not wait for more reads. Some sizes remain estimates, so restore the
+          // bound.
           if (budget.isFarOverLimit && this.#isOverBudget()) {
             state.segments.uncertainBytes += uncertainBytes;
             return;

@@ -62,6 +62,7 @@ export async function removeTemporaries({
   const { segments, temporaries } = contents;
   for (const name of temporaries) {
     const final = name.slice(0, -temporarySuffix.length);
+    // Only the oldest segment is ever removed, so a removed one has the number before the first.
     if (name.endsWith(temporarySuffix) && segmentNumber(final) === (segments[0] ?? 0) - 1) {
       await fileSystem.rename(`${directory}/${name}`, `${directory}/${final}`);
       await fileSystem.rename(`${directory}/${final}`, `${directory}/${name}`);

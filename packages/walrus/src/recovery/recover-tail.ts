@@ -50,6 +50,8 @@ export async function recoverTail(
   try {
     if (log.tornBytes > 0)
       logger?.warn({ file: path, offset: end, bytes: log.tornBytes }, tailTruncatedWarning);
+    // If the last frame directly follows the header, it is the checkpoint, and there are no
+    // commits.
     if (lastFrame === segmentHeaderBytes) {
       await writeAndSync(fileSystem, path + temporarySuffix, "create", (copy) =>
         copyBytes(file, copy, path, 0, end),

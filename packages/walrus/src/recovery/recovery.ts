@@ -55,6 +55,7 @@ export async function readShutdownMarker({
 }: LogDirectory): Promise<CleanShutdownMarker> {
   const path = `${directory}/${shutdownMarkerName}`;
   return withFile(fileSystem, path, async (file, size) => {
+    // Read one byte more than a marker has, so that a file that is too long fails validation.
     const bytes = await readBytes(file, Math.min(size, markerBytes + 1), 0, path);
     return decodeCleanShutdownMarker(path, bytes, hasher);
   });
@@ -91,6 +92,7 @@ export function checkShutdownMarker(
   logId: Uint8Array,
   end: LogEnd,
 ): void {
+  // The error points at the log ID, which is at offset 24 of the segment header.
   if (!isSame(marker.logId, logId))
     throw corruptionError(path, 24, "its log ID differs from that of the clean shutdown marker");
   if (marker.end !== end.end)
@@ -114,6 +116,7 @@ export function checkFollows(
   before: { logId: Uint8Array; seal: bigint } | null,
 ): void {
   if (before === null) return;
+  // 24 and 40 are the offsets of these two fields in the segment header.
   if (!isSame(before.logId, header.logId))
     throw corruptionError(path, 24, "its log ID differs from that of the previous segment");
   if (header.previous !== before.seal)
@@ -124,6 +127,7 @@ export function checkFollows(
 export function checkComplete(directory: string, oldest: number, state: LogState): void {
   const topic = state.incompleteTopic();
   if (topic === null) return;
+  // The existing segments are contiguous, so the entry must have been in one before the oldest.
   throw missingFileError(
     segmentPath(directory, oldest - 1),
     `no other segment has entry ${topic.missing} of topic "${topic.name}"`,
@@ -139,6 +143,8 @@ async function readAllMetadata(
     const reads = numbers
       .slice(at, at + metadataConcurrency)
       .map((number) => loadSegmentMetadata(log, number));
+    // Let all reads finish first, so that a failure leaves no file open, and the error is that of
+    // the oldest segment.
     await Promise.allSettled(reads);
     sealedSegments.push(...(await Promise.all(reads)));
   }
@@ -192,6 +198,7 @@ async function scanLast(
     );
     try {
       const end = await scan.run();
+      // The segment was added with its file size. Subtract any torn write and preallocated zeros.
       state.segments.lengthen(end.end - size);
       const tornBytes = clean ? 0 : await scan.tornBytes(end.end);
       return { state, clean, logId: header.logId, end, tornBytes, patch: scan.patch };

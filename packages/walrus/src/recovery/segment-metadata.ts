@@ -51,6 +51,7 @@ export async function readHeader(
     );
   const bytes = await readBytes(file, Math.min(size, segmentHeaderBytes), 0, path);
   const header = decodeSegmentHeader(path, bytes, hasher);
+  // The error points at the segment number, which is at offset 16 of the header.
   if (header.number !== number)
     throw corruptionError(
       path,

@@ -103,6 +103,8 @@ export class SegmentScan {
       durable: segmentHeaderBytes,
       sealed: false,
     };
+    // `lastFrame` is 0 until a frame is read. Every segment starts with a checkpoint, so try to
+    // read one even if the file ends after its header, which is then reported as corruption.
     while (end.end < this.#window.size || end.lastFrame === 0) {
       const read = await this.#scanner.read(end.end, this.#records);
       const frame = read.corrupt ? await this.#classifyInvalidFrame(end, read) : read;

@@ -48,6 +48,7 @@ async function findTornHeader(
     bytes.subarray(at, Math.min(end, getSectorEnd(start + at) - start)).every((byte) => byte === 0);
   if (!isBlankFrom(0, frameHeaderBytes) && !isBlankFrom(frameHeaderBytes - 1, bytes.length))
     return null;
+  // Try each single-bit change of the header; see `TornWrite.patch`.
   const view = toDataView(bytes);
   for (const [at, byte] of bytes.subarray(0, frameHeaderBytes).entries()) {
     for (let bit = 0; bit < 8; bit++) {
@@ -71,10 +72,14 @@ async function findTornBody(
   const end = from + header.bodyBytes;
   if (end > window.size) return { patch: null };
   const found = await measureFill(window, from, end);
+  // The fill is the body's length without the trailing zeros of each sector, and the header has its
+  // value as written. A torn write lowers it, so an invalid body with no shortfall is corrupt.
   const missing = header.fill - found.fill;
   if (missing <= 0) return null;
   const first = getSector(from);
   const last = getSector(end - 1);
+  // The weighted fill multiplies each sector's fill by its number. It therefore shows whether the
+  // whole shortfall can be in `sector`.
   const isOnlyShortPiece = (sector: number): boolean =>
     missing <= sectorBytes &&
     (found.weightedFill + missing * sector) % weightedFillModulus === header.weightedFill;
@@ -82,6 +87,8 @@ async function findTornBody(
   // stopped before the last one, leaves a piece of zeros. Without such a piece, only the last one
   // can lack bytes, and a shortfall anywhere else is corruption.
   if (found.filledPieces > last - first && !isOnlyShortPiece(last)) return null;
+  // A bit flip also lowers the fill, if it clears the only set bit of a piece's last non-zero byte.
+  // The shortfall gives that byte's offset, so try each bit there.
   for (let sector = first; sector <= last; sector++) {
     if (!isOnlyShortPiece(sector)) continue;
     const pieceStart = Math.max(from, sector * sectorBytes);

@@ -5,7 +5,7 @@ import type { LogDirectory } from "./directory.js";
 
 /** Where a repair lost entries, or may have. It blocks reads until the operator accepts it. */
 export interface UnacceptedLoss {
-  /** For each topic of the repaired log, the ascending indexes that follow such a place. */
+  /** For each topic, its places: the ascending indexes before which entries may have been lost. */
   readonly places: ReadonlyMap<string, readonly number[]>;
   /** Whether whole topics, or their names, may be lost. */
   readonly mayLackTopics: boolean;

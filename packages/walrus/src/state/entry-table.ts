@@ -47,6 +47,7 @@ export class EntryTable {
   }
 
   #grow(): void {
+    // Each entry takes two elements, so `count * 4` doubles the capacity.
     const larger = new Uint32Array(
       Math.min(maxRunEntries * 2, Math.max(startEntries * 2, this.count * 4)),
     );

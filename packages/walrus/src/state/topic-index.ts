@@ -156,6 +156,8 @@ export class TopicIndex {
   move(index: number, segment: number, offset: number, length: number): void {
     const at = this.#remove(index, index + 1);
     const before = this.#runs[at - 1];
+    // Extend the preceding run if the entry directly follows both that run and its table. The table
+    // must not be stored in a seal yet, which a `recordAt` of 0 shows.
     const grows =
       before?.table.segment === segment &&
       before.table.recordAt === 0 &&
@@ -173,6 +175,7 @@ export class TopicIndex {
     const first = Math.max(table.first, this.#first);
     const next = Math.min(table.next, this.#next);
     const liveBytes = first >= next ? 0 : Math.round((bytes * (next - first)) / table.count);
+    // Add the whole run and then subtract its truncated part, so that this part counts as dropped.
     this.#segments.countBytes(table.segment, bytes);
     this.#segments.countBytes(table.segment, liveBytes - bytes);
     if (first >= next) return;
@@ -229,6 +232,8 @@ export class TopicIndex {
       run !== undefined && run.first < to && from < to;
       run = this.#runs[at]
     ) {
+      // Whether the run keeps entries before and after the range. If both, it is split at `from`,
+      // and the next iteration shortens the second part.
       const before = run.first < from;
       const after = run.next > to;
       if (before && after) this.#split(at, from);
@@ -250,6 +255,7 @@ export class TopicIndex {
   #split(at: number, middle: number): void {
     const run = this.#runs[at];
     if (run === undefined) return;
+    // The first part gets the remaining bytes, so both parts of an estimated run remain estimates.
     const counted = run.isEstimated ? null : countPart(run, middle, run.next);
     if (counted === null) this.#noteEstimate(run, run.bytes);
     const bytes = counted ?? estimatePart(run, middle, run.next);

@@ -52,6 +52,8 @@ export async function dumpWalrus(
     last = record;
     receiver.emit(record);
   };
+  // `lastBefore` is `last` at the start of the current attempt. `newest` is the last segment that
+  // existed when the dump began.
   let lastBefore = last;
   let newest = 0;
   let isComplete = true;

@@ -43,6 +43,7 @@ export async function inspectWalrus(
 ): Promise<LogSummary | null> {
   checkArgument("inspectWalrus()", "directory", directory, aPath);
   checkDependencies("inspectWalrus()", dependencies);
+  // `summarizeLog` throws on any problem, so every result that it returns is valid.
   return readWithRetry(directory, dependencies, summarizeLog, () => true);
 }
 

@@ -91,6 +91,10 @@ export async function readWithRetry<T>(
   }
 }
 
+/**
+ * Whether a segment or the clean shutdown marker was removed since the listing. A log that was
+ * reopened, written and closed has a marker again, so its checksum is compared with `closedAt`.
+ */
 async function hasLostFiles(
   { directory, contents: before }: LogDirectory,
   closedAt: bigint | null,

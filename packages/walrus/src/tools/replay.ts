@@ -114,6 +114,8 @@ export class Replayer {
   async #readAll(): Promise<void> {
     const { directory, contents, path } = this.#log;
     const numbers = contents.segments;
+    // A corrupt marker and a gap in the segment numbers are thrown only after the segments before
+    // any gap are read, so that the watcher and the result still cover them.
     let markerProblem: unknown = null;
     if (contents.hasShutdownMarker) {
       this.#marker = await readShutdownMarker(this.#log).catch((error: unknown) => {
@@ -160,6 +162,8 @@ export class Replayer {
     if (!this.#isCorrupt || !isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return false;
     const metadata = await loadSegmentMetadata(this.#log, number).catch(nullIfCorrupt);
     if (metadata === null) return false;
+    // If every frame before the seal was valid, the corruption is in the seal, which holds the
+    // index.
     if (this.#end?.segment === number && this.#end.end === metadata.trailer.sealAt) return false;
     const { offset, problem } = error.details ?? {};
     this.#corruption.set(number, {
@@ -204,6 +208,7 @@ export class Replayer {
       checkFollows(path, header, this.#before);
       const isOldest = this.#before === null;
       this.#isCorrupt = false;
+      // Record the ID now, so that `run()` reports it even if the scan fails. `seal` is set below.
       this.#before = { logId: header.logId, seal: 0n };
       this.#state.segments.add(number, size, 0);
       if (this.#buffer.length < Math.min(size, windowBytes))
@@ -222,6 +227,8 @@ export class Replayer {
           checkpoint: (records) => this.#checkpoint(records, number, size, isOldest),
           commit: (records) => this.#commit(records, number),
           seal: (end, sealed) => {
+            // A seal depends only on the state, so rebuilding it must give the same checksum. A
+            // seal in the last segment need not match, because recovery truncates it.
             const location = {
               seed,
               position: end.end,

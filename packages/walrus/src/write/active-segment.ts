@@ -113,6 +113,7 @@ export class ActiveSegment {
 
   async #writeInSteps({ buffers, byteLength }: FinishedFrame, durable: boolean): Promise<void> {
     if (this.#fill.overlaps(this.#end + byteLength)) await this.#fill.settled();
+    // An `O_DSYNC` write makes only its own bytes durable. Earlier unsynced frames need an fsync.
     if (durable && this.#durableEnd === this.#end) {
       await this.#durable.write(buffers, this.#end);
       // As in `#syncPlain`: a concurrent preallocation fsync may still fail and drop this write.

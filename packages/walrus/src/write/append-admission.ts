@@ -103,6 +103,8 @@ export class AppendAdmission {
     const bytes =
       recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
     this.#checkLimits(bytes, known === undefined ? 1 : 0);
+    // With `settle`, the budget itself is admitting a call that has waited, so it must not wait
+    // again.
     if (settle === undefined && !this.#budget.admits(bytes))
       return this.#appendLater(bytes, name, payload, durable, signal);
     const group = this.#queue.gather(bytes, durable);
@@ -190,8 +192,10 @@ export class AppendAdmission {
 
   dropCursor(name: string, cursor: string): Promise<void> {
     const known = this.#topics.get(name);
+    // As in `deleteTopic`, the topic's deletion may still be queued, so wait for an fsync.
     if (known === undefined) return this.barrier(true);
     const group = this.#queue.gather(recordHeaderBytes + encodeCursorName(cursor).length, true);
+    // The record's index is unused, but the format requires at least 1.
     group.frame.add(RecordType.dropCursor, known.id, 1, encodeCursorName(cursor));
     return group.wait(undefined);
   }
@@ -204,6 +208,7 @@ export class AppendAdmission {
     // bring it back after this call had resolved, so wait for an fsync.
     if (known === undefined) return this.barrier(true);
     const group = this.#queue.gather(recordHeaderBytes, true);
+    // The record's index is unused, and the format fixes it at 1.
     group.frame.add(RecordType.deleteTopic, known.id, 1, null);
     this.#topics.delete(name);
     this.truncations.addDeletion(name);
@@ -384,6 +389,9 @@ class PendingTruncations {
     return watch;
   }
 
+  /**
+   * Returns a topic's admitted truncations, after dropping the indexes of those already written.
+   */
   #unwritten(topic: string): AdmittedTruncations | undefined {
     const admitted = this.#admitted.get(topic);
     admitted?.indexes.splice(0, admitted.indexes.length - (admitted.count - this.#written(topic)));
@@ -391,6 +399,7 @@ class PendingTruncations {
   }
 
   #written(topic: string): number {
+    // The state still has the deleted topic's counter. A new topic of that name counts from 0.
     if (this.#isDeleting(topic)) return 0;
     return this.#state.topic(topic)?.backTruncations ?? 0;
   }

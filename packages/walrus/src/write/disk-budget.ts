@@ -66,8 +66,9 @@ export class DiskBudget {
   }
 
   /**
-   * Whether an evicting log is more than a segment over its limit, so that a rewrite would only
-   * make it worse.
+   * Whether a log with `whenFull: "evict"` is more than a segment over its limit. `Reclaimer`
+   * normally prefers to free an old segment by copying its live entries to the end of the log. That
+   * adds bytes before it frees any, so this far over the limit it evicts them instead.
    */
   get isFarOverLimit(): boolean {
     const { config, state } = this.#context;
@@ -125,6 +126,7 @@ export class DiskBudget {
   waitForQueued(): Promise<void> | null {
     if (this.#waiting.size === 0) return null;
     return new Promise((resolve) => {
+      // Queue an empty call as a marker. It needs no space, so it settles after those ahead of it.
       const reject = (): void => resolve();
       this.#waiting.add({ bytes: 0, topics: [], signal: undefined, admit: resolve, reject });
     });
@@ -145,6 +147,8 @@ export class DiskBudget {
         // listener has called into the log. Check it, so that no aborted call is written.
         call.signal?.throwIfAborted();
         if (call.bytes === 0 || this.#fits(call.bytes)) {
+          // Admission would fail with `BUSY`. Keep waiting, since each completed write calls this
+          // method.
           if (queue.callersBytes + call.bytes > config.maxQueuedBytes) break;
           call.admit();
         } else if (failure === null && this.#mayFit(call.bytes)) break;
@@ -179,6 +183,7 @@ export class DiskBudget {
     for (const call of this.#waiting) {
       if (!call.topics.includes(topic)) continue;
       const message = `Topic "${topic}" was deleted while this call waited for space, so nothing was written. Repeat the call only to write to a new topic with that name.`;
+      // `TRUNCATED` always reports the topic's first index. A new topic of this name starts at 1.
       const extras = { outcome: "failed", details: { topic, first: 1 } } as const;
       call.reject(new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, extras));
       this.#remove(call);
@@ -210,6 +215,7 @@ export class DiskBudget {
     reclaim();
     if (isReclaiming() || isReleasing()) return true;
     if (config.whenFull !== "wait") return false;
+    // `liveBytes` does not reflect the queued writes yet, so decide once they have completed.
     if (queue.queuedBytes > 0) return true;
     // Truncation cannot help if nothing is live. A call that needs more than half the limit may
     // never fit while any entry remains, and would block all later calls.

@@ -118,7 +118,9 @@ export class FrameBuilder {
     }
     const length = end - at - recordHeaderBytes + externalBytes;
     writeRecordHeader(this.#view, at, length, type, topic, index);
+    // The offset is 0 until `#hashRecords` sets it.
     this.records.add(type, topic, index, 0, length);
+    // Only topic and cursor records are decoded. The lower types are appends and truncations.
     if (type >= RecordType.topic) this.records.decode(type, this.#bytes, this.#view, at);
     if (type !== RecordType.append) this.onlyAppends = false;
     this.#length = end;

@@ -156,6 +156,8 @@ export class LogWriter {
     if (frame.unhashedBytes < minHashAheadBytes) return;
     const { hasher, segmentBytes } = this.#context;
     const position = this.#active.end + this.#writingBytes;
+    // Such a frame goes into the next segment, where its seed and offset, and so its checksums,
+    // differ.
     if (position + frame.byteLength > segmentBytes) return;
     try {
       frame.hashAhead(this.#active.seed, position, hasher);
@@ -267,6 +269,7 @@ export class LogWriter {
     this.#lastBytes = group.frame.byteLength;
     this.#lastWaiting = group.waiting;
     const { next } = queue;
+    // Start the next write first, so that the disk works while this group's callers run.
     if (next !== undefined && overlaps && this.#isWorthWriting(next)) this.#start();
     group.resolve();
     queue.done(group);

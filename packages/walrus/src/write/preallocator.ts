@@ -102,6 +102,7 @@ export class Preallocator {
     } catch (error) {
       this.#stopped = true;
 
+      // A failed fsync may have dropped the log's own writes, so it is fatal even on a full disk.
       if (isSyncing || !diskFullCodes.has(getErrorCode(error))) this.#failure = error;
     }
   }

@@ -28,7 +28,10 @@ function copyLocations({ table, first, next }: Readonly<Run>): Uint32Array {
   );
 }
 
-/** Builds the seal of the active segment. */
+/**
+ * Builds the seal of the active segment: its last frame, which indexes its live entries. It has one
+ * record of locations for each run of consecutive entries, and then a directory of those records.
+ */
 export function buildSeal(
   state: LogState,
   segment: number,
@@ -59,6 +62,7 @@ export function buildSeal(
     if (tables.length > 0) sealed.push([topic, tables]);
   }
   const directoryAt = location.position + builder.byteLength;
+  // The directory belongs to no topic (ID 0), and its index field holds the number of runs.
   builder.add(RecordType.directory, 0, directory.length, encodeDirectory(directory));
   const frame = builder.finish(FrameKind.seal, location, hasher);
   const trailer = encodeTrailer(

@@ -29,7 +29,11 @@ export class SegmentWriter {
     return segmentSeed(this.#context.logId, number, this.#context.hasher);
   }
 
-  /** Opens an existing segment for writing at its end. */
+  /**
+   * Opens an existing segment for writing at its end. `previous` is the checksum of its last frame.
+   * If `used` is false, the segment has only its checkpoint, and takes the next frame however
+   * large.
+   */
   open(number: number, end: number, previous: bigint, used: boolean): Promise<ActiveSegment> {
     const { fileSystem, preallocateBytes, segmentBytes } = this.#context;
     const path = this.path(number);
@@ -70,6 +74,7 @@ export class SegmentWriter {
       ...head.buffers,
     ]);
     const end = segmentHeaderBytes + head.byteLength;
+    // The segment has no seal yet, so its only overhead is its head: the header and checkpoint.
     state.segments.add(number, end, 0);
     state.segments.countHead(number, end);
     return this.open(number, end, head.checksum, false);

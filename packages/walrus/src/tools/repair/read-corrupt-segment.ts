@@ -44,6 +44,7 @@ export async function readCorruptSegment(
   const { file, size, seed, hasher } = part;
   const window = new ScanWindow(file, size);
   const scanner = new FrameScanner(window, seed, hasher);
+  // Trailing zeros are preallocated space, in which no frame starts.
   const end = ((await window.lastNonZero(0)) ?? 0) + 1;
   const records = new FrameRecords();
   let checksum: bigint | null = null;
@@ -63,6 +64,8 @@ export async function readCorruptSegment(
     if (part.mayBeTorn && frame.torn && (await isTornWrite(window, scanner, at)))
       return { isSealed: false, checksum, tornBytes: end - at };
     const from = at + frameHeaderBytes;
+    // A valid header gives the frame's extent and record count. Without one, the damage is taken to
+    // reach the next valid frame header.
     const isKnown = header !== null && from + header.bodyBytes <= size;
     const limit = isKnown ? from + header.bodyBytes : ((await scanner.find(at + 1)) ?? size);
     const count = isKnown ? header.count : null;
@@ -71,6 +74,8 @@ export async function readCorruptSegment(
     const found = rows.reduce((sum, row) => sum + row.records.count, 0);
     // If every record is valid although the frame is not, one of them is from another write.
     if (found === count) onSkip({ at, next: limit, records: 1 });
+    // The first frame is a checkpoint, which repeats the state at the end of the previous segment.
+    // If that segment was read to its end, unreadable records here lose nothing.
     const isRedundant = isKnown && at === segmentHeaderBytes && part.followsSeal;
     const missing = isRedundant ? 0 : Math.max(0, (count ?? Number.POSITIVE_INFINITY) - found);
     for (const { before, records: row } of rows) {
@@ -91,6 +96,8 @@ async function isTornWrite(
   scanner: FrameScanner,
   at: number,
 ): Promise<boolean> {
+  // The frame was once durable if it is the checkpoint, or if a later frame has a `durable` offset
+  // past its start. A frame with a `patch` is not truncated either: opening restores its bit.
   if (at === segmentHeaderBytes || (await scanner.find(at + 1, at + 1)) !== null) return false;
   return (await findTornWrite(window, scanner, at))?.patch === null;
 }

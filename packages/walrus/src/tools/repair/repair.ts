@@ -88,7 +88,9 @@ async function repairLocked(
   lock: FileLock,
 ): Promise<RepairReport> {
   const { dryRun = false, source = directory, select } = options;
+  // Either option replaces even a valid log, with contents that may differ from its own.
   const isForced = source !== directory || select !== undefined;
+  // The lock is provisional until `confirm()`, which must precede the first change.
   const modify = (change: () => Promise<RepairReport>): Promise<RepairReport> =>
     lock
       .confirm()
@@ -119,6 +121,7 @@ async function repairLocked(
     const contents = (await select?.(salvaged)) ?? salvaged;
     const suspectTopics = [...found.places].flatMap(([name, at]) => (at.length > 0 ? [name] : []));
     const isSuspect = suspectTopics.length > 0 || found.mayLackTopics;
+    // A stored loss blocks reads until it is accepted. Passing `select` implies that acceptance.
     const loss = isSuspect && select === undefined ? found : null;
     const report = {
       ...unchanged,
@@ -132,6 +135,7 @@ async function repairLocked(
     // A seeded generator may repeat its sequence, and the ID must differ from the old one.
     const random = (dependencies.random ?? systemRandom).fork(`repair ${id}`);
     const logId = keepsId ? intactLogId : random.bytes(logIdBytes);
+    // The marker of an earlier repair that lost data carries over, even if this one loses nothing.
     const lostData = !keepsId || log.contents.hasRepairMarker;
     const newLogId = keepsId ? null : toHex(logId);
     return await modify(() =>

@@ -153,6 +153,7 @@ export class Salvage {
         topic,
         splits.filter((split) => split < kept),
       );
+      // `getFinalSplits` returns a split of 0 if no entry is suspect.
       const suspect = splits.filter((split) => split > 0);
       if (!salvaged.isEndKnown && this.#unexplained > 0) suspect.push(topic.next);
       const cursors = Object.fromEntries(topic.cursors);
@@ -225,6 +226,7 @@ export class Salvage {
     const sameId = this.#topics.get(id);
     if (sameId === undefined) return;
     const hasOtherName = sameId.name !== name && this.#byName.get(sameId.name) === sameId;
+    // A topic's first index never decreases, so one that ends below it must be a new topic.
     if (hasOtherName || next < sameId.topic.first) this.#inferDeletion(sameId);
   }
 
@@ -266,6 +268,7 @@ export class Salvage {
   /** Makes `index` the topic's next index. */
   #setNextIndex(salvaged: SalvagedTopic, index: number): void {
     const { topic } = salvaged;
+    // This gap accounts for at least one unreadable record; see `#unexplained`.
     if (index > topic.next && !salvaged.isEndKnown) this.#unexplained--;
     if (index < topic.next) {
       topic.truncateBack(Math.max(index, topic.first));

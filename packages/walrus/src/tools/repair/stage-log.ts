@@ -51,8 +51,10 @@ export async function stageLog(
     preallocateBytes: 0,
   });
   const state = new LogState();
+  // Topic IDs start at 1. Each topic is declared empty, and the frames below append its entries.
   for (const [at, { name, first }] of contents.topics.entries())
     rejectInvalid(state.declare({ id: at + 1, name, first, next: first }));
+  // Segment 1 has no predecessor, so the checksum of the previous seal is 0.
   let active = await writer.create(1, 0n, state);
   try {
     for await (const frame of buildFrames(contents, Math.min(maxFrameBytes, segmentBytes >>> 2))) {
@@ -61,6 +63,7 @@ export async function stageLog(
         active = await writer.create(active.number + 1, checksum, state);
       }
       const finished = frame.finish(FrameKind.commit, active.location, hasher);
+      // No frame needs its own fsync, because sealing or the `sync()` below covers it.
       await active.write(finished, false);
       active.advance(finished, false);
       rejectInvalid(state.applyCommit(frame.records, active.number)?.problem ?? null);
