@@ -146,8 +146,9 @@ export interface StateMachine<Result> {
    * return a result that says so. A throw or a rejected promise is treated as a bug: the node stops
    * without counting any of the batch as applied, so nothing is lost.
    *
-   * To yield between slow commands, the node passes a batch in parts of 1 to 32 commands, unless
-   * the previous call waited for I/O.
+   * To yield between slow commands, the node passes a batch in parts. The first has one command,
+   * and the size doubles up to 32. If the previous call waited for I/O, the event loop was not
+   * blocked, so the next call gets the whole rest of the batch.
    * @param commands - must not be modified. `data` may be a view of a whole network frame, so copy
    *   small parts that you keep.
    * @param onProgress - call it during a slow batch, so that it is not reported as stalled.

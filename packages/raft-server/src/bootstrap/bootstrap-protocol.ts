@@ -106,6 +106,7 @@ export class BootstrapProtocol {
     this.#identity = {
       storageId,
       clusterId: isUnbound || forgets ? 0 : clusterId,
+      // Only nodes with the same initial members, and the same backup if any, bootstrap together.
       membersHash: isJoining ? 0 : hashFnv1a(initialIds.join(" ") + backup),
       stateMachineHash,
       hasHistory: hasHistory || forgets,
@@ -209,6 +210,7 @@ export class BootstrapProtocol {
     }
     host.redial();
     const [coordinator] = this.#options.initialIds;
+    // Peers report only in handshakes. Repeat the one with the coordinator, to learn of step 2.
     if (this.isNew && coordinator !== undefined) peers.refresh(coordinator);
     this.#bootstrapIfAllowed();
     if (clock.now() >= this.#warnAt && node.leaderId === 0) {

@@ -18,7 +18,10 @@ import type { RepairReason } from "./decide-bootstrap.js";
  */
 export type WaitReason = "bootstrapping" | "joining" | "neverAdded" | "recovering";
 
-/** Describes a layer that derives `members` and `join`, and adds new nodes by itself. */
+/**
+ * Describes a layer that derives `members` and `join`, and adds new nodes by itself. A layer is the
+ * caller of `openMember()`, such as `startRaftServer()` or `@octopii/core`.
+ */
 export interface MemberDiscovery {
   /** Says how to configure more than one initial member, as an instruction without a period. */
   readonly growthRemedy: string;
@@ -152,6 +155,7 @@ export class Bootstrapper implements MemberBootstrap {
         mayCreateCluster: () => this.#mayCreateCluster(),
         onClusterCreated: () => this.#logCreation(),
         onFirstReport: (peer, { membersHash }) => {
+          // A hash of 0 means that the peer already has the `join` option.
           if (membersHash !== 0) this.#warnIfNotMember(peer);
         },
         onRepairNeeded: (peer, reason) => this.#onRepairNeeded(peer, reason),

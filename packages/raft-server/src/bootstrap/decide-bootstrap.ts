@@ -31,6 +31,7 @@ export function decideBootstrap(view: BootstrapView): "wait" | "createCluster" |
     if (report?.membersHash !== membersHash) return "wait";
     return report.bootstrapStorageId === storageId ? "bootstrap" : "wait";
   }
+  // The coordinator recorded the new cluster, but stopped before it began to vote.
   if (view.bootstrapStorageId === storageId) return "bootstrap";
   const areAllNew = initialIds.every((member) => {
     const report = member === id ? identity : reports.get(member);
@@ -56,5 +57,8 @@ export function findRepairReason(
   // The coordinator counted this directory, but the node has restarted with other members.
   if (report.bootstrapStorageId === storageId) return null;
   if (report.firstStorageId !== 0 && report.firstStorageId !== storageId) return "replaced";
+  // Only the coordinator records the counted directories, so another peer's report proves nothing
+  // to an ordinary member. If this node is the coordinator, the peer has a cluster or a history
+  // although this directory has never voted.
   return coordinator === peer || coordinator === id ? "notCounted" : null;
 }

@@ -44,6 +44,7 @@ const damageCodes: ReadonlySet<unknown> = new Set([
 
 /** Whether an error from opening the storage proves damage. A failed I/O operation does not. */
 export function isDamage(error: unknown): boolean {
+  // Raft also uses this code for a state machine without `restore()`. The files are intact then.
   if (isRaftError(error, "OCTOPII_RAFT_STORAGE_INCONSISTENT"))
     return error.details.missingMethod === undefined;
   return damageCodes.has(getErrorCode(error));
@@ -90,6 +91,7 @@ async function openWalrusLog(
   } catch (error) {
     if (!isWalrusError(error, "OCTOPII_WALRUS_WRONG_LOG")) throw error;
     const lostData = error.details?.lostData === true;
+    // `found` is the ID of the log in the folder, or null if there is none.
     const isRestored = error.details?.found !== null && (await mayBeCopiedBack(directory));
     if (allowDataLoss && (lostData || isRestored)) return open(options);
     throw directory.logMissingError(error, lostData);

@@ -13,7 +13,10 @@ export const customLogFolder = "custom-log";
 /** The subdirectories whose files are moved. The log's lock files stay in place. */
 const subdirectories = ["log", "snapshots"];
 const isDataFile = (name: string): boolean => /\.(wal|mark|snapshot)$/.test(name);
-/** LMDB's files in `state`, which may hold rows that a damaged log has lost. */
+/**
+ * The files of LMDB, the database in which a persistent state machine keeps its rows in `state`.
+ * They may hold rows that a damaged log has lost.
+ */
 const isStateFile = (name: string): boolean => name.endsWith(".mdb");
 
 interface FolderOfFiles {

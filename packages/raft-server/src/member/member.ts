@@ -30,7 +30,10 @@ export interface MemberDependencies extends StorageDependencies {
   readonly wrapNetwork?: (network: PeerNetwork) => PeerNetwork;
 }
 
-/** The part of a Raft node that a layer supplies. */
+/**
+ * The part of a Raft node that a layer supplies. A layer is the caller of `openMember()`; see
+ * `MemberLayer`.
+ */
 export interface ReplicaDependencies<Result>
   extends Pick<RaftNodeDependencies<Result>, "stateMachine" | "snapshots" | "metrics" | "onTick"> {
   /** Called synchronously for every event of the node. Must not throw. */

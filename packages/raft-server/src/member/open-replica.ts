@@ -28,6 +28,8 @@ import type { MemberDependencies, MemberLayer, Replica, ReplicaDependencies } fr
 import type { MemberNetwork } from "./member-network.js";
 import type { MemberConfig } from "./member-options.js";
 
+// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
+
 /** A member's options and dependencies, with the defaults filled in. */
 export interface MemberContext {
   readonly config: MemberConfig;
@@ -86,6 +88,7 @@ export async function openOrQuarantine<Opened extends Replica>(
   } catch (error) {
     // Report the original error, not a failure to close.
     await log?.close().catch(() => undefined);
+    // Quarantine at most once per start. If the empty storage fails too, the start fails.
     if (damage !== null || !isDamage(error)) throw error;
     return openOrQuarantine(context, layer, resources, getErrorMessage(error));
   }

@@ -3,6 +3,8 @@ import type { SnapshotSource, SnapshotStorage, StateMachine } from "@octopii/raf
 import { eagerIterator } from "@octopii/raft/internal";
 import type { AddressBook } from "./address-book.js";
 
+// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
+
 type Chunks = AsyncIterable<Uint8Array>;
 
 /** Returns a state machine that also maintains `book`, and stores it first in each snapshot. */
@@ -37,6 +39,8 @@ export async function addAddressBook<Result>(
     },
     resume() {
       const point = machine.resume?.() ?? null;
+      // Raft does not replay the entries up to the resume point, so the book gets those that follow
+      // the snapshot here.
       for (const entry of point?.membershipEntries ?? [])
         if (entry.index > (newest?.index ?? 0) && entry.index <= (point?.index ?? 0))
           book.applyChanges([entry]);

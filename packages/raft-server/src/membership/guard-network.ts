@@ -55,6 +55,7 @@ export class SenderGuard {
     const { id, commitIndex, configuration } = raft.status();
     // A node that is joining has no configuration yet, so any node may be its leader.
     if (configuration.voters.length === 0) return !isRemoved(from);
+    // A voter's list counts only if it is newer than everything that this node has committed.
     if (this.#newest.appliedIndex > commitIndex && this.#newest.members.includes(from)) return true;
     this.#poll(configuration.voters.filter((voter) => voter !== id));
     return !isRemoved(from) && clock.now() - this.#leaderlessSince >= this.#nonMemberDelayMs;

@@ -27,6 +27,7 @@ export interface MemberList {
 
 /** Responds to a request. Without a status, it ends the stream with no frame. */
 export function sendMemberList(stream: Stream, status: RaftStatus | undefined): void {
+  // This side reads no frames, so their size limit is 0.
   const frames = new FrameStream(stream, 0);
   if (status !== undefined) {
     const index = new Uint8Array(indexBytes);

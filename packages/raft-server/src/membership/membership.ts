@@ -35,6 +35,7 @@ export function createMembership(node: Node, book: AddressBook): Membership {
     const holder = [...members, ...book.claims].find(
       (other) => other.id !== id && other.id !== oldId && other.address === address,
     );
+    // A follower's view may be outdated. It skips this check, and Raft rejects with `NOT_LEADER`.
     if (role === "leader" && holder !== undefined)
       throw addressConflict(
         `Address ${address} belongs to node ${holder.id}. Use another address, or remove or replace node ${holder.id}.`,

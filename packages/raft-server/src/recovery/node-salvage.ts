@@ -9,6 +9,8 @@ import { RaftServerError } from "../errors.js";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
 import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.js";
 
+// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
+
 /** What a recovery found in damaged or quarantined files. */
 export interface SalvageInfo {
   /** The data directory, or the quarantine folder, whose log and snapshot are used. */
@@ -87,6 +89,8 @@ export class NodeSalvage {
     const { fileSystem, random } = this.#context.dependencies;
     let group!: SalvagedGroup;
     let found!: SalvagedGroupInfo;
+    // `repairWalrus()` passes the readable records to this function, and builds the new log from
+    // the ones that it returns.
     const select = async (log: LogContents) => {
       group = await salvageGroup(log, this.#openSnapshots(source), this.#term);
       this.#term = group.currentTerm;

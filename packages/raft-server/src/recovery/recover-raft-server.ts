@@ -33,7 +33,11 @@ import { NodeSalvage, type SalvageInfo } from "./node-salvage.js";
 export interface RaftRecoveryOptions extends StorageOptions {
   /** Reports what would be kept, and changes nothing. Default: false. */
   readonly dryRun?: boolean;
-  /** The `owner` of a layer on `openMember()`. Default: none. */
+  /**
+   * For a node that was built with `openMember()`, the `MemberLayer.owner` that it starts with: its
+   * trusted authorities, its state machine's name and its check of the directory. The recovery then
+   * refuses another owner's directory as a start would. Default: none.
+   */
   readonly owner?: DirectoryOwner;
 }
 
@@ -105,7 +109,9 @@ export async function recoverRaftServer(
   }
   const { stateBackups, moveStateTo } = await planStateBackups(context, directory);
   const { clusterId } = directory.state;
-  // The log stores the commit index only with the next write, so the applied index may be later.
+  // This call only loads `directory.appliedIndex`. A recovery accepts a log that has lost its end,
+  // and `Infinity` makes the check for that pass. The log stores the commit index only with the
+  // next write, so the applied index may show that later entries were committed.
   await directory.verifyLogEnd(Infinity);
   const describe = ({ lastTerm, lastIndex, commitIndex }: GroupRecoveryInfo): RaftRecoveryInfo => ({
     nodeId: config.id,
@@ -126,6 +132,7 @@ export async function recoverRaftServer(
   const { found, salvage } = await files.findBest();
   if (dryRun) return { ...describe(found), salvage };
   await files.restore(salvage.source);
+  // The rebuilt log has an ID that the directory has not recorded yet.
   const log = await openLog(context, directory, { allowDataLoss: true });
   const kept = await recoverFromLog(context, directory, log, { dryRun, moveStateTo });
   return { ...describe(kept), salvage };
@@ -160,15 +167,20 @@ async function openIntactLog(
 ): Promise<OpenedLog | null> {
   const hasQuarantine = (await directory.quarantine.listUnrepaired()).length > 0;
   try {
+    // Without `allowDataLoss`, a log that lost data in a repair, or was copied back from the
+    // quarantine, would throw `LOG_MISSING` and end the recovery. The option only lets such a log
+    // open. Its ID differs from the recorded one, which the next line detects.
     const log = await openLog(context, directory, { allowDataLoss: true });
     const isRecorded = log.wal.status().logId === directory.expectedLogId;
     if (isRecorded && !hasQuarantine) return log;
-    // Only Walrus's files can be compared with those in the quarantine. For another log, the
-    // operator makes that choice by copying one back.
+    // Only Walrus's files can be compared with those in the quarantine. With a custom log, the
+    // operator chooses one by copying it back. `openLog()` accepts a custom log with another ID
+    // only if there is an unrepaired quarantine, so such a log is taken as that choice.
     if (log.walrus === null && !isRecorded) return log;
     await log.close();
   } catch (error) {
     const { fileSystem } = context.dependencies;
+    // A crash interrupted an earlier repair. Finish it, so that the salvage can read the log.
     if (isWalrusError(error, "OCTOPII_WALRUS_REPAIR_INTERRUPTED") && !dryRun)
       await repairWalrus(directory.logPath, {}, { fileSystem });
     else if (getErrorCode(error) !== "OCTOPII_WALRUS_CORRUPT") throw error;

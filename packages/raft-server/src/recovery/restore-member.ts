@@ -11,6 +11,8 @@ import {
 import { AddressBook } from "../membership/address-book.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
 
+// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
+
 /** A snapshot of another cluster, from which the log of a new one continues. */
 interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {
   /** The initial members of the new cluster, ascending. */
@@ -63,6 +65,7 @@ async function writeSnapshot(
   metadata: SnapshotMetadata,
 ): Promise<void> {
   const reader = new ChunkReader(chunks);
+  // A snapshot starts with its address book. Read the old one only to skip it.
   await new AddressBook([]).restore(reader);
   const addressBook = new AddressBook([]);
   const data = encodeConfiguration(metadata.configuration);

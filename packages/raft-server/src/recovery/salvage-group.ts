@@ -26,6 +26,8 @@ import {
   WalLogStorage,
 } from "../storage/wal-log-storage.js";
 
+// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
+
 /** The result of {@link salvageGroup}: a WAL with only the three topics of the group. */
 export interface SalvagedGroup extends LogContents {
   /** The highest term in any readable record, including those that are not kept. */
@@ -44,6 +46,10 @@ export interface SalvagedGroupInfo extends GroupRecoveryInfo {
   readonly otherLosses: readonly string[];
 }
 
+/**
+ * The consecutive records `[first, next)` of a topic. A repair splits a topic at its gaps, and
+ * names the further ranges `TOPIC.salvaged-N`. It calls a topic whose name is lost `(topic N)`.
+ */
 type Range = LogContents["topics"][number];
 
 /**
@@ -69,11 +75,13 @@ export async function salvageGroup(
   const first = kept[0]?.first ?? resumeAt;
 
   const stored = await readNewest(log, hardStates, decodeHardState);
+  // Only the entry's term is needed, so its index is given as 0.
   const lastEntry = await readNewest(log, entries, (bytes) => decodeEntry(0, bytes));
   const currentTerm = Math.max(stored?.currentTerm ?? 0, lastEntry?.term ?? 0, minTerm);
   const hardState = { votedFor: 0, commitIndex: 0, ...stored, currentTerm };
   const records = new Map([[hardStateTopic(0), encodeHardState(hardState)]]);
 
+  // The base is the index and term of the entry before the log's first one.
   let base = await readNewest(log, bases, decodeBase);
   if (snapshot !== null && first === resumeAt && base?.index !== snapshot.index) {
     // The term of the entry before the gap's end is known only from the snapshot.

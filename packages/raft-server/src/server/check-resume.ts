@@ -2,6 +2,8 @@ import type { Entry, Index, ResumePoint, SnapshotStorage } from "@octopii/raft";
 import { mismatchError } from "../directory/identity-file.js";
 import type { LoadObserver } from "../storage/wal-log-storage.js";
 
+// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
+
 /**
  * Checks that a state machine which keeps its state in its own files still matches the log. A
  * quarantine or a forced recovery changes the log, but only the application can reset those files.

@@ -275,7 +275,10 @@ export function parseSnapshotName(text: string): SnapshotName | null {
   return isSafe && formatSnapshotName(name) === text ? name : null;
 }
 
-/** Encodes a snapshot file of group 0 as a stream. Each chunk has 1 byte to 256 KiB. */
+/**
+ * Encodes a snapshot file of group 0 as a stream. Each chunk has 1 byte to 256 KiB. A backup passes
+ * its manifest as `first` and the state as `rest`, which must have at least one chunk.
+ */
 export async function* encodeSnapshotFile(
   metadata: SnapshotMetadata,
   first: Uint8Array,

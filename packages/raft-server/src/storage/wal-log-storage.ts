@@ -47,11 +47,17 @@ export interface LogOutline extends Pick<StoredLog, "compactedIndex" | "lastInde
   readTerm(index: Index): Promise<Term>;
 }
 
-/** The start of a log, which {@link WalLogStorage.load} need not read. */
+/**
+ * The start of a log, which {@link WalLogStorage.load} need not read. A state machine that persists
+ * its state has applied these entries already.
+ */
 export interface SkippedPrefix {
   /** The last index of the prefix. */
   readonly index: Index;
-  /** The entries to read nevertheless, in order. Those outside the prefix are ignored. */
+  /**
+   * The entries to read nevertheless, such as membership changes, in order. Those outside the
+   * prefix are ignored.
+   */
   readonly controlIndexes: readonly Index[];
 }
 
@@ -70,7 +76,8 @@ export interface LoadObserver {
 /**
  * Stores Raft logs in a WAL. Each group has three topics: entries, hard states and bases.
  * One atomic batch and one fsync cover all three. A record's index in the entries topic is its Raft
- * index. In the other two topics, only the latest record matters.
+ * index. In the other two topics, only the latest record matters. A base is the index and term of
+ * the last compacted entry.
  *
  * A read rejects with the code `OCTOPII_RAFT_UNREADABLE_RECORD` if a record is from a newer release
  * or was not written by Raft.
@@ -100,6 +107,7 @@ export class WalLogStorage implements LogStorage {
   async load(group: GroupId): Promise<StoredLog> {
     const { first, next } = this.#wal.bounds(entryTopic(group));
     const base: TermRun = { firstIndex: first - 1, term: await this.#termBefore(group, first) };
+    // A read returns at least one entry, even with a limit of 1 byte.
     const readEntry = async (index: Index): Promise<Entry> =>
       (await this.read(group, index, index, 1))[0] as Entry;
     const readTerm = async (index: Index): Promise<Term> =>

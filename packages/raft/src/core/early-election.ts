@@ -16,6 +16,7 @@ export function handleRefused(raft: RaftState, peer: NodeId): void {
   forgetLeader(raft);
   raft.timedOutLeaderId = peer;
   raft.earlyElection = { term: raft.currentTerm, ticksLeft: electionTicks, best: null };
+  // A delay gives this node a lower priority, so it only votes in the early election.
   if (electionDelayTicks === 0 && mayCampaign(raft)) campaign(raft, "timeout", false);
 }
 

@@ -33,6 +33,7 @@ export function campaign(raft: RaftState, kind: CampaignKind, isForced: boolean)
   raft.isForcedCampaign = isForced;
   const usesPreVote =
     raft.config.preVote || (raft.failedElections >= maxFailedElections && !isForced);
+  // A transfer skips the pre-vote, which the voters would ignore while their leader is alive.
   const ballot: Ballot = kind === "timeout" && usesPreVote ? "preVote" : "vote";
   raft.trace({ type: "campaign", kind, ballot, term: raft.currentTerm });
   if (ballot === "preVote") {
@@ -108,6 +109,7 @@ export function enableElection(raft: RaftState, isEnabled: boolean): void {
 function requestPreVotes(raft: RaftState): void {
   raft.becomePreCandidate();
   const term = raft.currentTerm + 1;
+  // The node's own pre-vote is a message to itself, which is counted like any other response.
   raft.sendAfterAppend({
     type: "PreVoteResponse",
     group: raft.group,

@@ -190,6 +190,8 @@ export function switchTo(
   raft.configure(configuration, index, added);
   if (raft.role !== "leader") return;
   const own = raft.getProgress(raft.id);
+  // The change removed or demoted this leader. With `confirmChanges`, it keeps leading until a
+  // quorum has stored the commit of the change, and `finishConfigChange` then makes it step down.
   if ((own === undefined || own.isLearner) && !raft.config.confirmChanges) {
     if (raft.config.stepDownOnRemoval) raft.becomeFollower(raft.currentTerm, 0);
     return;

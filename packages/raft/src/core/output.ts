@@ -69,6 +69,8 @@ function takeWrite(raft: RaftState, last: HardState): LogWrite | null {
     return null;
   const releases = messagesAfterAppend.length > 0 ? messagesAfterAppend : nothing;
   if (messagesAfterAppend.length > 0) raft.messagesAfterAppend = [];
+  // A lazy write needs no fsync. It only carries a commit index, or holds messages back until the
+  // earlier writes are durable.
   const lazy = entries.length === 0 && snapshot === null && !mustSync;
   const sequence = raft.writes.add(raft.log.lastIndex, releases, lazy);
   raft.unwrittenSnapshot = null;

@@ -101,6 +101,7 @@ export class PendingReads {
   }
 
   #rejectLocal(reads: readonly { from: NodeId; id: number }[], ready: ReadReady[]): void {
+    // A `from` of 0 marks a read of this node, rather than one that a follower forwarded.
     for (const read of reads)
       if (read.from === 0) ready.push({ id: read.id, index: null, rejection: "noLeader" });
   }

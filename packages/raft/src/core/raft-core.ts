@@ -116,6 +116,7 @@ export class RaftCore {
     this.#handleControlInput(input);
     const proposed = input.proposals === undefined ? null : propose(raft, input.proposals);
     const changed = input.change === undefined ? null : proposeChange(raft, input.change);
+    // A forwarded read whose response was lost would otherwise keep counting toward the limit.
     if (input.abandonedReads !== undefined)
       for (const id of input.abandonedReads) raft.reads.takeForwarded(id);
     if (input.reads !== undefined) for (const read of input.reads) requestRead(raft, read);
@@ -139,6 +140,7 @@ export class RaftCore {
   completeWrite(sequence: number): readonly Message[] | null {
     const raft = this.#raft;
     const { committedIndex, durableIndex, restoringIndex } = raft.log;
+    // The write may allow entries to be applied or a snapshot to be restored, which needs a step.
     if (committedIndex > durableIndex || restoringIndex !== 0) return null;
     if (raft.role === "leader") {
       // The write can complete a quorum only on its own or with a follower that is ahead.

@@ -23,6 +23,7 @@ import { PendingReads } from "./pending-reads.js";
 import { PendingWrites } from "./pending-writes.js";
 import { Progress, type SendDue } from "./progress.js";
 
+/** A follower has one scheduled message per step, and a more urgent kind replaces the others. */
 const urgency: Readonly<Record<SendDue, number>> = {
   nothing: 0,
   entries: 1,
@@ -215,6 +216,7 @@ export class RaftState {
 
   /** Starts a new recovery attempt, with a random ID that differs from the previous one. */
   renewRecoveryId(): void {
+    // Add a random number from 1 to 2^51. The modulo keeps the sum a safe integer.
     const step = (this.#random.uint32() >>> 13) * 2 ** 32 + this.#random.uint32() + 1;
     this.recoveryId = (this.recoveryId % 2 ** 51) + step;
     this.recoveryTerm = 0;

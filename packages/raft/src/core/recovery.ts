@@ -86,6 +86,7 @@ export function handleRecover(raft: RaftState, message: Recover): void {
   const { from: to, recoveryId } = message;
   const progress = raft.getProgress(to);
   if (progress === undefined || to === raft.id) return raft.drop(message, "unknownSender");
+  // The follower repeats its request on every heartbeat. Only a new ID needs a new barrier.
   if (progress.recoveryId !== recoveryId) {
     appendOwn(raft, "noop", [new Uint8Array(0)]);
     progress.beginRecovery(recoveryId, raft.log.lastIndex);
@@ -104,6 +105,7 @@ export function handleRecoverResponse(raft: RaftState, message: RecoverResponse)
   const { recoveryId, index, term, from: leader } = message;
   if (!raft.isRecovering || recoveryId !== raft.recoveryId) return raft.drop(message, "unexpected");
   raft.recoveryTerm = term;
+  // The leader has done step 2, but step 4 is not complete yet.
   if (index === 0) return;
   // A random source with a fixed seed can repeat the ID of an earlier recovery, which the leader
   // reports as finished. This node would then vote without having been repaired. If its log lacks

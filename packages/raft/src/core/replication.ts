@@ -70,6 +70,8 @@ export function handleAppendEntriesResponse(raft: RaftState, message: AppendEntr
   progress.recordResponse();
   if (message.rejected) return stepBack(raft, progress, message);
   const hasAdvanced = progress.updateMatchIndex(message.index);
+  // A response that acknowledges nothing new is a duplicate, unless it confirms a probe at the
+  // match index. That one must end the probing, or a follower that is up to date would stay in it.
   if (!hasAdvanced && !(progress.state === "probe" && progress.matchIndex === message.index))
     return;
   progress.recordAcknowledged(message.index, raft.log.termAt(message.index));

@@ -16,8 +16,9 @@ export function tick(raft: RaftState): void {
   tickEarlyElection(raft);
   if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
   if (raft.leaderId !== 0) raft.timedOutLeaderId = raft.leaderId;
-  // A skipped campaign leaves the timer expired, so the node retries on the next tick and is not
-  // in a lease.
+  // A skipped campaign leaves the timer expired, so the node retries on the next tick and is not in
+  // a lease. With elections disabled, `mayCampaign` allows only the retry of a forced campaign,
+  // which the last argument keeps forced.
   if (mayCampaign(raft)) campaign(raft, "timeout", !raft.isElectionEnabled);
   // Do not redirect callers to a leader that has timed out.
   if (raft.role === "follower" && raft.leaderId !== 0) {
@@ -28,6 +29,7 @@ export function tick(raft: RaftState): void {
 
 function tickLeader(raft: RaftState): void {
   raft.heartbeatElapsedTicks++;
+  // A leader whose disk or state machine hangs steps down, unless no other voter could lead.
   if (stalledPart(raft) !== null && !raft.isOnlyVoter)
     return raft.becomeFollower(raft.currentTerm, 0);
   if (raft.electionElapsedTicks >= raft.config.electionTicks) {

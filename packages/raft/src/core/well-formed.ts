@@ -46,6 +46,7 @@ export function isWellFormed(message: Message): boolean {
         isPosition(message.index) &&
         isPosition(message.hintIndex) &&
         Number.isSafeInteger(message.hintTerm) &&
+        // The term is -1 if the follower has no entry at the hint.
         message.hintTerm >= -1
       );
     case "RequestVote":

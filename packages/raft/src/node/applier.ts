@@ -170,6 +170,7 @@ export class Applier<Result> {
       if (!this.#stopped) this.#events.failed(error);
     });
     this.#running = running.then(() => {
+      // The applier stays busy if another task has been queued behind this one.
       if (this.#running === settled) this.#isBusy = false;
     });
     const settled = this.#running;
@@ -188,6 +189,7 @@ export class Applier<Result> {
       await this.#apply(entries, configurations);
       from += entries.length;
       this.#events.progressed();
+      // The state machine yielded before the end of the batch. The core outputs the rest again.
       if (this.#appliedIndex < from - 1) break;
     }
     return true;
@@ -225,6 +227,7 @@ export class Applier<Result> {
     configurations: Entry[],
     elapsedMs: number,
   ): void {
+    // Only commands have results, so equal lengths rule out membership entries without a scan.
     if (results.length < entries.length && entries.some(changesMembership)) {
       const changes = entries.filter(changesMembership);
       configurations.push(...changes);

@@ -59,6 +59,10 @@ export class ApplySlicer<Result> {
     return false;
   };
 
+  /**
+   * Detects a wait for I/O. A promise that settles in microtasks still blocks the event loop. If
+   * the loop does turn, timers have had their chance, so the slice's time starts again.
+   */
   #watchTurn(): void {
     if (this.#isWatchingTurn) return;
     this.#isWatchingTurn = true;

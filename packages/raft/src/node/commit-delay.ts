@@ -2,7 +2,10 @@ import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
 /** Longer than a nearby client takes to send its next command, and far below a tick. */
 const maxDelayMs = 5;
-/** A shorter series of commands gains too little, so its watchers are not delayed. */
+/**
+ * A shorter series of commands gains too little, so its watchers are not delayed. Watchers are
+ * callers on followers, which see a command only once the commit index arrives.
+ */
 const minSeriesLength = 4;
 /**
  * Applying more than this costs a follower more than a message. It should do so while the caller

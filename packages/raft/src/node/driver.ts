@@ -175,6 +175,7 @@ export class Driver<Result> {
    * @returns the reason for dropping the message; null if it was handled or queued for the core.
    */
   #take(message: Message): DropReason | null {
+    // The follower can serve this read only once it has the commit index, so stop delaying that.
     if (message.type === "ReadIndex") this.#commitDelay.suspend();
     switch (message.type) {
       case "SnapshotResumeOffset": {
@@ -309,6 +310,7 @@ export class Driver<Result> {
     if (this.#applier.isIdle) this.#callbacks.onApplierIdle();
     if (output.apply !== null) this.#apply(output.apply, output);
     const { write } = output;
+    // The write completed synchronously, so the work that waited for it continues in this turn.
     if (write?.awaited === true && this.#inbox.durableSequence === write.sequence)
       this.#needsStep ||= !this.#completeWrite(write.sequence);
   }
@@ -384,6 +386,7 @@ export class Driver<Result> {
     // would then bring back the old log, which is unusable without the old snapshots. Nothing is
     // therefore removed until the new snapshot has been restored.
     if (appliedIndex < compactedIndex) return;
+    // An index of 0 requests only the removal of old snapshots.
     if (index > 0) {
       const compacting = this.#dependencies.storage
         .compact(this.#group, compactedIndex)

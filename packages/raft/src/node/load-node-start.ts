@@ -52,6 +52,9 @@ export async function loadNodeStart<Result>(
       : await orAborted(dependencies.snapshots.list(group), signal);
   const snapshot = findNewestSnapshot(snapshots, stored);
   const isJoining = identity.configuration.voters.length === 0;
+  // Without a hard state, the storage is new or wiped, and this ID may have voted before. Both
+  // markers are indexes that no log reaches, so the node does not vote until they are replaced. See
+  // core/joining.ts and core/recovery.ts.
   const hardState = stored.hardState ?? {
     ...initialHardState,
     ...(isJoining && { nonVotingUntilIndex: unknownIndex }),

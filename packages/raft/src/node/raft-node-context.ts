@@ -157,6 +157,7 @@ export class RaftNodeContext<Result> {
       read: (ready) => calls.read(ready, this.core.readableIndex),
       onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
       onTurnEnd: () => {
+        // The timer spans several ticks, but this turn has brought work that needs an earlier one.
         if (this.#ticksLeft > 1 && this.#ticksLeft > this.#getSleepTicks())
           this.#scheduleTick(this.dependencies.clock.now() - this.#tickedAt);
         if (calls.catchUp.count > 0)
@@ -187,6 +188,7 @@ export class RaftNodeContext<Result> {
     if (this.#snapshots === null || this.dependencies.stateMachine.snapshot === undefined) return;
     // Take no snapshot if the entries are retained, because it could not compact them.
     if (index > this.#snapshots.retainedIndex) return;
+    // Ignore `trailingEntries`, which could keep the unreadable entry, but obey `retainLog()`.
     this.#snapshots.dropTrailingOnce(false);
     this.snapshotCalls.due();
     this.driver.wake();
@@ -231,13 +233,15 @@ export class RaftNodeContext<Result> {
       finished: (range, to, configurations) => {
         this.inbox.applied(to, configurations);
         this.calls.finished(to, configurations);
+        // A partly applied range means that the state machine has used up its time. The rest waits
+        // for the next turn of the event loop, so that timers and I/O can run.
         if (to < range.to) this.driver.wake();
         else this.driver.completed(range.hasNext || configurations.length > 0);
       },
       restored: (snapshot) => {
         this.inbox.restoredIndex = snapshot.index;
         this.calls.restored(snapshot.index);
-        // Remove the snapshots that it replaced.
+        // Remove the snapshots that it replaced. A `compactTo` of 0 does that and keeps the log.
         this.inbox.compactTo ??= 0;
         this.#emit({ type: "restored", snapshot });
         this.driver.wake();

@@ -82,6 +82,7 @@ export async function inspectGroup(
     );
   }
   const needed = ahead ?? own;
+  // Without a target, `copy` only reads the snapshot, which verifies it.
   if (needed !== null && snapshots !== undefined)
     await explainSnapshotError(copy(snapshots, group, needed.index));
   return {
@@ -141,6 +142,8 @@ export async function recoverGroup(
   // all stored snapshots, so none of them can match an entry of the next term.
   const term = found.currentTerm + 1;
   if (snapshot !== null && snapshots !== undefined) {
+    // The log was compacted beyond this snapshot, and storage cannot install one below its
+    // compacted index. The same data is therefore stored again under that index.
     const isBehind = snapshot.index < resumesAfter;
     const base = isBehind ? { ...snapshot, index: resumesAfter, term } : snapshot;
     if (isBehind) await copy(snapshots, group, snapshot.index, base);

@@ -54,6 +54,7 @@ export class ByteWriter {
   u64(...values: number[]): void {
     if (this.#position + 8 * values.length > this.#buffer.length) this.#grow(8 * values.length);
     for (let i = 0; i < values.length; i++, this.#position += 8) {
+      // `setUint32` drops the fraction and keeps the low 32 bits, so neither half needs a mask.
       this.#view.setUint32(this.#position, values[i] as number, true);
       this.#view.setUint32(this.#position + 4, (values[i] as number) / 2 ** 32, true);
     }

@@ -141,6 +141,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
 
 function writeAppendResponse(writer: ByteWriter, message: AppendEntriesResponse): void {
   writer.u8(message.rejected ? 1 : 0);
+  // The field is unsigned. An unknown term (-1) is sent as 0, which the leader treats the same.
   writer.u64(message.index, message.hintIndex, Math.max(0, message.hintTerm));
 }
 

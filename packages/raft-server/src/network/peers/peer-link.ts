@@ -326,6 +326,7 @@ export class PeerLink {
   #shouldAccept(connection: Connection, { incarnation, helloCount }: Handshake): boolean {
     if (this.#closed || connection === this.#connection) return false;
     const agreed = this.#establishedBy;
+    // A delayed hello, which the peer sent before the current connection was agreed on.
     if (agreed?.incarnation === incarnation && helloCount <= agreed.helloCount) return false;
     const own = this.#attempt?.handshake ?? null;
     if (own === null || this.#self.id > this.peerId) return true;
@@ -504,6 +505,7 @@ export class PeerLink {
       this.#monitor?.isSilent === true
     )
       this.#drop(closeCodes.noResponse, "the member's port refuses connections");
+    // This dial was to replace a silent connection, which stays in use.
     if (this.#connection !== null) {
       this.#attempt = null;
       return;

@@ -5,6 +5,8 @@ import { sampleBytes, sampleEntries, sampleHardState, sizedEntries } from "../sa
 import type { LogHarness } from "./harness.js";
 import { append, assertEntries, buildModel, modelContents } from "./model.js";
 
+// The first argument of a storage method is the Raft group. Cases with a single group use 0.
+
 async function empty(harness: LogHarness): Promise<void> {
   const subject = await harness.open();
   const { hardState, compactedIndex, lastIndex, terms } = await subject.storage.load(0);

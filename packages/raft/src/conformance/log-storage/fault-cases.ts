@@ -4,6 +4,8 @@ import { sampleEntries, sampleHardState } from "../samples.js";
 import type { LogHarness, LogUnderTest } from "./harness.js";
 import { append } from "./model.js";
 
+// The first argument of a storage method is the Raft group. Cases with a single group use 0.
+
 /** Returns the outcome of an append, which may throw, reject or complete synchronously. */
 async function tryAppend(
   subject: LogUnderTest,

@@ -202,6 +202,7 @@ export class LogHarness implements Disposable {
       await subject.perform(before);
       const { acknowledged } = subject.begin(operations);
       for (let step = 0; step < steps; step++) await subject.step();
+      // Writes take effect in order, so all of them up to the last acknowledged one must survive.
       const least = before.length + 1 + Math.max(-1, ...acknowledged);
       await subject.crash();
       const stored = await subject.expectPrefix([...before, ...operations], least);

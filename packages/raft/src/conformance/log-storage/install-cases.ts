@@ -4,6 +4,8 @@ import { sampleEntries, sampleHardState, sampleSnapshot, sizedEntries } from "..
 import type { LogHarness } from "./harness.js";
 import { append, assertEntries, buildModel, install, type StorageOperation } from "./model.js";
 
+// The first argument of a storage method is the Raft group. Cases with a single group use 0.
+
 async function reads(harness: LogHarness): Promise<void> {
   const subject = await harness.open();
   await subject.append(sampleEntries(1, 30, 2));
@@ -127,6 +129,8 @@ async function compactionAmongAppends(harness: LogHarness): Promise<void> {
   assert.equal((await subject.contents()).compactedIndex, 8);
   await subject.crash();
   const { compactedIndex, lastIndex, hardState } = await subject.contents();
+  // A crash may undo the compaction, which need not be durable. Unlike the interrupted call in
+  // `expectCompactedAtMost`, this one had resolved, so the case expects no partial result.
   assert.ok(compactedIndex === 0 || compactedIndex === 8);
   assert.deepEqual(
     { lastIndex, hardState },

@@ -9,6 +9,8 @@ import {
   sampleData,
 } from "./harness.js";
 
+// The first argument of a storage method is the Raft group. Cases with a single group use 0.
+
 async function oldestFirst(harness: SnapshotHarness): Promise<void> {
   const subject = await harness.open();
   for (const index of [50, 4, 1_000, 7]) await subject.store(index);
@@ -19,6 +21,7 @@ async function oldestFirst(harness: SnapshotHarness): Promise<void> {
 async function groups(harness: SnapshotHarness): Promise<void> {
   const subject = await harness.open();
   await subject.store(5, sampleData(5, 1), 1);
+  // Truncated to 32 bits, this group would be group 0.
   await subject.store(5, sampleData(5, 2), 2 ** 32);
   await subject.store(6, sampleData(6, 1), 1);
   await subject.storage.removeBelow(1, 6);

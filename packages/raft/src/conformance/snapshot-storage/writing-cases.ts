@@ -3,6 +3,8 @@ import type { CaseTable } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
 import { notAssertion, type SnapshotHarness, sampleData } from "./harness.js";
 
+// The first argument of a storage method is the Raft group. Cases with a single group use 0.
+
 async function empty(harness: SnapshotHarness): Promise<void> {
   const subject = await harness.open();
   assert.deepEqual(await subject.list(), []);
@@ -31,6 +33,7 @@ async function metadata(harness: SnapshotHarness): Promise<void> {
     await writer.write(Uint8Array.of(1));
     await writer.commit();
   }
+  // Check before and after a crash.
   for (let time = 0; time < 2; time++) {
     const listed = (await subject.storage.list(0)).map(({ index, term, configuration }) => ({
       index,

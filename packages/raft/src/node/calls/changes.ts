@@ -185,6 +185,8 @@ export class Changes {
   }
 
   expire(now: number): void {
+    // Probing means that the leader waits for the voters' heartbeat responses. The core checks the
+    // probe's deadline only when the change is submitted again.
     if (this.isProbing) this.unblock();
     this.#reject(
       ({ waiter }) => waiter.settled || waiter.deadline <= now,

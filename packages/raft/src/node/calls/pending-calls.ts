@@ -107,6 +107,8 @@ export class PendingCalls<Result> {
   get #isRemoved(): boolean {
     const core = this.#core;
     if (this.isRemovalReported && core.leaderId === 0) return true;
+    // A node that replays its log may pass through a removal that a later entry undoes, so its
+    // absence counts only once every change is applied.
     return this.#wasMember && !core.isKnownMember(this.#dependencies.id) && core.hasAppliedChanges;
   }
 

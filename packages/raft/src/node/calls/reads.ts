@@ -160,5 +160,6 @@ export class Reads {
  */
 export function createFirstReadId({ clock, random }: { clock: Clock; random: Random }): number {
   const processId = (random.fork("process-id").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
+  // Requests count up from here. The factor spaces processes apart, and keeps IDs safe integers.
   return processId * 2 ** 20;
 }

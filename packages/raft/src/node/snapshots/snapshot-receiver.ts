@@ -25,6 +25,10 @@ export class SnapshotReceiver {
   #receiving: {
     readonly term: Term;
     readonly cancellation: AbortController;
+    /**
+     * Resolves when the transfer has ended, even if it failed. It needs no timer of its own,
+     * because the transfer's watchdog ends one that hangs.
+     */
     readonly waitWithTimeout: Promise<unknown>;
   } | null = null;
   #kept: (PartialSnapshot & { readonly report: SnapshotResumeOffset; timer: Timer }) | null = null;
@@ -153,7 +157,8 @@ export class SnapshotReceiver {
     chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): Promise<void> {
-    // After a storage error the written data is unknown, so it cannot be resumed.
+    // Distinguishes a failure of the storage from one of the network. After a storage error the
+    // written data is unknown, so only a transfer that failed between writes can be resumed.
     let isStoring = false;
     try {
       for await (const chunk of chunks) {

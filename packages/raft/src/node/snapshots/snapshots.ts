@@ -114,6 +114,8 @@ export class Snapshots {
   /** Counts the entries that a resumed state machine applied before the restart. */
   resumedAt(appliedIndex: Index, bytes: number): void {
     this.#entriesSince = appliedIndex - this.#lastIndex;
+    // A state machine that does not know the size may report Infinity, to make a snapshot due. The
+    // limit keeps the running totals finite.
     this.#bytesSince = Math.min(bytes, this.#context.config.snapshotBytes);
     this.#retained.applied(this.#bytesSince);
   }
@@ -182,6 +184,7 @@ export class Snapshots {
    */
   take(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     if (this.#taking !== null) return this.#taking;
+    // Nothing was applied since the last snapshot, so it is reused unless it is unreadable.
     if (metadata.index === this.#lastIndex && metadata.index !== this.#unreadableIndex) {
       if (this.#isDroppingTrailing || this.#indexToKeep !== null) this.#compact(metadata);
       return Promise.resolve(metadata);
@@ -191,6 +194,7 @@ export class Snapshots {
     this.#slowMs = 0;
     this.#keptIndex = Infinity;
     this.#retained.snapshotAt(metadata.index);
+    // Making room relies on the last snapshot, so there must be one, and it must be readable.
     if (this.#lastIndex > this.#unreadableIndex) this.#makeRoom(metadata.index);
     const { clock } = this.#context.dependencies;
     const startedAt = clock.now();
@@ -238,6 +242,8 @@ export class Snapshots {
     try {
       const result = this.#context.dependencies.stateMachine.snapshot?.(watchdog.signal, isCopy);
       if (result === undefined) throw new Error("The state machine has no `snapshot` method.");
+      // A promise has not captured the state yet, and an iterable reads the live state. Only a
+      // `SnapshotView` is unaffected by later commands.
       if (isThenable(result) || isIterable(result)) resume = this.#events.pauseApplying();
       let stored: Promise<void> | undefined;
       const store = (source: SnapshotSource): void => {
@@ -372,6 +378,7 @@ export class Snapshots {
       this.#context.dependencies.group,
       below,
     );
+    // `stop()` waits for the removal only up to a timeout. The caller still gets its real result.
     await this.#context.track(this.#context.waitWithTimeout(removed));
     return removed;
   }
