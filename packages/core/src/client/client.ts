@@ -372,6 +372,9 @@ function toClientError(error: unknown, method: string, isClosed: boolean): unkno
   // A query has no effect, however often it ran.
   const outcome = isQuery(method) ? "failed" : error.outcome;
   if (status === "CANCELLED" && isClosed) return createClosedError(outcome);
+  // The channel marks two errors of its own, which a handler's status must not be mistaken for.
+  // `rejections` lists the dials that failed authentication. `attempts` means that the retries ran
+  // out of time, and `cause` is then the last failure.
   if (status === "UNAUTHENTICATED" && details?.rejections !== undefined)
     return new CoreError("OCTOPII_IDENTITY_REJECTED", message, { outcome, details });
   if (status === "UNAVAILABLE" && details?.attempts !== undefined && cause !== undefined)
@@ -389,6 +392,7 @@ function isApplicationError(error: unknown, method: string): boolean {
 /** Whether a call failed because the member or its connection is closing. */
 function isLeaving(error: unknown): boolean {
   if (!isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) return false;
+  // A member's own error carries a code. Without one, the error came from the RPC layer.
   const code = error.details?.code;
   return code === undefined || code === "OCTOPII_CLOSED";
 }

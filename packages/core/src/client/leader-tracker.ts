@@ -27,6 +27,7 @@ class Member {
   ledTerm = 0;
   /** The newest term that was known when the last answered ping was sent. */
   expectedTerm = 0;
+  /** The duration of the fastest ping, as an estimate of the network's delay. */
   roundTripMs: number = Number.POSITIVE_INFINITY;
   /** How long the last answered ping took. It is long if the member's process is busy. */
   lastPingMs = 0;
@@ -37,6 +38,7 @@ class Member {
    * attributed to the member.
    */
   silentMs = 0;
+  /** When the channel last reported a slow call to this member. */
   slowAt: number = never;
   requestBytes = 0;
   nextPollAt: number = never;
@@ -74,6 +76,10 @@ export class LeaderTracker {
     this.#configured = addresses;
   }
 
+  /**
+   * Follows the channel's addresses, which change with DNS. Empty with a single address, because
+   * there is then no other member to move to.
+   */
   get #members(): readonly Member[] {
     const { addresses } = this.#channel;
     if (addresses !== this.#addresses && addresses.length > 1)
@@ -202,6 +208,7 @@ export class LeaderTracker {
     }
   }
 
+  /** Whether the member was last seen leading, and a newer term has a leader. */
   #isReplaced({ ledTerm }: Member): boolean {
     return ledTerm !== 0 && ledTerm < this.#term;
   }

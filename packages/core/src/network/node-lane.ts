@@ -100,7 +100,9 @@ type Connect = <Found>(
 
 /** The connections to a member. */
 interface Route {
+  /** The main connection, which also carries Raft's heartbeats. It normally uses QUIC. */
   readonly shared: Connection;
+  /** A second connection over TCP, which is faster for large data. Null if there is none. */
   readonly bulk: ReturnType<ConnectedPeers["bulkTo"]>;
 }
 
@@ -172,8 +174,10 @@ async function send<Result>(
       return await bulk.use(transfer, isRepeatable);
     } catch (error) {
       if (!isRepeatable(error) || reroutes === maxReroutes) throw error;
-      // TCP is trusted only as long as the shared connection, which passed the handshake. If UDP
-      // is blocked, both close although TCP works. Resume once the member has reconnected.
+      // A certificate alone does not show that the peer has this cluster's ID and the expected data
+      // directory. Members check that in a handshake on the shared connection only, so the bulk
+      // connection closes with it. If UDP becomes blocked, the transfer therefore fails although
+      // TCP works. Resume it once there is a new shared connection.
       const next = await findRoute(connect, member, options).catch(() => null);
       options.signal?.throwIfAborted();
       if (next === null || next.shared === shared) throw error;

@@ -153,6 +153,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const { context, idempotent, reserved, ...limits } = options;
     const onLeaderChange = idempotent ? "abandon" : "drain";
     const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
+    // A closing leader still accepts idempotent calls while it transfers its leadership, and
+    // forwards them to its successor. A rejection would make their callers back off.
     const isAccepted = this.#isAccepting || (idempotent && this.#running?.forwarder.isResigning);
     return this.#createRetryContext({ ...limits, retry: false }).run(
       (attempt) => this.#expectRunning(!!isAccepted).forwarder.run(call, attempt),
@@ -180,6 +182,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   watch(request: Uint8Array, options: WatchOptions = {}): AsyncIterableIterator<Uint8Array> {
+    // With `true`, a closed node does not throw here. Its watch ends without a result.
     const { changes } = this.#expectRunning(true).group.stateMachine;
     const isStopped = (): boolean => this.#closing !== null || this.#isStopped;
     const query = this.query.bind(this);
@@ -452,6 +455,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const uploadDeadline = dependencies.clock.now() + 0.75 * config.closeTimeoutMs;
     this.#leaderPolls.close();
     this.#closed.abort(closed());
+    // Wake the watches, which end because the node is closing.
     this.#running?.group.stateMachine.changes.notify();
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();

@@ -49,9 +49,11 @@ export function exchangeReports(
 ): ReportExchange {
   rpc.router.onOneWay(memberReportMethod, (report, { peer }) => {
     const from = listMembers(raft.status().configuration).find((member) => member === peer.nodeId);
+    // `cluster` is null only if the transport has no cluster names, so there is nothing to compare.
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
     timekeeper.receive(from, report.time);
     busyLeader.postpone(report.settleMs);
+    // Only the leader uploads to the continuous backup. Other members merely repeat its reports.
     if (from === raft.leaderId) {
       backup.position = report.backup?.position ?? null;
       backup.refusal = report.backup?.refusal ?? null;

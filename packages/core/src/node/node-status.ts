@@ -46,6 +46,8 @@ function toMemberStatuses(
   { group, links, removal }: RunningNode,
 ): MemberStatus[] {
   const { voters, learners } = configuration;
+  // A node that was removed while unreachable still has itself in its configuration. Omit it if
+  // other members report the removal, unless a leader has contacted it since.
   const isRemoved = removal.isRemoved && leaderId === 0;
   const members = listMembers(configuration).filter((id) => id !== ownId || !isRemoved);
   return members.map((id): MemberStatus => {

@@ -70,6 +70,8 @@ export function describeDiscovery(config: NodeConfig): MemberLayer<never>["disco
     // `discovery.size` could therefore let two disjoint sets of replicas elect a leader, so a
     // directory that has been used keeps the role that it had.
     pinInitialMembers({ bootstrapIds, hasHistory }) {
+      // `bootstrapIds` are the members with which this directory created its cluster. A node that
+      // has none, but may have voted or stored entries (`hasHistory`), must join instead.
       if (bootstrapIds === undefined) return { members, join: join || hasHistory };
       return deriveMembers({ ...discovery, size: bootstrapIds.length });
     },

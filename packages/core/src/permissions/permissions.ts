@@ -139,9 +139,12 @@ export class Permissions {
   findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
     if (this.group === null)
       return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
+    // These peers stand for the node's own process, which has every right.
     if (attachedPeers.has(peer)) return null;
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
+    // `#getRole` reports a learner as a `member`. Distinguish the two only if the operation is
+    // closed to learners. `targetsSelf` means one of the `learnerOperations`, on the caller itself.
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
     // A recovering node has an incomplete membership. The sender may even be the leader, added by
     // an entry that this node has lost or not received yet. Callers do not retry a denial, so
@@ -209,6 +212,7 @@ export class Permissions {
     const isNode = typeof nodeId === "number";
     if (!isNode && !aClientRole.accepts(role)) return "none";
     if (this.group?.stateMachine.revoked.rejects(peer)) return "revoked";
+    // `cluster` is null only if the transport has no cluster names, so there is nothing to compare.
     if (cluster !== null && cluster !== this.#cluster) return "foreign";
     return isNode ? this.getNodeRole(nodeId) : role;
   }

@@ -102,6 +102,8 @@ export class CallRoute implements CallTarget {
       const left = await new Promise<CallOptions>((resolve) => {
         void this.#bulk.connect().then(this.#defer(options, maxWaitMs, resolve));
       });
+      // `select` returns the TCP connection if it is ready. Its argument counts bytes toward an
+      // automatic dial. This class dials by its own measure of load, so it always passes 0.
       const client = this.#dependencies.getClient(this.#bulk.select(0) ?? this.#shared);
       return client.stream(method, requests, left)[Symbol.asyncIterator]();
     };

@@ -153,6 +153,8 @@ function fromRpcError(error: RpcError): Error {
   const code = error.details?.code;
   if (code === rejectionCode) return new Rejection(error.message);
   const known = isCoreErrorCode(code) ? code : (rpcCodes[error.status] ?? "OCTOPII_UNAVAILABLE");
+  // A code such as `CLOSED` describes the remote node. The caller would take it for its own state,
+  // and would not try another member.
   const reported = errorTable[known][0] === "node" ? "OCTOPII_UNAVAILABLE" : known;
   return new CoreError(reported, error.message, {
     outcome: error.outcome,

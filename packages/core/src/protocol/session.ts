@@ -16,7 +16,10 @@ const firstAttemptMs = 1_000;
  */
 const bytesPerMs = 1_000;
 
-/** Whether a retry cannot produce another result, although the outcome is unknown. */
+/**
+ * Whether a retry cannot produce another result, although the outcome is unknown: the session or
+ * the result has been evicted, or the result is too large to send.
+ */
 const isFinal = ({ code, details }: CoreError): boolean =>
   code === "OCTOPII_CORE_SESSION_EXPIRED" || details.limit === "response";
 
@@ -156,6 +159,8 @@ class OpenSession implements Session {
         limits,
       );
     } catch (error) {
+      // The session is full. The cluster keeps every result from the oldest pending command on, so
+      // one with an unknown outcome that is never retried would block the session. Abandon it.
       if (isCoreError(error) && error.details.limit === "session")
         this.#commands.abandon(lowestPendingSequence);
       throw error;
@@ -183,6 +188,8 @@ function sendUntilDone(
     try {
       return await send({ ...options, timeoutMs, retry: false });
     } finally {
+      // A member reports a timeout somewhat before the caller's deadline, so an attempt that has
+      // used most of its time counts as expired.
       if (clock.now() - startedAt >= 0.75 * timeoutMs) attemptMs *= 2;
     }
   }, state);

@@ -58,6 +58,7 @@ export class BackupNonces {
     // forward, so no later check needs the nonces before that one.
     const seenAt = this.#nonces.findIndex((one) => one.nonce === headNonce);
     this.#nonces.splice(0, Math.max(0, seenAt));
+    // Drop the second oldest, because the backup's head may still name the oldest.
     if (this.#nonces.length > maxNonces) this.#nonces.splice(1, 1);
   }
 

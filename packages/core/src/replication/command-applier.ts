@@ -111,6 +111,7 @@ export class CommandApplier {
   /** Returns the result that commands get while none can be applied; otherwise null. */
   #findFailure({ replay }: ApplyWork): ApplyResult | null {
     const damage = this.#damage.description;
+    // A replay is what repairs the state, so its commands run despite the damage until it aborts.
     if (damage !== null && replay?.aborted !== false) return { damage };
     return this.halt === null ? null : { halted: this.halt };
   }
@@ -118,6 +119,7 @@ export class CommandApplier {
   #applyEach(work: ApplyWork, awaitsLeft = maxAsyncBatchCommands): void | Promise<void> {
     const { commands, results } = work;
     while (results.length < commands.length && awaitsLeft > 0 && !this.#isDigestDue) {
+      // The first call of `shouldYield` always returns false, so a single command needs none.
       if (commands.length > 1 && work.shouldYield?.() === true) {
         work.hasYielded = true;
         return;

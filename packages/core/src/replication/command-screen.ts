@@ -113,6 +113,8 @@ export class CommandScreen {
     const envelope = decodeEnvelope(data);
     const inSession = envelope.kind === "command";
     const key = inSession ? `${envelope.session}/${envelope.sequence}` : Symbol();
+    // Also refuse a retry while its first attempt is pending. The hook would run the command twice,
+    // but the replicas would apply it once.
     if (this.#exactTerm !== currentTerm || this.#pending.has(key)) {
       const message = "No leader has applied the earlier commands yet. Retry shortly.";
       throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });

@@ -32,6 +32,7 @@ export function createHistory(
     get appliedIndex() {
       return getStatus()?.appliedIndex ?? 0;
     },
+    // 0 is the ID of the node's only Raft group.
     snapshot: (index) => snapshots.read(0, index),
     read: (from, to) => log.read(0, from, to, maxReadBytes),
   };

@@ -197,6 +197,8 @@ export class ReplicatedStateMachine {
     request: Uint8Array,
     context?: { readonly signal: AbortSignal },
   ): Uint8Array | Promise<Uint8Array> {
+    // The lock keeps queries out of a batch. A transaction is therefore open here only if it failed
+    // to begin or end, which stops the node.
     if (this.#isClosed || this.#applier.isInTransaction)
       throw new CoreError("OCTOPII_UNAVAILABLE", "This node is stopping. Use another node.");
     if (this.#isRestoring)
@@ -221,6 +223,8 @@ export class ReplicatedStateMachine {
       estimateReplayMs: (applyMs) => {
         // The leader reuses the results of its screening, but a replay has to compute them.
         const totalMs = applyMs + this.screen.takeElapsedMs();
+        // Raft takes a snapshot once a replay would take too long. A persisted state is not
+        // replayed at a restart, and a halted or damaged one refuses snapshots, so neither counts.
         return this.#checkpointer === null && this.isWorking ? totalMs : 0;
       },
       onApplied: (index, term) => {
@@ -275,6 +279,7 @@ export class ReplicatedStateMachine {
    */
   repair(): Promise<void> {
     const getEnd = (): Index => Math.max(this.#applier.receivedIndex, this.#history.appliedIndex);
+    // A repair skips no entry, so any snapshot may be its start (`Infinity`).
     return this.damage.runIfIdle(() => this.#rebuild(Infinity, getEnd, () => this.damage.clear()));
   }
 
@@ -297,6 +302,8 @@ export class ReplicatedStateMachine {
     const { signal } = this.damage;
     const wasHalted = this.halt !== null;
     try {
+      // `start` is the index of the last rollback, and `applied` the end of the replay since then.
+      // Both are -1 at first, so the first pass rolls back.
       for (let start = -1, applied = -1; applied !== getEnd(); ) {
         const end = getEnd();
         if (applied >= 0 && (await this.#replay(applied + 1, end, signal))) {
@@ -389,7 +396,10 @@ export class ReplicatedStateMachine {
     this.expectWorking();
     const damaged = this.damage.signal;
     const head = this.#encodeOwnState();
+    // A copy for a backup does not replace the node's snapshot, so it must not postpone the next.
     if (!isCopy) this.#checkpointer?.beginSnapshot();
+    // Only a `concurrent` state machine includes its buffered writes in a snapshot. Any other must
+    // persist them before the capture.
     const flushed = machine.persistence?.concurrent ? undefined : this.#checkpointer?.flush();
     const captured = andThen(flushed, () => {
       signal?.throwIfAborted();
@@ -422,6 +432,8 @@ export class ReplicatedStateMachine {
     if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     await this.#restore(chunks, this.#addressBook);
     this.#isRestoring = false;
+    // Clearing the damage allows checkpoints again, but the checkpointer still has the index of the
+    // old state. Block it until Raft reports the snapshot's index.
     this.#checkpointer?.expectApplied();
     this.damage.clear();
     const wasHalted = this.halt !== null;

@@ -97,6 +97,7 @@ export class SessionTable {
   ): Outcome | CachedResult | SessionError {
     const session = this.#sessions.get(command.session);
     if (session === undefined) return "expired";
+    // Inserting the session again moves it to the end, as the most recently used.
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
     this.#dropAcknowledged(session, command.lowestPendingSequence);

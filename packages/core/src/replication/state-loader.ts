@@ -93,6 +93,7 @@ export class StateLoader {
 
   /** Returns the index of the newest snapshot within the log; 0 for none. */
   async #findSnapshot({ lastIndex }: Pick<StoredLog, "lastIndex">): Promise<Index> {
+    // 0 is the ID of the node's only Raft group.
     const listed = await this.#snapshots.list(0);
     return listed.findLast(({ index }) => index <= lastIndex)?.index ?? 0;
   }

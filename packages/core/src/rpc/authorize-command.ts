@@ -10,16 +10,25 @@ import { getForwardedCaller, isForwarded } from "./forwarder.js";
 /** The ordinary commands that have been logged. Each connection has its own identity object. */
 const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
 
-/** Implements `EmbeddedNode.authorizeCommand`. */
+/**
+ * Checks that a caller may run a command of the application, and writes an audit record.
+ * `CommandCall.access` says what each level requires and which calls are logged.
+ */
 export function authorizeCommand(
   { permissions, dependencies }: Settings<"logger"> & { readonly permissions: Permissions },
   { context: rpc, access, command, details }: CommandCall,
 ): void {
+  // An attached peer stands for this process, so its call is treated as a local one.
   const context = rpc && attachedPeers.has(rpc.peer) ? undefined : rpc;
   const peer = context?.peer;
+  // The router has already checked an ordinary write. Continue only to log an administrator's first
+  // use of the command on this connection.
   if (access === "read-write" && !(peer?.role === "admin" && isFirstCall(peer, command))) return;
   const named = context && isForwarded(context) ? getForwardedCaller(context) : undefined;
+  // A forwarded call that names no caller was made by the forwarding member's own process.
   if (access === "internal" && (!context || (isForwarded(context) && !named))) return;
+  // The name in a forwarded call is unproven. `getCaller` keeps a learner from gaining rights by
+  // naming an administrator.
   const caller = peer && access === "admin" ? permissions.getCaller(peer, named) : (named ?? peer);
   const operation = access === "admin" ? "edit" : "propose";
   const denial =

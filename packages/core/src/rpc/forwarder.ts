@@ -128,6 +128,7 @@ export class Forwarder {
     let mustQueue = !skipsQueue && (this.#isFull || this.#queue.size > 0);
     for (; mustQueue; mustQueue = this.#isFull) left = await this.#waitInQueue(left);
     const { leaderId, stoppedBy } = this.#running.group.raft;
+    // Without a leader, or on a stopped node, `runHere` produces the error for the caller.
     if (leaderId === this.#context.config.id || leaderId === 0 || stoppedBy !== null)
       return call.runHere(left);
     return this.#forward(leaderId, call, left);
@@ -217,6 +218,8 @@ export class Forwarder {
     const { details, message, outcome } = cause;
     if (details?.code === "OCTOPII_HALTED")
       return new CoreError("OCTOPII_HALTED", message, { outcome, cause });
+    // `internal` is the permission that only members have, and forwarding needs it. Its denial is
+    // therefore about this node, and not about the original caller.
     if (details?.operation !== "internal") return cause;
     const denial = `The leader does not accept node ${this.#context.config.id} as a member. Use a member, or add the node again.`;
     return new CoreError("OCTOPII_NOT_MEMBER", denial, { cause });

@@ -6,7 +6,11 @@ import type { NodeStatus } from "../types/status.js";
 /** Further polls return immediately. A client has at most one poll on each member. */
 const maxPolls = 4_096;
 
-/** Serves `leaderMethod`. */
+/**
+ * Serves `leaderMethod`, a long poll that returns once this node knows a leader of a newer term
+ * than the client does. A client thus learns of an election without waiting for its calls to time
+ * out.
+ */
 export class LeaderPolls {
   readonly #getStatus: () => NodeStatus;
   readonly #scheduler: Scheduler;
@@ -53,6 +57,8 @@ export class LeaderPolls {
 
   #getView(): LeaderView {
     const { id, term, members, halted, leaderId: known } = this.#getStatus();
+    // A client may move its calls to a member that reports a leader. A halted or closing node
+    // cannot serve them, so it reports none (0).
     const leaderId = halted === null && !this.#isClosed ? known : 0;
     const leaderAddress = members.find((member) => member.id === leaderId)?.address ?? null;
     return { id, term, leaderId, leaderAddress };

@@ -73,6 +73,7 @@ export function createMemberTarget(
     },
     stream: (method, requests, options = {}) =>
       openOnFirstRead((readFirst) =>
+        // Only an array of requests can be sent again. An attempt may consume any other iterable.
         run(options, Array.isArray(requests), (client, limits) => {
           const { timeoutMs, ...unlimited } = limits;
           const hasDeadline = options.timeoutMs !== undefined;

@@ -36,6 +36,8 @@ export async function proposeOnce(
   let isAppliedHere = false;
   const runHere = (left: AttemptLimits): Promise<Uint8Array> => {
     isAppliedHere = true;
+    // The leader adds the cluster ID to an entry that opens a session, so that two clusters
+    // restored from one backup do not issue the same session IDs.
     return group.propose(isOpen(data) ? encodeOpenInCluster(bootstrap.clusterId) : data, left);
   };
   const startedAt = clock.now();
@@ -46,6 +48,7 @@ export async function proposeOnce(
     context,
     onLeaderChange: "drain",
   } as const;
+  // A rejection is the result of a committed entry, so it is thrown only after the wait below.
   const result = await forwarder.run(call, limits).catch((error: unknown): Rejection => {
     const converted = toCallerError(error);
     if (isRejection(converted)) return converted;

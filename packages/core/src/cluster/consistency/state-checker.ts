@@ -50,6 +50,8 @@ export class StateChecker implements Feature {
     const { raft, stateMachine, alarms } = this.#group;
     const own = stateMachine.getHashes();
     if (own === null) return false;
+    // Only commands are hashed, so no member could confirm a later entry of another kind, such as a
+    // new leader's empty one. A confirmation of the last command covers those entries.
     const [, lastCommandIndex = 0] = own.results.at(-1) ?? [];
     const hasDigest =
       this.#context.dependencies.stateMachine.digest !== undefined && !alarms.get("digestFailed");

@@ -68,6 +68,7 @@ export class StateRepairer {
     const { integrity } = this.#context.dependencies.stateMachine;
     if (integrity === undefined) return;
     const { stateMachine } = this.#parts.group;
+    // A replica has no hashes while its state is damaged or being replaced.
     if (stateMachine.getHashes() !== null) {
       this.#isExhausted = false;
       const outvoting = this.#detector.listOutvoting();
@@ -108,13 +109,20 @@ export class StateRepairer {
     if (this.#isExhausted || !this.#hasAttemptsLeft()) return this.#stopRepairing();
     if (this.#sources.length > 0 && !(await this.#copySnapshot())) return;
     const { snapshotIndex } = history;
+    // A copied snapshot may be ahead of this node. Raft does not know about the copy, and would
+    // pass entries that the restored state already contains. Wait for a round in which Raft has
+    // reached its index. A damaged replica ignores those entries, but Raft counts them as applied.
     if (snapshotIndex > history.appliedIndex || this.#closing.signal.aborted) return;
     if (stateMachine.damage.description === null) return;
     this.#countAttempt();
     try {
       await stateMachine.repair();
     } catch (error) {
+      // A newer snapshot may have removed the files that the repair was reading, so the error
+      // proves no damage. The next round starts from that snapshot.
       if (history.snapshotIndex !== snapshotIndex) return;
+      // If this node's files are corrupt, the next attempt copies another member's snapshot. Any
+      // other error stops the node.
       this.#sources = listMembers(raft.status().configuration).filter((id) => id !== config.id);
       if (!isDamage(error) || this.#sources.length === 0) return raft.fail(error);
       dependencies.logger.error({ error }, "Cannot rebuild the state from this node's files");
@@ -135,11 +143,14 @@ export class StateRepairer {
     let writer: SnapshotWriter | undefined;
     let index = 0;
     try {
+      // The log may be compacted up to this node's own snapshot, so an older copy could leave a
+      // gap.
       const minIndex = group.history.snapshotIndex;
       for await (const message of memberCalls.streamNow(source, stateMethod, [minIndex], signal)) {
         if (message instanceof Uint8Array) await writer?.write(message);
         else {
           index = message.index;
+          // 0 is the ID of the node's only Raft group.
           writer = await snapshots.create(0, message);
         }
       }
@@ -154,6 +165,8 @@ export class StateRepairer {
       await writer?.abort();
     }
     logger.info({ source, index }, "Copied a member's snapshot");
+    // `history.snapshotIndex` is the higher of this index and Raft's own `snapshotIndex`, so the
+    // rebuild now starts from the copy.
     group.history.copiedIndex = index;
     this.#sources = [];
     return true;
@@ -174,6 +187,7 @@ export class StateRepairer {
           throw new CoreError("OCTOPII_UNAVAILABLE", message);
         }
         yield metadata;
+        // 0 is the ID of the node's only Raft group.
         for await (const chunk of snapshots.read(0, metadata.index))
           for (let at = 0; at < chunk.length; at += maxMessageBytes)
             yield chunk.subarray(at, at + maxMessageBytes);

@@ -143,6 +143,7 @@ export class BusyLeaderRelief implements Feature {
     if (!dependencies.mayHandOverTo(voter)) return false;
     // The responses wait for this node's slow turns.
     const options = { timeoutMs: config.electionTimeoutMs + windowMs };
+    // `handoverMethod` transfers nothing. It returns whether the voter is able and willing to lead.
     const answers = [idleMethod, handoverMethod].map(async (method) =>
       this.#parts.memberCalls.callNow(voter, method, undefined, options),
     );

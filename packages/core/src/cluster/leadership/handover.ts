@@ -138,6 +138,9 @@ export class Handover {
       .filter(({ id }) => this.isConnected(id))
       .sort((a, b) => b.matchIndex - a.matchIndex);
     if (candidates.length === 0) return null;
+    // The candidates are probed together, so that a silent one does not delay the choice. The wait
+    // ends when all have responded, when one with the longest log is eligible, or `maxPreferenceMs`
+    // after any other proved eligible.
     const able = new Set<NodeId>();
     const probes = candidates.map(async ({ id, matchIndex }) => {
       if (!(await this.#isEligible(id))) return;

@@ -37,6 +37,7 @@ export async function findCluster(
     try {
       const results = await probeReplicas(deps, discovery.name);
       const others = listStatuses(results).filter(({ id }) => id !== discovery.id);
+      // Whether a cluster or its data already exists, which rules out an empty new one.
       const isUsed = bootstrap.isRestored || others.some(hasData);
       cause = isUsed ? null : (findRestored(others) ?? findGap(results, discovery));
       creation.recordProbe(!isUsed && cause === null);

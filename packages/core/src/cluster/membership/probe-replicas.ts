@@ -63,6 +63,8 @@ export function fetchStatus(
   const dialed: PeerIdentity[] = [];
   const fetch = async (client: Client): Promise<NodeStatus | string> => {
     const status = await client.status(address, options);
+    // A peer can put any ID in its status, so compare it with the certificate. `cluster` is null
+    // only if the transport has no cluster names, so there is nothing to compare.
     const other = dialed.find(
       (peer) => peer.nodeId !== status.id || (peer.cluster ?? cluster) !== cluster,
     );

@@ -70,6 +70,8 @@ export class RemovalDetector implements Feature {
         timeoutMs: roundMs,
       });
       const { id, appliedIndex } = group.raft.status();
+      // A member that is behind this node may not have applied this node's addition, so its list
+      // proves no removal. Until this node has applied an entry, it cannot make that comparison.
       if (appliedIndex === 0 || status.appliedIndex < appliedIndex) return null;
       const isListed = status.members.some((one) => one.id === id);
       return { appliedIndex: status.appliedIndex, isListed };

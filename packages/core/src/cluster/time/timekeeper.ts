@@ -48,7 +48,7 @@ export class Timekeeper implements Feature {
     this.#clock = new ClusterClock(context.config.id, context.dependencies.clock);
   }
 
-  /** See `Node.clusterTime`. */
+  /** See `EmbeddedNode.clusterTime`. */
   now(): number | null {
     const time = this.#clock.now();
     if (this.#clock.takeInterruption()) {
@@ -68,6 +68,8 @@ export class Timekeeper implements Feature {
   isCurrent(): boolean {
     if (this.#context.dependencies.replicatedTime === null) return true;
     if (this.#group.raft.leaderId !== this.#leaderId) this.#readGroup();
+    // Called for its effect: after a pause or a clock step, it clears `#hasWaited` and requests new
+    // reports.
     this.now();
     return this.#hasWaited && this.#clock.isCurrent;
   }
@@ -115,7 +117,7 @@ export class Timekeeper implements Feature {
       alarms.raise({ type, message: describe() });
   }
 
-  /** Returns the members. */
+  /** Passes the current voters and leader to the clock, and returns all members. */
   #readGroup(): readonly NodeId[] {
     const { configuration, leaderId } = this.#group.raft.status();
     this.#leaderId = leaderId;

@@ -61,6 +61,7 @@ export function keyValueStore(): KeyValueStore {
     mayGrow(command) {
       const request = decodeKeyValueRequest(command);
       if (typeof request === "string" || request.operation !== "put") return false;
+      // With -1, a new key counts as growth even if its value is empty.
       return request.value.length > (values.get(request.key)?.length ?? -1);
     },
     get size() {

@@ -64,6 +64,7 @@ export interface StateMachineDefinition<Commands, Queries> {
 
 const aName = rule("1 to 64 letters, digits and ._-/@: characters", isStateMachineName);
 const aState = rule("an object, array, Map or Set", isObject);
+/** Async functions and generators have other constructors, such as `AsyncFunction`. */
 const aHandler = rule("a synchronous function", (value) => value?.constructor?.name === "Function");
 
 /**

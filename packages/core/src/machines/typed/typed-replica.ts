@@ -65,6 +65,7 @@ class PendingCommands {
    */
   push(command: Uint8Array, step?: Step, items = 0): Uint8Array {
     this.state = step?.state ?? this.state;
+    // Beyond the limit, the step is not kept, and `apply` runs the command again.
     if (this.#queue.length === 0 || this.#items + items <= maxPendingItems) {
       this.#queue.push({ command, step, items });
       this.#items += items;

@@ -74,6 +74,7 @@ function findIssuerProblems(certificate: X509Certificate, credentials: TlsCreden
   if (known.length === 0)
     return ["authorities contains no valid PEM certificate (add the cluster's CA certificate)"];
   const candidates = [...known, ...parseAuthorities(credentials.certificate)];
+  // The loop also visits the issuers that it adds, and so follows the chain through intermediates.
   const path = new Set([certificate]);
   for (const child of path)
     for (const issuer of candidates)

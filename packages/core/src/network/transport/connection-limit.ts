@@ -37,6 +37,7 @@ export class ConnectionLimit {
   admit(connection: Connection): boolean {
     const { cluster, maxClients } = this.#config;
     const { peer } = connection;
+    // `cluster` is null only if the transport has no cluster names, so there is nothing to compare.
     const isOwn = peer.cluster === null || peer.cluster === cluster;
     if (isOwn && peer.nodeId !== null && this.#admitNode(peer.nodeId, connection)) return true;
     const isAdmin = isOwn && peer.role === "admin";

@@ -139,6 +139,7 @@ export class DualDialer {
     for (const [index, one] of dials.entries())
       void one.then((attempt) => {
         if (attempt !== winner) return discard(attempt);
+        // The first dial is TCP. If QUIC has won instead, stop preferring TCP.
         if (index === 0 || !("connection" in attempt)) return;
         route.tcpUntil = Number.NEGATIVE_INFINITY;
         this.#watch(route, attempt.connection);
@@ -159,6 +160,8 @@ export class DualDialer {
       );
     const quicDial = dial("quic");
     const tcpDial = dial("tcp");
+    // The peer may open streams on TCP while this dial still waits for QUIC. Keep them for the
+    // caller, in case TCP wins.
     const early: Stream[] = [];
     void tcpDial.then((tcp) => {
       if ("connection" in tcp) tcp.connection.onStream = (stream) => void early.push(stream);
@@ -170,6 +173,8 @@ export class DualDialer {
       this.#watch(route, quic.connection);
       return quic.connection;
     }
+    // A starting node refuses QUIC until it has loaded its membership. A TCP connection made now
+    // would stay in use afterwards, so fail the dial and let the caller retry.
     if (quic !== null && hasReason(quic, quicRefusals.starting)) {
       aborts.tcp.abort();
       void tcpDial.then(discard);
@@ -257,6 +262,7 @@ export class DualDialer {
    * because a killed peer causes one too, on each connection that is open at the time.
    */
   #watch(route: Route, connection: Connection): void {
+    // Read it now, so that only a timeout from before this connection counts as the first of two.
     const { timedOutAt } = route;
     void connection.closed.then(({ by }) => {
       if (by !== "timeout") return;

@@ -120,6 +120,8 @@ async function createDefaultTransport(
   try {
     return await createTransport(
       {
+        // Without a thread, a process reads only 32 datagrams in an event loop turn. `auto` moves
+        // heavy traffic to TCP instead, which a node with `quic` cannot do.
         ...(config.transport === "quic" && { socketThread: true }),
         ...config.transportOptions,
         ...(config.transport === "auto" && { findRefusal: dependencies.findQuicRefusal }),

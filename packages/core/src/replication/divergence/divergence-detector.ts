@@ -142,6 +142,7 @@ function compareCheckpoints(
   before: Comparison | undefined,
 ): Comparison {
   const hashes = new Map(other[kind].map(([count, , hash]) => [count, hash]));
+  // Find the last common checkpoint with equal hashes, and the first different one after it.
   let equalIndex = -1;
   let toIndex: Index | null = null;
   for (const [count, index, hash] of own[kind]) {

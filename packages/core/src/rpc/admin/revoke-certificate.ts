@@ -66,6 +66,8 @@ export async function revokeOnLeader(
   let inUse = await fetchSerialNumbers(leader, { ...limits, timeoutMs });
   const isUsable = (id: NodeId): boolean => {
     const own = inUse.get(id);
+    // Undefined means that the voter did not respond. Null means that its serial number is unknown,
+    // which a separate check below handles.
     if (own === undefined || own === null) return own === null;
     return own !== serialNumber && !revoked.has(own) && !revoked.proposed.has(own);
   };

@@ -79,6 +79,7 @@ export async function restoreBackup(
 ): Promise<BackupInfo> {
   checkArgument("restoreBackup()", "path", path, aPath);
   checkStorageDependencies("restoreBackup()", provided);
+  // No connection is opened, so pass `hasTransport` as true, which makes the credentials optional.
   const config = resolveNodeOptions(options, true);
   if (config.join)
     throw configurationError([

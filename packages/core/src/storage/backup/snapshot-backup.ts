@@ -18,7 +18,10 @@ export interface SnapshotParts extends SpaceParts {
   readonly stateChecker: StateChecker;
 }
 
-/** The group of the snapshot storage that holds the temporary snapshots of backups. */
+/**
+ * The group of the snapshot storage that holds the temporary snapshots of backups. The node's own
+ * snapshots are in group 0.
+ */
 export const copyGroup = 1;
 
 /** Members exchange hashes once a second. */
@@ -67,6 +70,7 @@ export async function openOldestSnapshot(
   { group, snapshots }: SnapshotParts,
   time: number,
 ): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }> {
+  // 0 is the ID of the node's only Raft group.
   const stored = await snapshots.list(0);
   const { compactedIndex } = group.raft.status();
   const empty = { index: 0, term: 0, configuration: emptyConfiguration };

@@ -63,6 +63,8 @@ export class DiskMonitor {
     const { rpc, group, walrus } = parts;
     this.#reclaimer = new SpaceReclaimer(group.raft, walrus);
     rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
+      // Ignore clients and nodes of other clusters. `cluster` is null only if the transport has no
+      // cluster names, so there is nothing to compare.
       if (nodeId === null || (cluster ?? context.config.cluster) !== context.config.cluster) return;
       // Any node certificate can join as a learner, which must not be able to block writes.
       if (isLow === true && this.#isVoter(nodeId)) this.#lowVoters.set(nodeId, reportRounds);
@@ -71,7 +73,7 @@ export class DiskMonitor {
     void this.#runRound();
   }
 
-  /** See `Node.getNoSpaceReason`. */
+  /** See `EmbeddedNode.getNoSpaceReason`. */
   getNoSpaceReason(pendingBytes: number): string | null {
     const overQuota = this.#checkQuota(pendingBytes);
     if (overQuota !== null) return overQuota;
@@ -155,6 +157,7 @@ export class DiskMonitor {
     const { group, memberCalls } = this.#parts;
     const minFreeBytes = getMinFreeBytes(config, usage.totalBytes ?? 0);
     const wasLow = this.#isLow;
+    // A `minFreeBytes` of 0 turns the alarm off, also for inodes.
     const minInodes = config.minFreeBytes === 0 ? 0 : Math.min(minFreeInodes, totalInodes / 10);
     const lacksBytes = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
     this.#isLow = lacksBytes || (usage.freeInodes !== null && usage.freeInodes < minInodes);

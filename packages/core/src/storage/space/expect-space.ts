@@ -28,6 +28,7 @@ async function estimateSnapshotBytes(
   { group, snapshots }: SpaceParts,
 ): Promise<number> {
   const { snapshotIndex } = group.raft.status();
+  // 0 is the ID of the node's only Raft group.
   const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
   return Math.max(lastBytes, dependencies.stateMachine.getDataBytes?.() ?? 0);
 }

@@ -60,6 +60,7 @@ export async function purgeLog(
   };
   const snapshotsPath = `${config.directory}/snapshots`;
   const hasOnlySnapshotsFrom = async (index: number): Promise<boolean> => {
+    // 0 is the ID of the node's only Raft group.
     const current = (await snapshots.list(0)).filter((snapshot) => snapshot.index >= index);
     // A superseded snapshot is not listed, but its file stays until its last reader has finished.
     const names = await dependencies.fileSystem.readDirectory(snapshotsPath);
@@ -67,14 +68,19 @@ export async function purgeLog(
   };
   const committed = await raft.readIndex(limits);
   const index = keepsPrevious ? raft.status().snapshotIndex : committed;
+  // Removing entries before their upload would leave a gap in the backup. A `refusal` means that
+  // this cluster may not write to the destination, so there is no upload to wait for.
   if (config.backup !== null) {
     await waitUntil(
       () => backup.refusal !== null || (backup.position?.index ?? 0) >= index,
       `the continuous backup lacks entry ${index}. Check the destination, and retry`,
     );
+    // Release the entries up to `index`, which Raft may still be retaining for the backup.
     raft.retainLog(index);
   }
   await expectSpaceForSnapshot(context, running, "purge");
+  // `previous` compacts the log up to the snapshot before the new one. `unretained` compacts up to
+  // the new one, without the usual trailing entries. Both obey `retainLog`.
   const compaction = keepsPrevious ? "previous" : "unretained";
   // If a snapshot is already running, `snapshot()` returns that one, which may be older than
   // `committed` and still hold deleted values. Repeat until a snapshot is new enough.
@@ -85,6 +91,8 @@ export async function purgeLog(
   );
   // `walrus` is null with a custom write-ahead log, which decides itself when to rewrite its files.
   if (walrus === null) return index;
+  // Compacted entries stay in their segment files. `reclaim(true)` rewrites the log however little
+  // that frees, but only logs a failure. It has succeeded if all the current segments are gone.
   const { lastSegment } = walrus.status();
   await walrus.sync();
   await walrus.reclaim(true);

@@ -34,16 +34,23 @@ export class SpaceReclaimer {
   async run(usage: DiskUsage, minFreeBytes: number): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
+    // Both steps write a copy before they remove anything, and a full disk would stop the node.
+    // Each therefore runs only if its copy fits.
     const spareBytes = (usage.freeBytes ?? 0) - reservedBytes;
     if (this.#walrus !== null && this.#walrus.status().liveBytes < spareBytes)
       await this.#walrus.reclaim().catch(() => undefined);
     if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
       this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
+      // `true` also drops the trailing entries that Raft normally keeps for slow followers.
       await this.#raft.snapshot({ timeoutMs: snapshotTimeoutMs }, true).catch(() => undefined);
     }
     this.#isBusy = false;
   }
 
+  /**
+   * After the first snapshot, another frees space only if the data has shrunk, or the log has grown
+   * again. The thresholds keep a disk that stays low from causing a snapshot every second.
+   */
   #isSnapshotDue(usage: DiskUsage, minFreeBytes: number): boolean {
     const dataBytes = usage.dataBytes ?? 0;
     if (this.#raft.status().appliedIndex === 0) return false;
