@@ -60,6 +60,7 @@ jobs:
           - tutorial
           - without-quic
           - frameworks
+          - demo
           - windows
           - etcd-api
           - mutation-1
