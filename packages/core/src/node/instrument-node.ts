@@ -149,7 +149,7 @@ function* sampleCertificates(credentials: TlsCredentials): Generator<MetricSampl
   );
   const byExpiry = (certificates: readonly { raw: Uint8Array }[]) =>
     certificates.map(({ raw }) => readCertificate(raw)).sort((a, b) => a.notAfterMs - b.notAfterMs);
-  // A chain fails when its first certificate expires, whereas any one valid issuer is enough.
+  // A chain fails when any of its certificates expires, whereas one valid issuer is enough.
   const kinds = { node: byExpiry(chain)[0], authority: byExpiry(issuers).at(-1) };
   for (const [kind, info] of Object.entries(kinds)) {
     if (info === undefined) continue;

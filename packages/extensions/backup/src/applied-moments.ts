@@ -36,7 +36,8 @@ export class AppliedMoments {
     if (!node.isApplying || appliedIndex <= this.lastIndex) return;
     const now = this.#clock.now();
     const revision = node.dependencies.stateMachine.revisions?.getCurrent() ?? null;
-    // At the limit, replace the newest moment. Its entries then get a later time, which is safe.
+    // At the limit, replace the newest moment. Its entries then get a later time, so a restore to a
+    // time in between leaves them out.
     if (this.#undated.length === maxMoments) this.#undated.pop();
     if (appliedIndex > (this.#undated.at(-1)?.index ?? 0))
       this.#undated.push({ index: appliedIndex, revision, recordedAt: now });

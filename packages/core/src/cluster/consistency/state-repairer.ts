@@ -109,9 +109,9 @@ export class StateRepairer {
     if (this.#isExhausted || !this.#hasAttemptsLeft()) return this.#stopRepairing();
     if (this.#sources.length > 0 && !(await this.#copySnapshot())) return;
     const { snapshotIndex } = history;
-    // A copied snapshot may be ahead of this node. Raft does not know about the copy, and would
-    // pass entries that the restored state already contains. Wait for a round in which Raft has
-    // reached its index. A damaged replica ignores those entries, but Raft counts them as applied.
+    // A copied snapshot may be ahead of this node. A rebuild from it would then end without
+    // clearing the damage, and waste an attempt. Wait for a round in which Raft has reached its
+    // index. A damaged replica ignores entries, but Raft counts them as applied.
     if (snapshotIndex > history.appliedIndex || this.#closing.signal.aborted) return;
     if (stateMachine.damage.description === null) return;
     this.#countAttempt();
@@ -122,7 +122,7 @@ export class StateRepairer {
       // proves no damage. The next round starts from that snapshot.
       if (history.snapshotIndex !== snapshotIndex) return;
       // If this node's files are corrupt, the next attempt copies another member's snapshot. Any
-      // other error stops the node.
+      // other error stops the node, as does corruption if there is no other member.
       this.#sources = listMembers(raft.status().configuration).filter((id) => id !== config.id);
       if (!isDamage(error) || this.#sources.length === 0) return raft.fail(error);
       dependencies.logger.error({ error }, "Cannot rebuild the state from this node's files");

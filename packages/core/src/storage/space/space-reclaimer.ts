@@ -41,7 +41,7 @@ export class SpaceReclaimer {
       await this.#walrus.reclaim().catch(() => undefined);
     if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
       this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
-      // `true` also drops the trailing entries that Raft normally keeps for slow followers.
+      // `true` also drops the entries that Raft keeps for slow followers or the continuous backup.
       await this.#raft.snapshot({ timeoutMs: snapshotTimeoutMs }, true).catch(() => undefined);
     }
     this.#isBusy = false;

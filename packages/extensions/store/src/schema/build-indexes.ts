@@ -35,7 +35,7 @@ export function hasIndexWork(access: RowAccess): boolean {
   if (catalog.dropped.length > 0) return true;
   return listUnready(catalog).some(([table, index]) => {
     if (index.state === "building") return true;
-    // A failed index can continue once the first row that blocked it has been changed or deleted.
+    // A failed index can continue once the first row that blocked it is gone or can be indexed.
     const [first] = listProblems(access, table, index.id, 1);
     return first === undefined || findProblem(access, table, index, first) === null;
   });

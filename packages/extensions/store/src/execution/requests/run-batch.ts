@@ -225,7 +225,7 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   if (lease !== undefined) run(tx, checkLeaseCommand, lease);
   const execute = () => pack(run(tx, name, unpack(input)), "The result");
   // `attempt` undoes the writes of a function that throws. `attemptIfSpace` also undoes them, and
-  // throws `NO_SPACE`, if they grow the data while the quota is reached or a disk is almost full.
+  // throws `NO_SPACE`, if space is short and they grow the data beyond a small allowance.
   if (key === undefined) return tx.attemptIfSpace(execute);
   // A rejection is the command's answer, so it is stored under the idempotency key like a result.
   // Any other error stores nothing, and a retry with the key runs the command again.
