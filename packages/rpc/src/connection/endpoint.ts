@@ -11,7 +11,7 @@ export interface Endpoint {
   readonly logger: Logger;
   readonly counters: RpcCounters;
   readonly deadlines: DeadlineQueue;
-  /** The methods whose small requests are exempt from `maxHandlers` and `maxMemoryBytes`. */
+  /** Small requests to these methods bypass `maxHandlers`, and responses `maxMemoryBytes`. */
   readonly priorityMethods: readonly string[];
   readonly protocol: string;
 }

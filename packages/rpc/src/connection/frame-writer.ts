@@ -344,9 +344,7 @@ class FragmentQueue {
     const payload = frame.payload.subarray(this.#offset, this.#offset + fragmentBytes);
     const frameBytes = prefixBytes + payload.length;
     const head = new Uint8Array(fragmentHeaderBytes + prefixBytes);
-    // The peer buffers a frame until its whole length has arrived. As the body of FRAGMENT, these
-    // bytes would be buffered twice: there, and in the frame that they belong to. FRAGMENT
-    // therefore has no body, and its otherwise unused call ID field counts the bytes after it.
+    // FRAGMENT has no body. Its otherwise unused call ID field counts the bytes after it.
     const header = new PlainFrame({ frameType: frameTypes.fragment, callId: frameBytes });
     encodePrefix(header, head, 0, now);
     if (prefixBytes > 0) encodePrefix(frame, head, fragmentHeaderBytes, now);

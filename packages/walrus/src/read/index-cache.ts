@@ -53,7 +53,7 @@ export class IndexCache {
 
   /**
    * Returns a table's entry locations, as a promise only on a cache miss. A miss reads the
-   * segment's file, which the reclaimer deletes once it has no live entries. A caller that awaits
+   * segment's file, which the reclaimer may delete once no entry is live. A caller that awaits
    * anything between finding the table and this call must prevent that with `SegmentFiles.hold`.
    */
   locations(table: EntryTable): Uint32Array | Promise<Uint32Array> {

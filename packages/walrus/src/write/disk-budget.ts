@@ -67,8 +67,8 @@ export class DiskBudget {
 
   /**
    * Whether a log with `whenFull: "evict"` is more than a segment over its limit. `Reclaimer`
-   * normally prefers to free an old segment by copying its live entries to the end of the log. That
-   * adds bytes before it frees any, so this far over the limit it evicts them instead.
+   * may free an old segment by copying its live entries to the end of the log. That adds bytes
+   * before it frees any, so this far over the limit it evicts them instead.
    */
   get isFarOverLimit(): boolean {
     const { config, state } = this.#context;

@@ -156,8 +156,7 @@ export class LogWriter {
     if (frame.unhashedBytes < minHashAheadBytes) return;
     const { hasher, segmentBytes } = this.#context;
     const position = this.#active.end + this.#writingBytes;
-    // Such a frame goes into the next segment, where its seed and offset, and so its checksums,
-    // differ.
+    // A frame that does not fit goes into the next segment, where its checksums differ.
     if (position + frame.byteLength > segmentBytes) return;
     try {
       frame.hashAhead(this.#active.seed, position, hasher);

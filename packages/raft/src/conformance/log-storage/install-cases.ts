@@ -129,8 +129,7 @@ async function compactionAmongAppends(harness: LogHarness): Promise<void> {
   assert.equal((await subject.contents()).compactedIndex, 8);
   await subject.crash();
   const { compactedIndex, lastIndex, hardState } = await subject.contents();
-  // A crash may undo the compaction, which need not be durable. Unlike the interrupted call in
-  // `expectCompactedAtMost`, this one had resolved, so the case expects no partial result.
+  // A crash may undo the compaction, which need not be durable.
   assert.ok(compactedIndex === 0 || compactedIndex === 8);
   assert.deepEqual(
     { lastIndex, hardState },

@@ -12,7 +12,7 @@ import type { SnapshotContext } from "./snapshot-context.js";
 /** Callbacks of the {@link SnapshotSender}. */
 export interface SnapshotSendEvents {
   reported(report: SnapshotReport): void;
-  /** A resumed transfer starts further into the snapshot than the previous one did. */
+  /** A transfer resumes further into the snapshot than any since the last `progressLost`. */
   advanced(peer: NodeId): void;
   /** The follower's partial snapshot was lost, or is useless because a newer one is sent. */
   progressLost(peer: NodeId): void;
