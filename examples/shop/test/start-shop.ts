@@ -9,7 +9,10 @@ import { expect, onTestFinished } from "vitest";
 export const example = fileURLToPath(new URL("..", import.meta.url));
 export const cli = join(example, "node_modules/@octopii/cli/dist/main.js");
 export const cache = join(example, "../../.cache");
-export const executablePath = [...(process.env.PATH ?? "").split(delimiter), join(cache, "tools/bin")]
+export const executablePath = [
+  ...(process.env.PATH ?? "").split(delimiter),
+  join(cache, "tools/bin"),
+]
   .flatMap((folder) =>
     ["chromium", "chromium-browser", "google-chrome"].map((name) => join(folder, name)),
   )
