@@ -14,7 +14,6 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
@@ -91,7 +90,9 @@ function prepare(root: string): void {
 it("sets up three hosts, and installs a change before it stops a node", async ({ skip }) => {
   skip(process.platform !== "linux" || !rsync || !curl, "It needs Linux, rsync and curl.");
   checkBuild();
-  const root = mkdtempSync(join(tmpdir(), "octopii-tutorial-"));
+  // This path is inserted before the unquoted /opt and /etc of the commands. It must have no
+  // spaces, which TMPDIR may have.
+  const root = mkdtempSync("/tmp/octopii-tutorial-");
   prepare(root);
   const ports = await reservePorts(6);
   const env = {
