@@ -71,7 +71,11 @@ export interface TlsSocket {
   onDrain: (() => void) | null;
   /** Called with received bytes, never with an empty array. The callee owns them. */
   onData: ((bytes: Uint8Array) => void) | null;
-  /** Returns whether the next `length` received bytes all go to one stream, which may free them. */
+  /**
+   * Returns whether the next `length` received bytes all go to one of the connection's streams. The
+   * session sets it, and the socket calls it before `onData`. Only then may the stream's reader
+   * free or transfer the buffer, which would otherwise destroy the data of other streams.
+   */
   isForOneStream?: (length: number) => boolean;
   /** Sends the queued data and ends the local side. Data from the peer still goes to `onData`. */
   end(): void;

@@ -83,7 +83,8 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
   /**
    * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
    * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in
-   *   either direction and no member may just be slow.
+   *   either direction. It is not reported while a member that has not responded may still accept
+   *   this client, so that one misconfigured member does not decide the result.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   /**
@@ -143,6 +144,7 @@ export function createClient(options: ClientOptions, provided: ClientDependencie
   checkArgument("createClient()", "dependencies.transport", provided?.transport, aTransport);
   const problems: string[] = [];
   if (options.addresses.length === 0) problems.push("addresses must name at least one member");
+  // The lowest valid port is 1, because port 0 cannot be dialed.
   for (const address of options.addresses)
     if (!isAddress(address, 1)) problems.push(`${address} is not host:port`);
   if (problems.length > 0) throw configurationError(problems);
@@ -308,6 +310,8 @@ class ClusterClient extends AdminBase implements Client {
     return {
       classify: (attempt) => {
         const failure = classifyAttempt(attempt);
+        // The tracker now polls the members, except the one passed to it. A closing member has
+        // stopped listening, so a dial to it would only wait for a retransmission.
         if (failure.kind === "unavailable" && !attempt.isPinned)
           this.#tracker.onFailure(isLeaving(attempt.error) ? attempt.address : null);
         return failure;
@@ -342,7 +346,11 @@ const isQuery = (method: string): boolean =>
 const createClosedError = (outcome: CoreError["outcome"] = "failed"): CoreError =>
   new CoreError("OCTOPII_CLOSED", "The client is closed.", { outcome });
 
-/** Decides whether a failed attempt moves to another member and is retried. */
+/**
+ * Decides what follows a failed attempt. `request` fails the call. `server` fails it too, and moves
+ * later calls to the next member. `unavailable` retries it there, if that is safe. So does
+ * `refused`, but only until every member has refused.
+ */
 function classifyAttempt(attempt: FailedAttempt): Failure {
   const { error, method } = attempt;
   const refusal = findRefusal(attempt);

@@ -232,7 +232,11 @@ export class ReplicatedStateMachine {
         this.changes.notify();
       },
       membershipApplied: (entries) => {
+        // A leader may continue a backup only if its log has the backup's nonce and last entry, so
+        // `BackupNonces` tracks how far the applied log reaches after a nonce.
         this.nonces.extend(entries);
+        // A restart from a checkpoint needs the membership and skip entries. With their indexes, it
+        // does not have to read any other applied entry.
         for (const { index } of entries) this.#checkpointer?.addControlIndex(index);
         if (this.#addressBook.applyChanges(entries)) this.#events.addressesChanged();
       },
@@ -396,7 +400,8 @@ export class ReplicatedStateMachine {
     this.expectWorking();
     const damaged = this.damage.signal;
     const head = this.#encodeOwnState();
-    // A copy for a backup does not replace the node's snapshot, so it must not postpone the next.
+    // This resets the stored count of bytes since the last snapshot, which decides after a restart
+    // when the next is due. A copy for a backup replaces no snapshot, so it must keep the count.
     if (!isCopy) this.#checkpointer?.beginSnapshot();
     // Only a `concurrent` state machine includes its buffered writes in a snapshot. Any other must
     // persist them before the capture.

@@ -23,6 +23,10 @@ interface Route {
 
 type Layer = Pick<ResolvedDependencies, "services" | "serviceOperations">;
 
+/**
+ * The operation that a caller must be permitted, for each access level of a service. `edit` is an
+ * administrator's right to change the application's state directly.
+ */
 const operations = {
   members: "internal",
   admin: "edit",

@@ -104,7 +104,8 @@ export interface StateDivergedAlarm {
  * This node cannot do all of a leader's work, and hands the leadership to a voter that can.
  * - `halted`: `apply` threw; see `status().halted`. Remedy: Restart with a fixed `apply`, or run
  *   `octopii skip INDEX` if no replica has applied the entry.
- * - `snapshotSlow`: Commands have waited a second for `snapshot()`. Remedy: Make it return a view.
+ * - `snapshotSlow`: Commands have waited a second for `snapshot()`. Remedy: Make it capture the
+ *   state and return a view of that capture, so that commands continue while it is written.
  * - `snapshotFailed`: A snapshot failed. The node retries every 30 seconds. Remedy: Free disk
  *   space, or fix `snapshot()`.
  * - `logUnreadable`: The leader could not read entries for a follower. It retries every 30 seconds.
@@ -164,6 +165,9 @@ export interface OverloadAlarm {
 }
 
 /**
+ * `clusterTime` follows the clocks of a majority of the voters. The store's time, by which timers
+ * fire, is replicated state, so it can stay ahead after fast clocks have been corrected.
+ *
  * Both alarms clear within about a second after the difference has fallen to 2.5 seconds.
  * - `clockSkew`: The node's clock differs from `clusterTime` by over 5 seconds. Remedy: Repair its
  *   time synchronization.

@@ -73,6 +73,10 @@ export interface Owning {
 export interface StepFacts {
   readonly now: number;
   readonly maxLagMs: number;
+  /**
+   * Whether an operator has asked this cluster to take over the destination. That depends on who
+   * owns it now, so the head is read again in every state.
+   */
   readonly isClaiming: boolean;
   readonly isClosing: boolean;
   /** Whether a snapshot has all of its parts, and waits for the head to name it. */
@@ -94,6 +98,7 @@ export function chooseStep(
   const isDue =
     pendingSince !== undefined && (isClosing || now - pendingSince >= facts.maxLagMs / 2);
   if (isDue && !hasGap(state.head, facts.compactedIndex)) return "addLog";
+  // Rewriting an idle head advances its `completeAt`, which shows that the backup is up to date.
   return now - state.writtenAt < renewalIntervalMs ? "wait" : "renew";
 }
 

@@ -65,9 +65,10 @@ export class SenderGuard {
   filter(from: NodeId, messages: readonly Message[]): readonly Message[] {
     if (this.accepts(from)) return messages;
     const { raft, isRemoved, onOtherLeader } = this.#dependencies;
-    // The only voter has made every membership change itself, so no other leader can exist. If an
-    // unknown one sends heartbeats, this directory may be a copy from before the cluster grew. Any
-    // node certificate can send them, so they are reported, and do not stop this node.
+    // `isCurrent` holds only on a leader that is the only voter. Such a node has made every
+    // membership change itself, so no other leader can exist. If an unknown one sends heartbeats,
+    // this directory may be a copy from before the cluster grew. Any node certificate can send
+    // them, so they are reported, and do not stop this node.
     const isLeading = messages.some(({ type }) => type === "Heartbeat");
     if (isLeading && raft.isCurrent && !isRemoved(from)) onOtherLeader(from);
     // A node that missed its own removal learns of it from the response to its PreVote, which

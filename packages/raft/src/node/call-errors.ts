@@ -192,6 +192,10 @@ export function leadershipLost(): RaftError {
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "failed" });
 }
 
+/**
+ * The change is committed, but its call also waits until a quorum of voters has persisted that
+ * fact. Until then, they may still use the old configuration, and need a removed node's vote.
+ */
 export function unconfirmedChange(): RaftError {
   const message =
     "The membership change was applied on this node, but leadership was lost before a quorum confirmed it. Retry the change (it is idempotent) before shutting down any removed node.";

@@ -241,10 +241,12 @@ class Recorder {
         return to.appendsRejected.add(1);
       case "recovered":
       case "logDiverged":
-        // The loss itself is counted, and `status()` reports a recovery in progress.
+        // Neither has a counter. `recovered` ends the recovery that `entriesLost` began, which is
+        // counted below. After `logDiverged`, the node ignores all messages for good.
         return;
       case "entriesLost":
-        // A rolled-back log can be longer than the acknowledged one.
+        // A disk that was rolled back can hold an older term's entries in place of the acknowledged
+        // ones, and more of them. The difference is then not positive, yet an entry was lost.
         return to.entriesLost.add(Math.max(1, event.acknowledgedIndex - event.lastIndex));
       case "progress":
         return to.progress[event.cause].add(1);

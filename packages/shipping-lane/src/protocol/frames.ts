@@ -79,6 +79,7 @@ export interface OfferToEncode extends Omit<Offer, "name" | "metadata"> {
 
 /** The body of an `abort` frame: why the receiver aborted the transfer. */
 export interface Abort {
+  /** The error code as a number, from `toFailureNumber`. */
   readonly number: number;
   readonly outcome: Outcome;
   readonly reason: string;
@@ -268,7 +269,11 @@ export function decodeChunk(
   return { offset: view.getBigUint64(2, true), data };
 }
 
-/** Encodes `accept`, `ack`, `copy` or `receipt`: one u64. */
+/**
+ * Encodes a frame of one u64. The receiver reports the bytes that it has kept from an earlier
+ * attempt (`accept`), verified and written (`ack`), or read from the stream (`receipt`). The
+ * sender's `copy` replaces a chunk that the receiver has kept, and holds its offset.
+ */
 export function encodeCount(
   kind: "accept" | "ack" | "copy" | "receipt",
   count: number,

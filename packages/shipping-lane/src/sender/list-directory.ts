@@ -18,7 +18,11 @@ const maxPathsPerJob = 1_024;
 export interface SourceEntry extends Entry {
   /** Identifies the listed file, in case it or a parent is replaced by a link before it is sent. */
   readonly version: string;
-  /** The number of earlier siblings whose names may collide with this one. */
+  /**
+   * The round in which a file is sent: the number of earlier siblings whose names may collide with
+   * it. The receiver detects that `a` and `A` are one file only if the first already exists, so
+   * they must not be sent together.
+   */
   readonly round: number;
 }
 

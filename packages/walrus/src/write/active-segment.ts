@@ -9,6 +9,7 @@ export interface ActiveSegmentDependencies {
   readonly fileSystem: FileSystem;
   readonly number: number;
   readonly path: string;
+  /** Seeds the checksums. It differs by log and segment, so a misdirected write is invalid. */
   readonly seed: bigint;
   readonly end: number;
   readonly previous: bigint;
@@ -76,7 +77,7 @@ export class ActiveSegment {
     return this.#previous;
   }
 
-  /** Whether it has any frame besides its checkpoint. */
+  /** Whether it has a frame after its first, the checkpoint that lists all topics and cursors. */
   get used(): boolean {
     return this.#used;
   }

@@ -135,6 +135,8 @@ export function createTypedReplica(
     },
     [chainKey]: {
       isOrphan: (command) => (readPosition(command) ?? applied) !== applied,
+      // An operator has skipped this entry. It still counts: the commands after it may have been
+      // acknowledged, and would otherwise be refused as orphans.
       skip(command) {
         if (readPosition(command) !== null) applied++;
       },
@@ -153,6 +155,8 @@ export function createTypedReplica(
       const saved = encodeState(state);
       // The test tools apply commands that no leader has validated.
       validateState(state, valid);
+      // Records which fields this release's initial state has. A later release's `restore` can then
+      // tell a new field, which it must add, from one that a command has deleted.
       const known = listInitialFields(state, template) ?? {};
       return { chunks: [callCodec.encode([saved, stateCodec.encode(known), applied])] };
     },
@@ -185,7 +189,9 @@ function createCommandRunner(commands: Handlers, template: object) {
       known = listInitialFields(draft.state, template);
     };
     const { state, result } = immer.produce(root, recipe, onChanges);
-    // Adds no field, but marks immer's copies of the initial objects as initial.
+    // A later release's new fields are added only to objects that are marked as stemming from the
+    // initial state. immer copies each object that changes, which loses the mark. This call marks
+    // the copies, and adds no field.
     addNewFields(state, known, template);
     return { state, result: callCodec.encode(result) };
   };

@@ -92,6 +92,8 @@ export async function runAdminRequest(
     };
     const run = (): Promise<unknown> => retries.run(attempt, new RetryState(isIdempotent(request)));
     if (context === undefined || caller === undefined || joining === null) return await run();
+    // With `discovery`, scaling down and up again reuses node IDs. As an exception, a removed node
+    // may therefore add itself again if it runs at its replica's address.
     return await joining.withReadmission(caller, request, context.signal, run);
   } catch (error) {
     const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
@@ -142,6 +144,8 @@ async function claimBackup(
   limits: AttemptLimits,
 ): Promise<unknown> {
   await group.raft.readIndex(limits);
+  // Takes over the backup's destination: starts a new history there, unless this cluster already
+  // owns the current one.
   if (backup !== undefined) return backup.claim(limits);
   const message = "The leader has no continuous backup. Give every node the option backup.";
   throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
@@ -157,6 +161,8 @@ async function turnOffBackup(
     const message = `The leader, node ${config.id}, still has the option backup. Restart every node without it, and retry.`;
     throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
   }
+  // A leader records its use of a backup by replicating a random nonce (see `BackupNonces`). The
+  // same kind of entry with the reserved nonce 0 records that the backup is off.
   await group.raft.propose(encodeNonce(backupOffEntry), limits);
 }
 
@@ -170,6 +176,8 @@ async function resetTime(
     throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
   }
   await group.raft.readIndex(limits);
+  // Wrong clocks can leave the store's replicated time ahead of the cluster time, which follows a
+  // majority of the voters' clocks. The reset removes that lead, so it needs their recent reports.
   await timekeeper.waitUntilCurrent();
   await replicatedTime.reset().catch((cause: unknown) => {
     const outcome = isObject(cause) && cause.outcome === "failed" ? "failed" : "unknown";

@@ -53,7 +53,7 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  * Otherwise it defaults to `.octopii/NAME` under the working directory, with a warning. Other
  * processes reach a node with `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
- * @throws {TypeError} If an open node uses the same engine in memory.
+ * @throws {TypeError} If an open node keeps its rows in the same in-memory storage engine.
  * @throws {StoreError} `UNAVAILABLE` if another Unix user owns a production directory's files.
  */
 export async function startNode<D extends StoreDefinition>(
@@ -134,6 +134,8 @@ async function createAndStart<D extends StoreDefinition>(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
 ): Promise<StoreNode<D>> {
+  // `octopii dev` numbers its deploys in an environment variable, which becomes the `release` of a
+  // definition that has none. Without that variable, this changes nothing.
   const released = withDevelopmentRelease(definition);
   // A pause at a breakpoint must not expire a job's lease, or count as a handler that hangs.
   const node = isDebugging()

@@ -33,6 +33,11 @@ export class SnapshotCalls {
     return this.#waiting.length + this.#inProgress.length;
   }
 
+  /**
+   * Queues a call. `dropTrailing` selects what remains of the log before the snapshot: `false`
+   * keeps `trailingEntries`, `true` nothing, and `"unretained"` only what `retainLog` asks for.
+   * `"previous"` keeps that too, and the previous snapshot with the entries after it.
+   */
   add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean | "unretained" | "previous"): void {
     if (dropTrailing === true || dropTrailing === "unretained")
       this.#snapshots?.dropTrailingOnce(dropTrailing === true);
@@ -42,6 +47,10 @@ export class SnapshotCalls {
     else this.#waiting.push(waiter);
   }
 
+  /**
+   * Queues a copy: a snapshot for a backup. It goes to an unused `group` of the snapshot storage,
+   * so that it does not replace the node's own snapshots.
+   */
   addCopy(waiter: Waiter<SnapshotMetadata>, group: GroupId): void {
     if (this.#snapshots === null)
       return waiter.reject(snapshotFailed("this node has no snapshot storage"));

@@ -49,8 +49,12 @@ export class SharedStore {
   };
   readonly logger: Logger;
   readonly #owner: SharedStoreOwner;
-  /** All watches refer to this object, so that they follow a reload. */
+  /**
+   * The schema version, and the build number that grows with each deploy. All watches refer to this
+   * object, so that they follow a reload.
+   */
   readonly #release: { version: number; number: number };
+  /** Each client runs one session, so live queries and watches do not share one. */
   readonly #feeds: readonly [live: FeedClient, watches: FeedClient];
   readonly #jobs: JobService;
   /**
@@ -150,6 +154,11 @@ export class SharedStore {
     if (!this.#feeds[0].closed.aborted) this.#releaseProcess ??= holdProcess();
   }
 
+  /**
+   * Declares a script, which may run the node without a server, even in production. Its node runs
+   * jobs, timers and migrations only if `allowed` says so. A process that has called `start()`
+   * remains a server.
+   */
   async #startAlone(allowed: object = {}): Promise<void> {
     checkOptions("startAlone()", allowed, { jobs: boolean, timers: boolean, migrations: boolean });
     if (!isBuilding()) await this.#declare({ ...allowed, kind: "script" });
