@@ -242,7 +242,7 @@ class Recorder {
       case "recovered":
       case "logDiverged":
         // Neither has a counter. `recovered` ends the recovery that `entriesLost` began, which is
-        // counted below. After `logDiverged`, the node ignores all messages for good.
+        // counted below. After `logDiverged`, the node permanently ignores all messages.
         return;
       case "entriesLost":
         // A disk that was rolled back can hold an older term's entries in place of the acknowledged
