@@ -7,7 +7,7 @@ import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
-it("runs as its README describes", { timeout: 90_000 }, async () => {
+it("runs as its README describes", async () => {
   const [basePort] = await reservePorts(4);
   const env = { ...process.env, BASE_PORT: String(basePort) };
   const { stdout } = await promisify(execFile)(

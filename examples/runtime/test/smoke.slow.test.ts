@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 
-it("runs as its README describes", { timeout: 90_000 }, async () => {
+it("runs as its README describes", async () => {
   const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [
     "--import",

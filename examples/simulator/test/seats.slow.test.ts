@@ -9,7 +9,7 @@ const plan = { meanMsBetweenFaults: 200, tuning: { snapshotThreshold: 3 } };
 const run = (seed: number, Machine: typeof Seats): Promise<ClusterRunResult> =>
   simulate({ seed, nodes: 3, operations: 60, plan, stateMachine: () => new Machine(), workload });
 
-it("sells no seat twice under faults", { timeout: 90_000 }, async () => {
+it("sells no seat twice under faults", async () => {
   let rejections = 0;
   for (let seed = 1; seed <= 3; seed++) {
     const { failure, reached } = await run(seed, Seats);
@@ -19,7 +19,7 @@ it("sells no seat twice under faults", { timeout: 90_000 }, async () => {
   expect(rejections).toBeGreaterThan(0);
 });
 
-it("finds the planted bug and reproduces it from the seed", { timeout: 90_000 }, async () => {
+it("finds the planted bug and reproduces it from the seed", async () => {
   let result = await run(1, FaultySeats);
   while (result.failure === null && result.seed < 30)
     result = await run(result.seed + 1, FaultySeats);

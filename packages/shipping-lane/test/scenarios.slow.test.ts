@@ -79,9 +79,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect(await readdir(directory)).toEqual(["large", "source"]);
   });
 
-  it("receives buffers of up to 10 MiB and a file into memory", {
-    timeout: 60_000,
-  }, async () => {
+  it("receives buffers of up to 10 MiB and a file into memory", async () => {
     const { lane, connection, current: harness } = await setUp(kind);
     const received = intoMemory(harness);
     const sizes = [10 * MiB, 1, 2, 100, 256, 511, 64 * KiB - 1, 64 * KiB, 64 * KiB + 1];
@@ -94,7 +92,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expectSame(received.get("f"), randomView(MiB, 5));
   });
 
-  it("transfers after each of 10 reconnections", { timeout: 60_000 }, async () => {
+  it("transfers after each of 10 reconnections", async () => {
     const harness = await open(kind);
     const received = intoMemory(harness);
     const lane = harness.lane();
@@ -112,9 +110,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect(received.size).toBe(10);
   });
 
-  it("publishes nothing after a dropped connection, and recovers", {
-    timeout: 60_000,
-  }, async () => {
+  it("publishes nothing after a dropped connection, and recovers", async () => {
     const harness = await open(kind);
     intoFiles(harness);
     const lane = harness.lane();
@@ -146,9 +142,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect(await readdir(harness.directory)).toEqual(["d0", "d2", "d3", "d5"]);
   });
 
-  it("handles an unreachable peer, a missing file and an empty file", {
-    timeout: 60_000,
-  }, async () => {
+  it("handles an unreachable peer, a missing file and an empty file", async () => {
     const { lane, connection, directory, current: harness } = await setUp(kind);
     const transport = await harness.transport();
     const dial = captureError(transport.connect("127.0.0.1:1", { timeoutMs: 2_000 }));
@@ -166,7 +160,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect((await stat(join(directory, "empty too"))).size).toBe(0);
   });
 
-  it("receives ten concurrent files from each of five peers", { timeout: 60_000 }, async () => {
+  it("receives ten concurrent files from each of five peers", async () => {
     const harness = await open(kind);
     intoFiles(harness);
     const results: Promise<TransferResult>[] = [];
@@ -212,7 +206,7 @@ describe("over the in-memory transport", () => {
     ["20 × 2 MiB concurrently", Array.from({ length: 20 }, () => 2 * MiB), 20],
   ];
 
-  it.each(cases)("transfers %s", { timeout: 60_000 }, async (_what, sizes, concurrency) => {
+  it.each(cases)("transfers %s", async (_what, sizes, concurrency) => {
     const harness = await open("memory");
     const received = intoMemory(harness);
     const [connection, lane] = [await harness.dial(), harness.lane()];
@@ -233,7 +227,7 @@ describe("over the in-memory transport", () => {
     });
   });
 
-  it("transfers three bursts of 5 × 3 MiB", { timeout: 60_000 }, async () => {
+  it("transfers three bursts of 5 × 3 MiB", async () => {
     const harness = await open("memory");
     const received = intoMemory(harness);
     const [connection, lane] = [await harness.dial(), harness.lane()];

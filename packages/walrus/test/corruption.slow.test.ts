@@ -287,9 +287,7 @@ test("repairs any bit flip, drops only affected entries and keeps a backup", {
   expect(counts.less).toBeGreaterThan(300);
 });
 
-test("rejects a closed log with any file truncated to any length", {
-  timeout: 60_000,
-}, async () => {
+test("rejects a closed log with any file truncated to any length", async () => {
   for (const [path, bytes] of closedLog.files) {
     for (let length = 0; length < bytes.length; length++) {
       expectCorrupt(
@@ -300,9 +298,7 @@ test("rejects a closed log with any file truncated to any length", {
   }
 });
 
-test("recovers a prefix of whole calls from a truncated unclosed log, or rejects it", {
-  timeout: 60_000,
-}, async () => {
+test("recovers a prefix of whole calls from a truncated unclosed log, or rejects it", async () => {
   // Truncating a sealed segment always destroys its trailer.
   const first = getFile(openLog, firstSegmentPath);
   for (let length = 0; length < first.length; length++) {

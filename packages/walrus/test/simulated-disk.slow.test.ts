@@ -133,9 +133,7 @@ async function runWorld(world: World, counts: Counts): Promise<void> {
   }
 }
 
-test("keeps acknowledged calls whole through power failures, kills and write errors", {
-  timeout: 60_000,
-}, async () => {
+test("keeps acknowledged calls whole through power failures, kills and write errors", async () => {
   const counts: Counts = { powerLosses: 0, kills: 0, poisoned: 0, closed: 0, torn: 0 };
   for (let seed = 1; seed <= 60; seed++) {
     await runWorld(createSimulation({ seed }), counts).catch((error: unknown) => {

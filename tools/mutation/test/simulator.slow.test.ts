@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { findFailingSeed } from "../simulator.js";
 
-it("ignores a seed that also fails in the control run", { timeout: 60_000 }, async () => {
+it("ignores a seed that also fails in the control run", async () => {
   const directory = mkdtempSync(join(tmpdir(), "octopii-mutation-"));
   const stderr = vi.spyOn(process.stderr, "write").mockImplementation(() => true);
   onTestFinished(() => {

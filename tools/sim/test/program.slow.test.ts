@@ -31,7 +31,7 @@ describe("pnpm sim", () => {
     expect([both.code, counted(both.stdout)]).toEqual([0, counted(alone.stdout)]);
   });
 
-  it("prints the verdict as JSON if --json has no file name", { timeout: 60_000 }, () => {
+  it("prints the verdict as JSON if --json has no file name", () => {
     const { code, stdout } = sim(
       "--json",
       "--seeds",

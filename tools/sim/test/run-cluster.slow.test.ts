@@ -4,9 +4,7 @@ import { runCluster } from "../run-cluster.js";
 const plan = { operations: 60 };
 
 describe("runCluster", () => {
-  it("gives the same run for the same seed and a different one for another", {
-    timeout: 60_000,
-  }, async () => {
+  it("gives the same run for the same seed and a different one for another", async () => {
     const first = await runCluster({ seed: 7, plan });
     expect(first.failure).toBeNull();
     expect(first.acknowledged).toBeGreaterThan(0);
@@ -14,7 +12,7 @@ describe("runCluster", () => {
     expect((await runCluster({ seed: 8, plan })).hash).not.toBe(first.hash);
   });
 
-  it("injects a fault even in a very short workload", { timeout: 60_000 }, async () => {
+  it("injects a fault even in a very short workload", async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const { faults, failure } = await runCluster({
         seed,
@@ -25,7 +23,7 @@ describe("runCluster", () => {
     }
   });
 
-  it("starts no operation before a node is up", { timeout: 60_000 }, async () => {
+  it("starts no operation before a node is up", async () => {
     const calm = {
       nodes: 1,
       learners: 0,
@@ -39,18 +37,14 @@ describe("runCluster", () => {
     expect(acknowledged).toBe(operations);
   });
 
-  it("finishes the backup of a large store whose seed draws slow snapshots", {
-    timeout: 60_000,
-  }, async () => {
+  it("finishes the backup of a large store whose seed draws slow snapshots", async () => {
     const calm = { nodes: 1, valueBytes: 4_000, faults: [] };
     const result = await runCluster({ seed: 2_953_680_305, profile: "store", plan: calm });
     expect(result.failure).toBeNull();
     expect(result.reached).toHaveProperty(["backup restored"]);
   });
 
-  it("finishes the remaining operations after the fault phase", {
-    timeout: 60_000,
-  }, async () => {
+  it("finishes the remaining operations after the fault phase", async () => {
     const harsh = {
       nodes: 3,
       clients: 1,
@@ -88,9 +82,7 @@ describe("runCluster", () => {
     expect([minimal.size, changes > 0]).toEqual([2, true]);
   });
 
-  it("passes all checks with three nodes under random faults", {
-    timeout: 60_000,
-  }, async () => {
+  it("passes all checks with three nodes under random faults", async () => {
     for (let seed = 100; seed < 110; seed++)
       expect(await runCluster({ seed, plan: { nodes: 3, operations: 80 } })).toMatchObject({
         seed,
@@ -99,22 +91,16 @@ describe("runCluster", () => {
   });
 });
 
-it("accepts a transfer to the current leader (leader-transfer, seed 1)", {
-  timeout: 60_000,
-}, async () => {
+it("accepts a transfer to the current leader (leader-transfer, seed 1)", async () => {
   const { failure, changes } = await runCluster({ seed: 1, profile: "leader-transfer" });
   expect(failure).toBeNull();
   expect(changes["transfer done"]).toBeGreaterThan(0);
 });
 
-it("does not report pending retransmissions as a leak (nightly, seed 98750)", {
-  timeout: 60_000,
-}, async () => {
+it("does not report pending retransmissions as a leak (nightly, seed 98750)", async () => {
   expect((await runCluster({ seed: 98_750, profile: "nightly" })).failure).toBeNull();
 });
 
-it("finishes the workload despite constant leader changes (swarm, seed 50983)", {
-  timeout: 60_000,
-}, async () => {
+it("finishes the workload despite constant leader changes (swarm, seed 50983)", async () => {
   expect((await runCluster({ seed: 50_983 })).failure).toBeNull();
 });

@@ -11,9 +11,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-it("times out seeds that hang in a worker, in a rerun or while being traced", {
-  timeout: 60_000,
-}, async () => {
+it("times out seeds that hang in a worker, in a rerun or while being traced", async () => {
   const json = join(directory, "verdict.json");
   const options: Arguments = {
     help: false,

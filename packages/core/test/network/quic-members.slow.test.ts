@@ -70,4 +70,4 @@ it("admits only current members to QUIC, and lets a node join over TCP", async (
     details: { rejection: { by: "remote", reason: expect.stringContaining("only over TCP") } },
   });
   await dial(admin, "auto");
-}, 90_000);
+});

@@ -28,7 +28,7 @@ function terminate(...bodies: string[]) {
 
 const closeSlowly = `await new Promise((done) => setTimeout(done, 50)); console.log("closed");`;
 
-describe("closeOnSignal", { timeout: 60_000 }, () => {
+describe("closeOnSignal", () => {
   it("exits with 0 after close() has finished", () => {
     const result = terminate(`await new Promise(setImmediate); console.log("closed");`);
     expect(result).toMatchObject({ status: 0, stdout: "closed\n" });

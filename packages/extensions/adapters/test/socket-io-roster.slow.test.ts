@@ -18,7 +18,7 @@ it("writes nothing for idle namespaces, and counts only the servers that have on
   expect(getCommand).not.toHaveBeenCalled();
   expect(await a.io.of("/team-0").adapter.serverCount()).toBe(2);
   expect(await a.io.of("/team-1").adapter.serverCount()).toBe(1);
-}, 60_000);
+});
 
 it("counts a server that started during an outage", async () => {
   const { node, a } = await start();
@@ -46,7 +46,7 @@ it("omits a server that does not respond, and counts it again when it does", asy
   gate.open();
   await settle(a.io, c.client);
   await until(async () => expect(await a.io.fetchSockets()).toHaveLength(3));
-}, 60_000);
+});
 
 it("completes every request while other servers close", async () => {
   const { serve, a, b, errors } = await start();
@@ -74,7 +74,7 @@ it("completes every request while other servers close", async () => {
     expect(new Set(await Promise.all(requests))).toEqual(new Set([2]));
   }
   expect(errors).toEqual([]);
-}, 60_000);
+});
 
 it("keeps the acknowledgements of a server that closes before the probe", async () => {
   const { a, b } = await start();
@@ -95,4 +95,4 @@ it("keeps the acknowledgements of a server that closes before the probe", async 
   await b.io.close();
   resume();
   expect(await replies).toEqual(["yes"]);
-}, 60_000);
+});

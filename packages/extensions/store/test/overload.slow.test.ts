@@ -53,7 +53,7 @@ const calls = {
   "query report": (store: Store<typeof app>) => store.queries.report(),
 };
 
-describe("three times the calls that the leader can run", { timeout: 60_000 }, () => {
+describe("three times the calls that the leader can run", () => {
   it.each(Object.entries(calls))(
     "refuses only the excess of that caller: %s",
     async (handler, call) => {
@@ -92,7 +92,7 @@ describe("three times the calls that the leader can run", { timeout: 60_000 }, (
   );
 });
 
-it("serves a burst that takes several seconds", { timeout: 60_000 }, async () => {
+it("serves a burst that takes several seconds", async () => {
   const { run, client } = await start();
   await run(Promise.all(Array.from({ length: 1_500 }, () => client.commands.work())));
   expect(await run(client.queries.count())).toBe(1_500);
@@ -117,7 +117,7 @@ it.each(Object.entries(calls))(
   },
 );
 
-it("shares the leader among the lanes behind one follower", { timeout: 60_000 }, async () => {
+it("shares the leader among the lanes behind one follower", async () => {
   const { world, run, follower, client } = await start();
   const flood = [true, false].flatMap((reserved) =>
     Array.from({ length: 1_500 }, () => follower().commands.work(undefined, { reserved })),
@@ -161,7 +161,7 @@ it("joins a hedge to its original, and records the refusal of any other retry", 
   expect(await run(client.queries.count())).toBe(250);
 });
 
-it("retries a refused `complete` without using an attempt", { timeout: 60_000 }, async () => {
+it("retries a refused `complete` without using an attempt", async () => {
   const { run, client } = await start();
   const ids = await run(
     Promise.all(Array.from({ length: 450 }, (_, i) => client.jobs.enqueue("bulk", i))),
@@ -170,7 +170,7 @@ it("retries a refused `complete` without using an attempt", { timeout: 60_000 },
   expect(await run(client.queries.count())).toBe(450);
 });
 
-it("runs each call once if the leader changes within a batch", { timeout: 60_000 }, async () => {
+it("runs each call once if the leader changes within a batch", async () => {
   const { world, run, client, leader, follower } = await start();
   const done = Promise.all(Array.from({ length: 500 }, () => client.commands.work()));
   await world.runFor(300);
@@ -179,7 +179,7 @@ it("runs each call once if the leader changes within a batch", { timeout: 60_000
   expect(await run(client.queries.count())).toBe(500);
 });
 
-it("stops running the commands whose callers have timed out", { timeout: 60_000 }, async () => {
+it("stops running the commands whose callers have timed out", async () => {
   const { world, run, client } = await start();
   // Each timeout makes a batch of its own.
   const send = (_: unknown, i: number) =>
@@ -189,7 +189,7 @@ it("stops running the commands whose callers have timed out", { timeout: 60_000 
   expect(await run(client.queries.count())).toBeLessThan(600 / costMs);
 });
 
-it("builds an index while every node's turns take 500 ms", { timeout: 60_000 }, async () => {
+it("builds an index while every node's turns take 500 ms", async () => {
   const users = table<{ team: number }, number>();
   const define = (indexed: typeof users | ReturnType<typeof index>) =>
     defineStore({
@@ -216,7 +216,7 @@ it("builds an index while every node's turns take 500 ms", { timeout: 60_000 }, 
   ).toBe(1);
 });
 
-it("serves a light caller before 50 others that have a backlog", { timeout: 60_000 }, async () => {
+it("serves a light caller before 50 others that have a backlog", async () => {
   const { world, run, open, other } = await start();
   const clients = Array.from({ length: 50 }, (_, index) => open(`busy${index}`));
   await run(Promise.all(clients.map((client) => client.queries.count())));

@@ -378,9 +378,7 @@ test("rejects confirm() after the provisional lock was replaced", async () => {
   expect(await readdir(directory)).toEqual(["lock"]);
 });
 
-test("holds between containers on a long path until the owner is killed", {
-  timeout: 60_000,
-}, async ({ skip }) => {
+test("holds between containers on a long path until the owner is killed", async ({ skip }) => {
   const flags = ["-Urpfn", "--mount-proc", "--kill-child"];
   skip(spawnSync("unshare", [...flags, "true"]).status !== 0, "unshare cannot create namespaces.");
   const path = `${directory}/${"long".repeat(50)}`;

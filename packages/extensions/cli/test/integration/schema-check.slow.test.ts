@@ -53,7 +53,7 @@ const uniqueAge = define('tables: { users: table<{ age: number }>().unique("age"
 const withMigration = (step: string): string =>
   define(`version: 2, tables: { users: table() }, migrations: { 2: ${step} }`);
 
-describe("octopii schema check", { timeout: 60_000 }, () => {
+describe("octopii schema check", () => {
   it("exits with 1 for harm to a cluster, and escapes the examples", async () => {
     const { code, stdout } = await check(createModule(uniqueAge, "store.ts"), ...app.admin);
     expect(stdout).toMatch(/^users +2 +0$/m);

@@ -114,7 +114,7 @@ test("uses only metrics that exist", () => {
     expect(descriptions).toHaveProperty(name.replace(/_(bucket|count)$/, ""));
 });
 
-test("passes promtool, and fires each alert only for its cause", { timeout: 60_000 }, (context) => {
+test("passes promtool, and fires each alert only for its cause", (context) => {
   const promtool = requireProgram("promtool", context);
   const tests = cases.map(([changes, ...names]) => ({
     interval: "1m",

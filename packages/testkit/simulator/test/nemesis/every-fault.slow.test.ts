@@ -58,7 +58,7 @@ describe("passes all checks under fault", () => {
   });
 });
 
-it("does not count a fault whose trigger never fired", { timeout: 60_000 }, async () => {
+it("does not count a fault whose trigger never fired", async () => {
   const plan = {
     ...quiet,
     faults: ["powerAtRestore" as const],
@@ -71,7 +71,7 @@ it("does not count a fault whose trigger never fired", { timeout: 60_000 }, asyn
   });
 });
 
-it("does not count a majority ring that cuts no link", { timeout: 60_000 }, async () => {
+it("does not count a majority ring that cuts no link", async () => {
   const { faults } = await runCluster({
     seed: 1,
     plan: { ...quiet, operations, learners: 0, faults: ["majorityRing"] },
@@ -79,9 +79,7 @@ it("does not count a majority ring that cuts no link", { timeout: 60_000 }, asyn
   expect(faults).toEqual({});
 });
 
-it("limits data loss to a minority of the initial members", {
-  timeout: 60_000,
-}, async () => {
+it("limits data loss to a minority of the initial members", async () => {
   const faults: FaultKind[] = ["rotAtRest", "misdirectedWrite"];
   const { faults: counts, failure } = await runCluster({
     seed: 5,
@@ -93,9 +91,7 @@ it("limits data loss to a minority of the initial members", {
   expect(alone).toMatchObject({ faults: {}, failure: null });
 });
 
-it("tolerates a snapshot corrupted by a misdirected write", {
-  timeout: 60_000,
-}, async () => {
+it("tolerates a snapshot corrupted by a misdirected write", async () => {
   const often = {
     operations: 30,
     valueBytes: 10,

@@ -23,7 +23,7 @@ async function runTraced(seed: number, given: Partial<ClusterPlan>): Promise<Tra
   return trace;
 }
 
-it("partitions clients from members", { timeout: 60_000 }, async () => {
+it("partitions clients from members", async () => {
   const trace = await runTraced(1, { faults: ["halves", "chain"], remoteClients: 2 });
   expect(
     trace.some(
@@ -33,7 +33,7 @@ it("partitions clients from members", { timeout: 60_000 }, async () => {
   ).toBe(true);
 });
 
-it("sometimes pauses a process for longer than every timeout", { timeout: 60_000 }, async () => {
+it("sometimes pauses a process for longer than every timeout", async () => {
   let longestMs = 0;
   for (let seed = 1; seed <= 10 && longestMs < 5_000; seed++) {
     const since = new Map<string, number>();
@@ -73,7 +73,7 @@ it("keeps a disk full when an overlapping disk fault ends", async () => {
   await write();
 });
 
-it("attributes a fault that targets the leader to the leader", { timeout: 60_000 }, async () => {
+it("attributes a fault that targets the leader to the leader", async () => {
   const trace = await runTraced(1, { faults: ["leaseRace"], operations: 100 });
   const injections = trace.filter(({ kind }) => kind === "fault:leaseRace");
   expect(injections.length).toBeGreaterThan(2);

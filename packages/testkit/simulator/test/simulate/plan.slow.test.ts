@@ -91,9 +91,7 @@ describe("plan overrides", () => {
     await expect(simulate(options)).rejects.toThrow(/Invalid simulation options: .*tickMs/);
   });
 
-  it("takes no snapshots of a state machine without snapshot support", {
-    timeout: 60_000,
-  }, async () => {
+  it("takes no snapshots of a state machine without snapshot support", async () => {
     const stateMachine = (): StateMachine => {
       const account = new Account();
       return { apply: (command) => account.apply(command), query: () => account.query() };

@@ -47,9 +47,7 @@ async function firstFailure(
 }
 
 describe("simulate", () => {
-  it("passes a correct state machine", {
-    timeout: 60_000,
-  }, async () => {
+  it("passes a correct state machine", async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const result = await simulate(bank(seed, () => new Account()));
       expect(result).toMatchObject({ seed, nodes: 3, failure: null });
@@ -57,7 +55,7 @@ describe("simulate", () => {
     }
   });
 
-  it("detects snapshots that lose a cent", { timeout: 60_000 }, async () => {
+  it("detects snapshots that lose a cent", async () => {
     const broken: string[] = [];
     for (let seed = 1; seed <= 5; seed++) {
       const { failure } = await simulate(
@@ -86,9 +84,7 @@ describe("simulate", () => {
     expect(page).toContain("Not linearizable");
   });
 
-  it("treats a rejected command as a result, not as a failed write", {
-    timeout: 60_000,
-  }, async () => {
+  it("treats a rejected command as a result, not as a failed write", async () => {
     for (let seed = 1; seed <= 3; seed++) {
       const result = await simulate({
         ...bank(seed, () => new PickyAccount()),

@@ -49,9 +49,7 @@ function oops(): never {
   throw new TypeError("oops");
 }
 
-it("detects a restore that assumes a single chunk, even for a small state", {
-  timeout: 60_000,
-}, async () => {
+it("detects a restore that assumes a single chunk, even for a small state", async () => {
   const { failure } = await run((account) => ({
     restore: async (chunks) => {
       for await (const chunk of chunks) await account.restore(only(chunk));

@@ -19,7 +19,7 @@ const calling = (call: typeof bankWorkload.call): typeof options => ({
 
 afterEach(() => void vi.useRealTimers());
 
-describe("a workload", { timeout: 60_000 }, () => {
+describe("a workload", () => {
   it("allows call timeouts longer than the client's own", async () => {
     const patient = calling((cluster, input, consistency) => {
       const propose = (command: Uint8Array): Promise<Uint8Array> =>
