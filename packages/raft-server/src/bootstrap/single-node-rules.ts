@@ -96,7 +96,7 @@ export class SingleNodeRules {
     }
     if (!join || stored.bootstrapIds?.length !== 1 || others.length > 0) return;
     const { standings } = await readAddressBook(stored);
-    // The cluster had other members and has shrunk, so rule 4 does not apply.
+    // A cluster that has removed members has shrunk to this node. It was not created by mistake.
     if (standings.hasRemovals) return;
     throw new RaftServerError(
       "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
