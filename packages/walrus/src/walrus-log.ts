@@ -470,8 +470,9 @@ export class WalrusLog implements Walrus {
   async #close(): Promise<void> {
     const { directory } = this.#context.config;
     try {
-      // If the lock or a segment was removed or replaced, acknowledged entries may be gone. The
-      // files are still closed, but `close()` then rejects and writes no clean shutdown marker.
+      // If the lock was removed or replaced, another process may own the log. If a segment was,
+      // acknowledged entries may be gone. The files are still closed, but `close()` then rejects
+      // and writes no clean shutdown marker.
       const lost =
         this.#writer.failure === null ? this.#writer.findOwnershipError("unknown") : null;
       await this.#drain();

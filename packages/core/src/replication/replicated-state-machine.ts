@@ -236,7 +236,7 @@ export class ReplicatedStateMachine {
         // `BackupNonces` tracks how far the applied log reaches after a nonce.
         this.nonces.extend(entries);
         // A restart from a checkpoint needs the membership and skip entries. With their indexes, it
-        // does not have to read any other applied entry.
+        // does not have to scan the applied entries to find them.
         for (const { index } of entries) this.#checkpointer?.addControlIndex(index);
         if (this.#addressBook.applyChanges(entries)) this.#events.addressesChanged();
       },
@@ -400,8 +400,8 @@ export class ReplicatedStateMachine {
     this.expectWorking();
     const damaged = this.damage.signal;
     const head = this.#encodeOwnState();
-    // This resets the stored count of bytes since the last snapshot, which decides after a restart
-    // when the next is due. A copy for a backup replaces no snapshot, so it must keep the count.
+    // The checkpoint records where the last snapshot began. A copy for a backup is not kept, so a
+    // restart would mistake it for an unfinished snapshot, take another and compact the log.
     if (!isCopy) this.#checkpointer?.beginSnapshot();
     // Only a `concurrent` state machine includes its buffered writes in a snapshot. Any other must
     // persist them before the capture.

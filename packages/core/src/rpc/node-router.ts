@@ -61,7 +61,7 @@ export function createNodeRouter(
     const operation = getOperation(method);
     const isAudited = isAdministrative(operation);
     // A forwarded call is checked against the caller that it names. An application's handler,
-    // however, acts for `context.peer`, so a learner could gain rights by naming an administrator.
+    // however, acts for `context.peer`, so a member could evade `authorize` by naming another.
     // For those handlers and for administrative methods, only the sender's own identity counts.
     const isForwardable = !isAudited && !services.has(method);
     const wrapped: Handler<Input, Result> = (input, context) => {

@@ -87,8 +87,8 @@ export function mayCampaign(raft: RaftState): boolean {
 }
 
 /**
- * A campaign is forced if the leader or the application requested it. Voters ignore it while their
- * leader's lease lasts, so it is retried on each timeout, even if elections are disabled.
+ * A campaign is forced if the leader or the application requested it. Except in a transfer, voters
+ * ignore it during a leader's lease. It is therefore retried even if elections are disabled.
  */
 const isRunningForcedCampaign = (raft: RaftState): boolean =>
   raft.isForcedCampaign && isCampaigning(raft);
@@ -252,9 +252,9 @@ function isCandidateUpToDate(
   raft: RaftState,
   { lastLogIndex, lastLogTerm, commitIndex }: RequestVote | PreVote,
 ): boolean {
-  // A node that lost data, or joined with empty storage under a former voter's ID, may lack entries
-  // that its ID acknowledged, and could elect a leader without them. The first abstains until it is
-  // repaired, and the second until its own or the candidate's commit index covers its addition.
+  // A node that lost data could elect a leader without the entries that it acknowledged. Former
+  // voters that rejoin with empty storage could elect each other under an old configuration. Both
+  // therefore abstain at first; see recovery.ts and joining.ts.
   return !mustAbstain(raft, commitIndex) && raft.log.isUpToDate(lastLogIndex, lastLogTerm);
 }
 

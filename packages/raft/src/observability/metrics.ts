@@ -241,8 +241,8 @@ class Recorder {
         return to.appendsRejected.add(1);
       case "recovered":
       case "logDiverged":
-        // Neither has a counter. `recovered` ends the recovery that `entriesLost` began, which is
-        // counted below. After `logDiverged`, the node permanently ignores all messages.
+        // Neither has a counter. `recovered` ends a recovery, which `status()` reports while it is
+        // in progress. After `logDiverged`, the node permanently ignores all messages.
         return;
       case "entriesLost":
         // A disk that was rolled back can hold an older term's entries in place of the acknowledged

@@ -413,7 +413,8 @@ export class Receiver {
     const total = this.#protocol.verify(digest);
     this.#controller.signal.throwIfAborted();
     // Publishing cannot be canceled. An abort would report a failure to the sender although the
-    // content may still appear, so ignore aborts and the timeout from here on.
+    // content may still appear, so ignore aborts and stop the watchdog. An application's sink may
+    // hang, so `SinkTarget` has its own timeout, which reports an unknown outcome.
     this.#isPublishing = true;
     this.#watchdog.stop();
     await target.publish();

@@ -31,7 +31,7 @@ export function createHandlers(
     policies: new Map(Object.entries(jobs).map(([name, job]) => [name, getPolicy(job)])),
     random,
     retryTimer,
-    // The timer starts with 1 failed attempt, so that its command runs under `Handlers.guard`.
+    // The command may have crashed leaders. With 1 attempt, its first run is counted and guarded.
     startTimer: (tx, key, command, input) =>
       scheduleTimer(tx, random, { key, afterMs: 0 }, command, input, 1),
     cancelTimer,

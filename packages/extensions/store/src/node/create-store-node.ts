@@ -123,7 +123,7 @@ export function createStoreNode<D extends StoreDefinition>(
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
   const connection = { command, query, live, clock, scheduler, random, logger };
   // A closing node first lets its running jobs finish, and only then starts its own timeout. The
-  // two waits add up, so by default the jobs get only half of that timeout.
+  // wait for jobs defaults to half of that timeout.
   const settings = { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 };
   const jobs: JobService = new JobService({ ...connection, recordStacks, tracing }, settings);
   addNodeLink(parts, { ...link, open: feed.open, closeWorkers: () => jobs.close() });

@@ -79,7 +79,7 @@ function submitBatch(
 /**
  * Responds to a batch of commands that this node's code must not run, or returns null.
  *
- * If the data was migrated past the caller's version, the refusal is final. If the caller is newer
+ * If the caller's version is below `minCallerVersion`, the refusal is final. If the caller is newer
  * than this node, it retries until newer code leads (invariant: no older code). In both cases, a
  * worker may still report on and renew its running jobs. Otherwise their leases would expire, and
  * finished jobs would run again.

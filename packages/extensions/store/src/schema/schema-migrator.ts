@@ -305,7 +305,7 @@ export class SchemaMigrator {
   /**
    * Deletes all expired rows. A scan fails if it has to skip too many of them, and the leader's
    * background deletion starts only once it serves. A migration or an `onElected` handler runs
-   * before that, and would otherwise fail on every retry.
+   * before that, so one that hits this limit is run again after this method.
    */
   async deleteBacklog(signal: AbortSignal): Promise<void> {
     const sweep = (tx: Transaction): boolean => {

@@ -36,7 +36,8 @@ export class SnapshotCalls {
   /**
    * Queues a call. `dropTrailing` selects what remains of the log before the snapshot: `false`
    * keeps `trailingEntries`, `true` nothing, and `"unretained"` only what `retainLog` asks for.
-   * `"previous"` keeps that too, and the previous snapshot with the entries after it.
+   * `"previous"` keeps that too, and the previous snapshot with the entries after it. In every
+   * case, the entries that `RetainedLog` holds for a follower remain.
    */
   add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean | "unretained" | "previous"): void {
     if (dropTrailing === true || dropTrailing === "unretained")
@@ -49,7 +50,7 @@ export class SnapshotCalls {
 
   /**
    * Queues a copy: a snapshot for a backup. It goes to an unused `group` of the snapshot storage,
-   * so that it does not replace the node's own snapshots.
+   * and compacts nothing. A regular snapshot would drop the log that is needed to undo a mistake.
    */
   addCopy(waiter: Waiter<SnapshotMetadata>, group: GroupId): void {
     if (this.#snapshots === null)

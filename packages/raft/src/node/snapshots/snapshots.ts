@@ -114,8 +114,8 @@ export class Snapshots {
   /** Counts the entries that a resumed state machine applied before the restart. */
   resumedAt(appliedIndex: Index, bytes: number): void {
     this.#entriesSince = appliedIndex - this.#lastIndex;
-    // A state machine that does not know the size may report Infinity, to make a snapshot due. The
-    // limit keeps the running totals finite.
+    // If the restart interrupted a snapshot, the state machine may report Infinity to make another
+    // one due. The limit keeps the running totals finite.
     this.#bytesSince = Math.min(bytes, this.#context.config.snapshotBytes);
     this.#retained.applied(this.#bytesSince);
   }

@@ -54,12 +54,15 @@ export class SharedStore {
    * object, so that they follow a reload.
    */
   readonly #release: { version: number; number: number };
-  /** Each client runs one session, so live queries and watches do not share one. */
+  /**
+   * Live queries and watches need separate sessions, and so separate clients. A node that cannot
+   * run the live queries forwards their whole session to the leader (see `forwardLiveQueries`).
+   */
   readonly #feeds: readonly [live: FeedClient, watches: FeedClient];
   readonly #jobs: JobService;
   /**
    * The async context in which the node starts. The first use of the store may be inside a request,
-   * and every job would otherwise inherit that request's `AsyncLocalStorage` values.
+   * and the node's timers and I/O would otherwise keep that request's `AsyncLocalStorage` values.
    */
   readonly #scope = new AsyncResource("OctopiiStore");
   #application: Application;

@@ -91,8 +91,8 @@ export function createOwnerTransport(
     return withShortPath(join(directory, address), (path) => transport.connect(path, limits));
   };
   return {
-    // If the node restarts after `owner.json` was read, it rejects the old credentials. The client
-    // would treat that as final, so every failure becomes a plain error, which it retries.
+    // Each run has its own certificates, so a stale `owner.json` can lead to a rejected identity.
+    // The client would treat that as final, so every failure becomes a plain, retryable error.
     connect: (address, limits) =>
       dial(address, limits).catch((cause: unknown) => {
         const message = `No node is running on ${directory}, or this process cannot connect to it: ${getErrorMessage(cause)}`;
