@@ -38,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The job above replaces `sim`. The parts `containers` and `kubernetes` are run by hand.
+        # The job above replaces `sim`. The job below has the parts that need root.
         part:
           - raft-fuzz
           - raft-property
@@ -77,3 +77,24 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       - run: npx -y pnpm@12 test:long build ${{ matrix.part }}
+
+  long-as-root:
+    name: test:long ${{ matrix.part }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - containers
+          - kubernetes
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
+      # The base image is built from Debian's packages, whose signing keys Ubuntu lacks.
+      - run: sudo apt-get install -y debian-archive-keyring
+      - run: sudo -E env "PATH=$PATH" npx -y pnpm@12 test:long build ${{ matrix.part }}

@@ -24,7 +24,7 @@ it.for(["0/2", "3/2", "2"])("rejects the shard %s", (shard) => {
 it("has a nightly job for each part, except those that the workflow explains", () => {
   const workflow = readFileSync(join(repositoryRoot, ".github/workflows/nightly.yml"), "utf8");
   const jobs = workflow.match(/(?<=^ +- )[a-z\d-]+$/gm);
-  const omitted = ["build", "sim", "containers", "kubernetes"];
+  const omitted = ["build", "sim"];
   const names = parts.map(({ name }) => name);
-  expect(jobs).toEqual(names.filter((name) => !omitted.includes(name)));
+  expect(jobs?.toSorted()).toEqual(names.filter((name) => !omitted.includes(name)).toSorted());
 });
