@@ -37,7 +37,8 @@ describe("prepareCluster on an existing directory", () => {
       "--out",
       out,
     );
-    expect(issued).toMatchObject({ code: 0, stderr: "" });
+    const stderr = process.platform === "win32" ? expect.stringContaining("icacls") : "";
+    expect(issued).toMatchObject({ code: 0, stderr });
     expect(readCertificate(readFileSync(join(out, "node-7.pem"), "utf8"))).toMatchObject({
       cluster: "dev",
       nodeId: 7,

@@ -28,6 +28,7 @@ import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
 import { addRevokeCommands } from "./revoke-command.js";
 import { validateKeyHolder } from "./rotation-proof.js";
 import { addSecretCommands } from "./secret-command.js";
+import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
 import { withUsageErrors } from "./with-usage-errors.js";
 
 const help = `
@@ -253,11 +254,12 @@ function assertTrusted({ certificate }: IssuedCertificate, authorities: string):
 
 function printPaths(
   { json }: IssueOptions,
-  { stdout }: Io,
+  io: Io,
   paths: KeyPairPaths,
   text = `${paths.certificate}\n${paths.privateKey}`,
 ): void {
-  stdout.write(`${json ? JSON.stringify(paths) : text}\n`);
+  io.stdout.write(`${json ? JSON.stringify(paths) : text}\n`);
+  warnOfInheritedAccess(paths.privateKey, io);
 }
 
 /** @returns The exit code. */

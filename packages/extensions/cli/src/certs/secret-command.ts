@@ -8,6 +8,7 @@ import { type Io, usageError } from "../command/command.js";
 import { createSecretOption, findSecretSource } from "../config/secret-config.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists } from "../files/files.js";
+import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
 import { withUsageErrors } from "./with-usage-errors.js";
 
 const help = `
@@ -51,6 +52,7 @@ export function addSecretCommands(certs: Command, io: Io): void {
       if (flags.out === undefined) return print("secret", line);
       writeSecret(flags.out, line);
       print("secretFile", flags.out);
+      warnOfInheritedAccess(flags.out, io);
     });
   certs
     .command("authorities")
