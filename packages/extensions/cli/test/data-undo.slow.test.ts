@@ -212,7 +212,9 @@ it("purges a deleted value from the history, the node's files and new backups", 
     failure(2, "Permission denied"),
   );
   expect(listHolders()).not.toEqual([]);
-  expect(await data("purge")).toMatchObject({
+  const purged = await data("purge");
+  expect(purged.stderr).toContain("If a result held a deleted value, purge again");
+  expect(purged).toMatchObject({
     ...failure(0, "Backups and the free pages"),
     stdout: `Dropped the history up to revision ${revision}.\nNode 1 dropped its log and older snapshots.\n`,
   });

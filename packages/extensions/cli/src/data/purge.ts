@@ -9,6 +9,8 @@ const purgeTimeoutMs = 60_000;
 const remainingCopies = `Backups and the free pages of an LMDB file may still hold deleted values.
 To clear an LMDB file, stop its node, delete the folder "state" in the data
 directory, and start the node. Do this for one node at a time.
+The result of a command is kept for up to 5 minutes, plus 24 hours if the call
+had an idempotency key. If a result held a deleted value, purge again after that.
 `;
 
 /**

@@ -6,14 +6,24 @@ import { asClient, getSystem, members } from "../../../../../tools/suite/simulat
 import {
   type StoreClusterSettings,
   startCluster,
+  type TestCluster,
 } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connectAdmin, createStoreMachine } from "../../src/admin.js";
 import { memoryEngine } from "../../src/data/engine/memory-engine.js";
+import { defineStore } from "../../src/index.js";
 import { board } from "../feed/board.js";
 
 const secret = "deleted-password";
 const addresses = members.map(({ address }) => address);
 const unavailable = { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" };
+
+function connectWithRole(world: TestCluster<typeof board>["world"], role: string) {
+  const getHost = (name: string) => getSystem(world.process(name, { identity: asClient(role) }));
+  return {
+    admin: connectAdmin({ addresses }, getHost(`${role}-store`)),
+    core: createClient({ addresses }, getHost(`${role}-core`)),
+  };
+}
 
 /** Starts a cluster in which `secret` was in a snapshot and has been deleted. */
 async function start(options: StoreClusterSettings["options"] = {}, definition = board) {
@@ -23,13 +33,7 @@ async function start(options: StoreClusterSettings["options"] = {}, definition =
   await write("ada", secret);
   await run(leader().cluster.snapshot());
   await write("ada", null);
-  const connectAs = (role: string) => {
-    const getHost = (name: string) => getSystem(world.process(name, { identity: asClient(role) }));
-    return {
-      admin: connectAdmin({ addresses }, getHost(`${role}-store`)),
-      core: createClient({ addresses }, getHost(`${role}-core`)),
-    };
-  };
+  const connectAs = (role: string) => connectWithRole(world, role);
   const listHolders = () =>
     [1, 2, 3].filter((id) =>
       ["/data/log", "/data/snapshots"].some((directory) =>
@@ -54,6 +58,40 @@ it("removes a deleted value from the history and from every member's files", asy
   expect(next.value).toMatchObject({ key: "bob", value: "kept" });
   for (const { id } of members) await restart(id);
   expect(await run(admin.get("notes", "bob"))).toMatchObject({ value: "kept" });
+});
+
+it.for([
+  ["5 minutes", {}],
+  ["24 hours and 5 minutes", { idempotencyKey: secret }],
+] as const)("purges a command's result on an idle cluster after %s", async ([, options]) => {
+  const definition = defineStore({ name: "results", tables: {}, commands: { reveal: () => secret } });
+  const cluster = await startCluster(definition);
+  const { run, world, leader } = cluster;
+  const { admin, core } = connectWithRole(world, "admin");
+  const purge = async (): Promise<void> => {
+    await run(admin.purgeHistory());
+    for (const address of addresses) await run(core.purgeLogAt(address));
+  };
+  const skipTime = async (ms: number): Promise<void> => {
+    await cluster.stepClocks(ms - 20_000);
+    // The leader looks for expired results every 10 seconds.
+    await world.runFor(15_000);
+  };
+  const listHolders = () =>
+    [1, 2, 3].filter((id) =>
+      [...cluster.image(id).values()].some((file) => Buffer.from(file).includes(secret)),
+    );
+  await run(leader().commands.reveal(undefined, options));
+  if ("idempotencyKey" in options) {
+    // A retry just before the key expires stores one more copy of the result.
+    await skipTime(24 * 3_600_000 - 5_000);
+    await run(leader().commands.reveal(undefined, options));
+  }
+  await purge();
+  expect(listHolders()).toEqual([1, 2, 3]);
+  await skipTime(5 * 60_000);
+  await purge();
+  expect(listHolders()).toEqual([]);
 });
 
 it("denies a purge without the admin role", async () => {
