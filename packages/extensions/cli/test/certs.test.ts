@@ -15,24 +15,27 @@ function skipDays(days: number): void {
   onTestFinished(() => void vi.useRealTimers());
 }
 
-it.for([...new Set(["win32", process.platform])])("prints icacls only on Windows: %s", async (platform) => {
-  const actual = process.platform;
-  Object.defineProperty(process, "platform", { value: platform });
-  onTestFinished(() => void Object.defineProperty(process, "platform", { value: actual }));
-  const out = join(directory, platform);
-  const expectRemedy = async (file: string, ...args: string[]): Promise<void> => {
-    const remedy = expect.stringContaining(`icacls "${join(out, file)}" /inheritance:r /grant:r`);
-    const stderr = platform === "win32" ? remedy : "";
-    expect(await certs(...args)).toMatchObject({ code: 0, stderr });
-  };
-  await expectRemedy("secret", "secret", "--cluster=reef", "--out", join(out, "secret"));
-  await expectRemedy("authority.key", "init", "--cluster=reef", "--authority", out);
-  await expectRemedy("node-1.key", "issue", "--node=1", "--authority", out, "--out", out);
-  const config = join(out, "node.json");
-  const files = { certificate: "node-1.pem", privateKey: "node-1.key" };
-  writeFileSync(config, JSON.stringify({ ...files, authorities: "authority.pem" }));
-  await expectRemedy("node-1.key", "rotate", "--offline", "--config", config, "--authority", out);
-});
+it.for([...new Set(["win32", process.platform])])(
+  "prints icacls only on Windows: %s",
+  async (platform) => {
+    const actual = process.platform;
+    Object.defineProperty(process, "platform", { value: platform });
+    onTestFinished(() => void Object.defineProperty(process, "platform", { value: actual }));
+    const out = join(directory, platform);
+    const expectRemedy = async (file: string, ...args: string[]): Promise<void> => {
+      const remedy = expect.stringContaining(`icacls "${join(out, file)}" /inheritance:r /grant:r`);
+      const stderr = platform === "win32" ? remedy : "";
+      expect(await certs(...args)).toMatchObject({ code: 0, stderr });
+    };
+    await expectRemedy("secret", "secret", "--cluster=reef", "--out", join(out, "secret"));
+    await expectRemedy("authority.key", "init", "--cluster=reef", "--authority", out);
+    await expectRemedy("node-1.key", "issue", "--node=1", "--authority", out, "--out", out);
+    const config = join(out, "node.json");
+    const files = { certificate: "node-1.pem", privateKey: "node-1.key" };
+    writeFileSync(config, JSON.stringify({ ...files, authorities: "authority.pem" }));
+    await expectRemedy("node-1.key", "rotate", "--offline", "--config", config, "--authority", out);
+  },
+);
 
 describe("octopii certs", () => {
   it("creates an authority, issues certificates and rotates them in place", async () => {

@@ -64,7 +64,11 @@ it.for([
   ["5 minutes", {}],
   ["24 hours and 5 minutes", { idempotencyKey: secret }],
 ] as const)("purges a command's result on an idle cluster after %s", async ([, options]) => {
-  const definition = defineStore({ name: "results", tables: {}, commands: { reveal: () => secret } });
+  const definition = defineStore({
+    name: "results",
+    tables: {},
+    commands: { reveal: () => secret },
+  });
   const cluster = await startCluster(definition);
   const { run, world, leader } = cluster;
   const { admin, core } = connectWithRole(world, "admin");
