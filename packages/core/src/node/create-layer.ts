@@ -8,11 +8,11 @@ import { listen } from "../network/transport/listen.js";
 import { describeDiscovery } from "../options/discovery.js";
 import { RaftGroup, type RaftGroupObserver } from "../replication/raft-group.js";
 import { copyGroup } from "../storage/backup/snapshot-backup.js";
-import { createDirectoryOwner } from "../storage/directory/directory-owner.js";
 import type { Member } from "../types/node-options.js";
 import type { NodeContext } from "./node-context.js";
 
 interface Parts {
+  readonly owner: NonNullable<MemberLayer<RaftGroup>["owner"]>;
   readonly transport: Transport;
   readonly rpc: Rpc;
   readonly creation: ClusterCreation;
@@ -21,13 +21,13 @@ interface Parts {
 /** Returns what a node adds to its member: sessions, clients, permissions and monitoring. */
 export function createLayer(
   context: NodeContext,
-  { transport, rpc, creation }: Parts,
+  { owner, transport, rpc, creation }: Parts,
 ): MemberLayer<RaftGroup> {
   const { config, dependencies, permissions, lane, recorders } = context;
   const { stateMachine, logger, polls } = dependencies;
   const limit = new ConnectionLimit(config, logger);
   return {
-    owner: createDirectoryOwner(config, stateMachine.name ?? ""),
+    owner,
     openReplica: (storage) => openGroup(context, storage),
     mayResume: stateMachine.persistence !== undefined,
     listen: (onConnection) => listen(config, dependencies, transport, onConnection),

@@ -50,7 +50,10 @@ export function createNodeContext(
 }
 
 /** A started node. Only the code that wires the node sees all of it. */
-export interface RunningNode extends Components, Features, Pick<EmbeddedNode, "listenLocally"> {
+export interface RunningNode
+  extends Omit<Components, "transport" | "creation" | "permissions">,
+    Features,
+    Pick<EmbeddedNode, "listenLocally"> {
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }

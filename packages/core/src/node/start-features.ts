@@ -31,7 +31,7 @@ export function startFeatures(
   context: Settings<keyof ResolvedDependencies>,
   parts: Components,
 ): Features {
-  const { group } = parts;
+  const { group, snapshots, wal, walrus, retryTimers } = parts;
   const { polls } = context.dependencies;
   const backup: Features["backup"] = { position: null, refusal: null };
   const stateChecker = new StateChecker(context, parts);
@@ -67,7 +67,7 @@ export function startFeatures(
   polls.setTimer(roundMs, runRound);
   // These wait for the disk or the network, so they use their own timers.
   const diskMonitor = new DiskMonitor(context, parts);
-  expireLog(context, { ...parts, backup });
+  expireLog(context, { group, snapshots, wal, walrus, retryTimers, backup });
   const joining = startJoining(context, parts);
   return { alarmMonitor, diskMonitor, joining, removal, stateChecker, timekeeper, backup };
 }

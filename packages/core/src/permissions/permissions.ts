@@ -120,7 +120,10 @@ export class Permissions {
     this.gate = new RevocationGate(logger);
   }
 
-  /** Starts to use the membership and the revocations of `group`. */
+  /**
+   * Starts to use the membership and the revocations of `group`. The constructor cannot take the
+   * group: the member opens it on a transport that already needs these permissions.
+   */
   attach(group: RaftGroup): void {
     this.group = group;
     this.gate.watch(group.stateMachine.revoked);
