@@ -69,7 +69,7 @@ export async function openWalrus(
   };
   const lock = await takeLock(context);
   try {
-    const opened = await openLocked(context, lock);
+    const { state, logId, segments, active, loss, recovery } = await openLocked(context, lock);
     const scheduler: Scheduler = dependencies.scheduler ?? systemScheduler;
     return new WalrusLog({
       lock,
@@ -82,7 +82,12 @@ export async function openWalrus(
       directorySyncer: context.directorySyncer,
       hasher: context.hasher,
       logger: context.logger,
-      ...opened,
+      state,
+      logId,
+      segments,
+      active,
+      loss,
+      recovery,
     });
   } catch (error) {
     await lock.release().catch((failure: unknown) => {
