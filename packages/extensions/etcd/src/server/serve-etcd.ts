@@ -172,9 +172,7 @@ export async function serveEtcd(
   const urls = [url, ...others].join();
   const backend = new Backend(node);
   const context: ServiceContext = { node, backend, scheduler, signal, progressIntervalMs };
-  const { maxRequestBytes = 1.5 * 2 ** 20, maxBufferedBytes = 2 ** 30 } = options;
-  const limits = { maxRequestBytes, maxBufferedBytes };
-  const host = createHost(node, { scheduler, logger, rejections, share, ...limits }, signal);
+  const host = createHost(node, { scheduler, logger, rejections, share }, options, signal);
   const feed = new EventFeed(context);
   const methods = [
     ...createKvService(context, host),
@@ -184,6 +182,8 @@ export async function serveEtcd(
     ...createStatusService(context, urls),
   ];
   const router = new Router(methods, context, host, clock);
+  // The status service reports the port that the listener has bound, so the router cannot be passed
+  // to the listener's constructor.
   listener.onRequest = (request) => router.route(request);
   void publishUrl(context, host, urls);
   void (async () => {
@@ -220,12 +220,10 @@ function validateArguments(node: StoreNode, options: ServeEtcdOptions, dependenc
   );
 }
 
-type Services = Pick<CallHost, "scheduler" | "logger">;
-
 async function loadTls(
   { cluster }: StoreNode,
   { certificates, credentials }: ServeEtcdOptions,
-  services: Services,
+  { scheduler, logger }: Pick<CallHost, "scheduler" | "logger">,
   signal: AbortSignal,
 ): Promise<TlsSettings> {
   let own = credentials;
@@ -240,7 +238,8 @@ async function loadTls(
       certificates,
       credentials: own,
       nodeId,
-      ...services,
+      scheduler,
+      logger,
     });
     onAbort(signal, () => watch.cancel());
   }
@@ -255,9 +254,16 @@ async function loadTls(
 
 function createHost(
   { cluster }: StoreNode,
-  services: Omit<CallHost, "calls" | "bufferedBytes" | "createHeader">,
+  {
+    scheduler,
+    logger,
+    rejections,
+    share,
+  }: Pick<CallHost, "scheduler" | "logger" | "rejections" | "share">,
+  options: Pick<ServeEtcdOptions, "maxRequestBytes" | "maxBufferedBytes">,
   signal: AbortSignal,
 ): CallHost {
+  const { maxRequestBytes = 1.5 * 2 ** 20, maxBufferedBytes = 2 ** 30 } = options;
   const memberId = BigInt(cluster.id);
   // Cache the term, because `cluster.status()` is too slow to call for every response header.
   let raftTerm = cluster.status().term;
@@ -267,7 +273,12 @@ function createHost(
   cluster.events.on("leader:changed", setTerm);
   onAbort(signal, () => cluster.events.off("leader:changed", setTerm));
   return {
-    ...services,
+    scheduler,
+    logger,
+    rejections,
+    share,
+    maxRequestBytes,
+    maxBufferedBytes,
     calls: new Set(),
     bufferedBytes: 0,
     createHeader: (revision) => ({ clusterId: cluster.clusterId, memberId, revision, raftTerm }),
