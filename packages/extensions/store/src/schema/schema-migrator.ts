@@ -33,6 +33,15 @@ export interface CodeReport extends Release {
   readonly isReady: boolean;
 }
 
+interface Parts
+  extends Pick<
+    StoreParts,
+    "definition" | "cluster" | "executor" | "handlers" | "scheduler" | "logger"
+  > {
+  readonly release: Release;
+  readonly engine: CheckedRows;
+}
+
 type Announcement = readonly [report: CodeReport, manifest: Manifest, keepsNewer: boolean];
 
 export const codeService: Service<{
@@ -70,7 +79,7 @@ const maxHandovers = 5;
  * next leader continues from there.
  */
 export class SchemaMigrator {
-  readonly #parts: StoreParts & { readonly release: Release; readonly engine: CheckedRows };
+  readonly #parts: Parts;
   readonly #version: number;
   #migratesFrom: number;
   /** The last error of a migration on this node. Cleared when the node serves as the leader. */
@@ -86,8 +95,11 @@ export class SchemaMigrator {
   #reportedRelease: string | null = null;
 
   constructor(parts: StoreParts, recorder: ManifestRecorder) {
-    this.#parts = { ...parts, release: parts.releaseGate.release, engine: parts.machine.rows };
-    const { definition, cluster } = parts;
+    const { definition, cluster, executor, handlers, scheduler, logger } = parts;
+    const { machine, reads, releaseGate, keepsNewerReleases } = parts;
+    const { release } = releaseGate;
+    const engine = machine.rows;
+    this.#parts = { definition, cluster, executor, handlers, scheduler, logger, release, engine };
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
@@ -99,7 +111,6 @@ export class SchemaMigrator {
         return this.#receive(report);
       },
     });
-    const { reads, scheduler, releaseGate, keepsNewerReleases } = parts;
     this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
       // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
