@@ -24,6 +24,7 @@ export function createHandlers(
     recordStacks = false,
   }: { random: Random; releaseGate: ReleaseGate; maxEntryBytes: number; recordStacks?: boolean },
   guard: GuardDependencies,
+  { onClaimable, onDeadLetter }: Pick<JobHost, "onClaimable" | "onDeadLetter"> = {},
 ): { handlers: Handlers; jobHost: JobHost } {
   const { jobs } = definition;
   const jobHost: JobHost = {
@@ -38,6 +39,8 @@ export function createHandlers(
     recordStacks,
     maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),
     releaseGate,
+    onClaimable,
+    onDeadLetter,
   };
   const handlers: Handlers = new Handlers(
     definition,

@@ -31,6 +31,7 @@ import { subscribe, watch } from "../features/feed/iterators.js";
 import { JobService } from "../features/jobs/job-client.js";
 import { createJobFeature } from "../features/jobs/job-feature.js";
 import { LongPolls } from "../features/jobs/long-polls.js";
+import { runDeadLetterCommand } from "../features/jobs/run-dead-letter-command.js";
 import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
 import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import { startCausalSession } from "../remote/client/causal-session.js";
@@ -208,22 +209,18 @@ function createParts(
     },
   });
   const random = (dependencies.random ?? systemRandom).fork("store");
-  const executor = new Executor({
-    machine,
-    propose: (entry) => cluster.proposeAsLeader(entry),
-    getNoSpaceReason: (pendingBytes) => cluster.getNoSpaceReason(pendingBytes),
-    hasQuota: options.maxDataBytes !== undefined,
-    maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
-    storeClock,
-    clock,
-    scheduler,
-    random,
-  });
+  const executorParts = { cluster, machine, storeClock, clock, scheduler, random };
+  const executor = createExecutor(options, executorParts);
   const reads = new Reads(machine, cluster, storeClock);
   const releaseGate = new ReleaseGate(createManifest(definition), machine.rows);
   const settings = { maxEntryBytes: executor.maxEntryBytes, recordStacks, random, releaseGate };
   const guard = { clock, runContained, runHandler, tracing };
-  const { handlers, jobHost } = createHandlers(definition, settings, guard);
+  const polls = new LongPolls({ executor, reads, scheduler });
+  const { handlers, jobHost } = createHandlers(definition, settings, guard, {
+    onClaimable: (name) => polls.wake(name),
+    // Handlers change jobs, and a dead letter runs a handler, so this refers to `parts` below.
+    onDeadLetter: (writer, id, job): void => runDeadLetterCommand(parts, jobHost, writer, id, job),
+  });
   const parts: StoreParts = {
     definition,
     cluster,
@@ -244,7 +241,25 @@ function createParts(
     logFailure: createFailureLog(clock, logger),
     onWorkScheduled,
   };
-  return { parts, engine, jobHost, polls: new LongPolls(parts) };
+  return { parts, engine, jobHost, polls };
+}
+
+function createExecutor(
+  options: StoreNodeOptions,
+  parts: Pick<StoreParts, "cluster" | "machine" | "storeClock" | "clock" | "scheduler" | "random">,
+): Executor {
+  const { cluster, machine, storeClock, clock, scheduler, random } = parts;
+  return new Executor({
+    machine,
+    propose: (entry) => cluster.proposeAsLeader(entry),
+    getNoSpaceReason: (pendingBytes) => cluster.getNoSpaceReason(pendingBytes),
+    hasQuota: options.maxDataBytes !== undefined,
+    maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
+    storeClock,
+    clock,
+    scheduler,
+    random,
+  });
 }
 
 function resolveSystem(id: number | undefined, dependencies: StoreNodeDependencies) {

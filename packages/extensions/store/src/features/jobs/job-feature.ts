@@ -23,7 +23,7 @@ import {
   type SyncResponse,
   toCompleted,
 } from "./protocol.js";
-import { recordLeaderStart, runDeadLetterCommand } from "./run-dead-letter-command.js";
+import { recordLeaderStart } from "./run-dead-letter-command.js";
 import { timerPrefix } from "./shared.js";
 
 const leaseList = listOf(aLease);
@@ -38,8 +38,6 @@ export function createJobFeature(
   polls: LongPolls,
   isRunHere: (name: string) => boolean,
 ): Feature {
-  host.onClaimable = (name) => polls.wake(name);
-  host.onDeadLetter = (writer, id, job) => runDeadLetterCommand(parts, host, writer, id, job);
   const change = (method: JobAction | "pause" | "resume") => [
     `$jobs.${method}`,
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),

@@ -133,7 +133,7 @@ export interface WriterHost {
   /** On the leader, it also has the types that only other members declare. */
   readonly policies: Map<string, JobPolicy>;
   /** Called when a type has a job to claim. The transaction may still be rolled back. */
-  onClaimable?: (name: string) => void;
+  readonly onClaimable?: ((name: string) => void) | undefined;
 }
 
 /** Roughly the size of the rows of a finished job, without its values. */

@@ -70,7 +70,7 @@ export interface JobHost extends TimerHost, WriterHost {
   readonly recordStacks: boolean;
   readonly releaseGate: ReleaseGate;
   /** Called in the transaction in which an attempt has ended as a dead letter. */
-  onDeadLetter?: (writer: JobWriter, id: string, job: JobRow) => void;
+  readonly onDeadLetter?: ((writer: JobWriter, id: string, job: JobRow) => void) | undefined;
 }
 
 const defaultPageJobs = 100;

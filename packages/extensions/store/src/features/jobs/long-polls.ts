@@ -4,6 +4,8 @@ import type { StoreParts } from "../../schema/store-parts.js";
 import { JobReader } from "./job-rows.js";
 import { aSyncRequest, type SyncRequest } from "./protocol.js";
 
+type Parts = Pick<StoreParts, "executor" | "reads" | "scheduler">;
+
 /** Bounds the time in which a worker that has silently died can still be given a job. */
 const maxHoldMs = 1_000;
 
@@ -22,11 +24,11 @@ const ignore = (): void => undefined;
  * that leaves jobs is such a transaction too, so a burst wakes one worker after another.
  */
 export class LongPolls {
-  readonly #parts: StoreParts;
+  readonly #parts: Parts;
   /** Each batch is listed under its job types and its workers' IDs, oldest first. */
   readonly #held = new Map<string | number | undefined, Set<HeldBatch>>();
 
-  constructor(parts: StoreParts) {
+  constructor(parts: Parts) {
     this.#parts = parts;
   }
 
