@@ -44,7 +44,7 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import { CoreError, configurationError, findCommandError } from "../types/errors.js";
+import { CoreError, configurationError, findCommandError, isCoreError } from "../types/errors.js";
 import { isAddress } from "../types/node-options.js";
 import { isRejection } from "../types/state-machine.js";
 import type { NodeStatus } from "../types/status.js";
@@ -375,9 +375,11 @@ function classifyAttempt(attempt: FailedAttempt): Failure {
 
 /** Converts the channel's errors and a member's errors to a `CoreError` or `Rejection`. */
 function toClientError(error: unknown, method: string, isClosed: boolean): unknown {
+  // A query has no effect, however often it ran.
+  if (isQuery(method) && isCoreError(error) && error.outcome === "unknown")
+    return new CoreError(error.code, error.message, { details: error.details, cause: error.cause });
   if (!isRpcError(error)) return error;
   const { status, message, details, cause } = error;
-  // A query has no effect, however often it ran.
   const outcome = isQuery(method) ? "failed" : error.outcome;
   if (status === "CANCELLED" && isClosed) return createClosedError(outcome);
   // The channel marks two errors of its own, which a handler's status must not be mistaken for.

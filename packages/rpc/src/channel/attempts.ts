@@ -128,12 +128,12 @@ export class Attempts {
 
   /** Returns the error for the caller, which accounts for the earlier attempts. */
   protected toFinalError(last: unknown): unknown {
-    const isOwn = isRpcError(last) && last !== this.options.signal?.reason;
-    const error = isOwn ? this.#addHistory(last) : last;
+    const error = last === this.options.signal?.reason ? last : this.#addHistory(last);
     return this.channel.policy.mapError?.(error, this.method) ?? error;
   }
 
-  #addHistory(error: RpcError): RpcError {
+  #addHistory(error: unknown): unknown {
+    if (!isRpcError(error)) return this.#mayHaveRun ? withUnknownOutcome(error) : error;
     const { status, details, cause } = error;
     const outcome = this.#mayHaveRun ? "unknown" : error.outcome;
     // An attempt that starts just before the deadline only times out, which would hide why the call
@@ -224,4 +224,17 @@ export class Attempts {
     this.signal?.throwIfAborted();
     this.channel.closing.throwIfAborted();
   }
+}
+
+/**
+ * Replaces the outcome `failed` in an error of any class. Returns a copy, because a policy may use
+ * one error for several calls.
+ */
+function withUnknownOutcome(error: unknown): unknown {
+  if ((error as CodedError | null)?.outcome !== "failed") return error;
+  const { message, cause, stack } = error as CodedError;
+  const copy = new Error(message, { cause });
+  Object.assign(copy, error, { stack, outcome: "unknown" });
+  Object.setPrototypeOf(copy, Object.getPrototypeOf(error));
+  return copy;
 }

@@ -23,7 +23,10 @@ export interface Failure {
    * - `refused`: like `unavailable`, but the call fails once every address has refused it.
    */
   readonly kind: "request" | "server" | "unavailable" | "refused";
-  /** Replaces the attempt's error. Its outcome decides whether a retry is safe. */
+  /**
+   * Replaces the attempt's error. Its outcome decides whether a retry is safe. If it is `failed`
+   * but an earlier attempt may have run, the caller gets a copy with the outcome `unknown`.
+   */
   readonly error?: CodedError;
 }
 
