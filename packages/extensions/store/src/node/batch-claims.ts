@@ -149,7 +149,7 @@ export class BatchClaims implements Feature {
   }
 
   async #requestRelease(claim: Claim, batch: Batch, leftMs: number): Promise<boolean> {
-    const { cluster } = this.#parts;
+    const { cluster, logger } = this.#parts;
     const [processId, nodeId, count] = claim;
     // A claim with this node's ID is from an earlier process that ended without releasing it,
     // possibly because of the batch. A batch with `maxInterruptions` claims is refused too, because
@@ -159,7 +159,8 @@ export class BatchClaims implements Feature {
     const timeoutMs = Math.min(maxReleaseWaitMs, leftMs / 2);
     try {
       return await cluster.service(claimService, nodeId)["release-claim"](request, { timeoutMs });
-    } catch {
+    } catch (error) {
+      logger.warn({ peerId: nodeId, error }, "Failed to request the release of a batch's claim");
       // The batch may have crashed or hung that process, and would do the same to this one. Only
       // an explicit release shows that it is harmless, so any failure keeps the claim.
       return false;

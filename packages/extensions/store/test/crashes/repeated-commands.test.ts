@@ -131,3 +131,14 @@ it("refuses the rest of a batch that has blocked the previous leader", async () 
   const results = await interrupt(["slow", ...adds], "hands over");
   expect(results?.at(-1)).toContain("two leaders stopped");
 });
+
+it("warns if the previous leader cannot be reached to release its claim", async () => {
+  const { world, run, repeat, state, leaderProcess, logs } = await start();
+  state.lateTimeouts = 1;
+  await run(repeat(adds).catch(() => undefined));
+  world.network.isolate(leaderProcess().name);
+  await world.runFor(10_000);
+  const results = await run(repeat(adds));
+  expect(results?.at(-1)).toContain("two leaders stopped");
+  expect(logs.join()).toContain("Failed to request the release of a batch's claim");
+});
