@@ -13,7 +13,7 @@ export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
 export { nodeOptionNames } from "./options/resolve-options.js";
 export { historyMethod } from "./protocol/methods.js";
 export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
-export { readBackupState } from "./storage/backup/restore-backup.js";
+export { beginRestore, readBackupState } from "./storage/backup/restore-backup.js";
 export type { StorageDependencies } from "./storage/directory/recover-cluster.js";
 export type { BackupMoment, BackupProgress } from "./types/backup.js";
 export type {

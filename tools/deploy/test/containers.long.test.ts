@@ -205,7 +205,7 @@ describe("the starter's compose.yaml", () => {
   it("restores a backup file", async () => {
     await followGuide("> new.backup");
     await deposit(8);
-    await followGuide("< today.backup");
+    await followGuide("restore in.backup");
     expect(await readBalance()).toBe(7);
   });
 });

@@ -149,3 +149,31 @@ it("restores and recovers a single node that has only a directory", async () => 
     stderr: expect.stringContaining("members"),
   });
 });
+
+it.each([
+  ["a missing file", (root: string) => join(root, "missing.backup")],
+  ["a destination without a backup", (root: string) => root],
+  ["an invalid URL", () => "unknown://bucket"],
+])("starts no node after a restore from %s, until a retry succeeds", async (_name, locate) => {
+  const root = temporaryDirectory();
+  const file = join(root, "single.backup");
+  const options = { listenAddress: "127.0.0.1:0", tickMs: 10 };
+  const old = await startNode(application, { ...options, directory: join(root, "old") });
+  await old.commands.add(1);
+  await old.backup(file);
+  const next = await old.commands.add(1);
+  await old.close();
+  vi.stubEnv("OCTOPII_DIRECTORY", join(root, "new"));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await octopii("restore", locate(root))).code).not.toBe(0);
+  await expect(startNode(application, options).then((node) => node.close())).rejects.toMatchObject({
+    code: "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
+    message: expect.stringMatching(/A restore into .* has not finished.*restore again/),
+  });
+  expect(await octopii("restore", file)).toMatchObject({ code: 0 });
+  // A restore that fails must not block a directory that has data.
+  expect((await octopii("restore", locate(root))).code).not.toBe(0);
+  const restored = await startNode(application, options);
+  expect(await restored.commands.add(1)).toEqual(next);
+  await restored.close();
+});

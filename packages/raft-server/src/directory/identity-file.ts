@@ -1,4 +1,4 @@
-import { hashFnv1a, ifMissing } from "@octopii/common";
+import { getErrorCode, hashFnv1a, ifMissing } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { RaftServerError } from "../errors.js";
 
@@ -7,6 +7,8 @@ export const identityFile = "node.json";
 const formatVersion = 1;
 /** Enough for any valid file, even with the maximum number of authorities and peers. */
 const maxIdentityBytes = 64 * 1024;
+/** The contents of `node.json` from the start of a restore until its last step replaces it. */
+const unfinishedRestoreText = '{"restore":"unfinished"}\n';
 
 /** A node's durable place in its cluster. */
 export interface BootstrapState {
@@ -45,7 +47,8 @@ export interface DirectoryIdentity extends BootstrapState {
 
 /**
  * Reads `node.json`. Returns null if it does not exist.
- * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` if another release wrote it.
+ * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` if another release wrote it, or if a restore
+ *   has not finished.
  */
 export async function readIdentity(
   fileSystem: FileSystem,
@@ -54,6 +57,10 @@ export async function readIdentity(
   const path = `${directory}/${identityFile}`;
   const text = await readText(fileSystem, path);
   if (text === null) return null;
+  if (text === unfinishedRestoreText)
+    throw mismatchError(
+      `A restore into ${directory} has not finished, so this node could create an empty cluster. If the restore failed, empty the directory and restore again. To start without the backup, delete ${path}.`,
+    );
   const { checksum, ...value } = parse(text) ?? {};
   // Verify the checksum first, so that a flipped bit is not mistaken for another owner or format.
   // A later format must keep this checksum or omit the field.
@@ -88,6 +95,40 @@ export async function writeIdentity(
   }
   await fileSystem.rename(temporary, `${directory}/${identityFile}`);
   await fileSystem.syncDirectory(directory);
+}
+
+/**
+ * A restore that fails would leave an empty directory, and nodes that are started anyway would
+ * create an empty cluster. This function therefore writes a `node.json` that no node starts with.
+ * One such member is enough, because a bootstrap needs all initial members. An existing `node.json`
+ * is kept, so a restore into the wrong directory does not block its node.
+ */
+export async function markUnfinishedRestore(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<void> {
+  await fileSystem.makeDirectory(directory);
+  const path = `${directory}/${identityFile}`;
+  const file = await fileSystem.open(path, { mode: "create" }).catch((error: unknown) => {
+    if (getErrorCode(error) === "EEXIST") return null;
+    throw error;
+  });
+  if (file === null) return;
+  try {
+    await file.write([new TextEncoder().encode(unfinishedRestoreText)], 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await fileSystem.syncDirectory(directory);
+}
+
+/** Whether `node.json` is the one that {@link markUnfinishedRestore} writes. */
+export async function hasUnfinishedRestore(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<boolean> {
+  return (await readText(fileSystem, `${directory}/${identityFile}`)) === unfinishedRestoreText;
 }
 
 /** Creates a `DATA_DIRECTORY_MISMATCH` error. */

@@ -1,7 +1,11 @@
 import { aPath, ChunkReader, checkArgument, getErrorMessage, ifMissing } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
 import { RaftServerError } from "@octopii/raft-server";
-import { restoreMember } from "@octopii/raft-server/internal";
+import {
+  hasUnfinishedRestore,
+  markUnfinishedRestore,
+  restoreMember,
+} from "@octopii/raft-server/internal";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
 import { skipOwnState } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
@@ -87,10 +91,7 @@ export async function restoreBackup(
     ]);
   const dependencies = resolveStorageDependencies(provided);
   const context = { config, dependencies };
-  const onError = (cause: unknown): never => {
-    const message = `Cannot restore into ${config.directory}: ${getErrorMessage(cause)}. Use an empty directory that this process can write.`;
-    throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause });
-  };
+  const onError = (cause: unknown): never => throwUnusable(config.directory, cause);
   await expectEmpty(context).catch(onError);
   return withBackup(path, dependencies.fileSystem, (backup) =>
     // A node or a second restore may have used the directory while the backup was being verified.
@@ -100,14 +101,39 @@ export async function restoreBackup(
   );
 }
 
+/**
+ * Makes a node refuse a new data directory until `restoreBackup` has filled it. Call it before
+ * fetching the backup. It does not change a directory that belongs to a node.
+ * @throws {RaftServerError} `DIRECTORY_UNUSABLE`.
+ */
+export async function beginRestore(directory: string): Promise<void> {
+  checkArgument("beginRestore()", "directory", directory, aPath);
+  const { fileSystem } = resolveStorageDependencies({});
+  await markUnfinishedRestore(fileSystem, directory).catch((cause: unknown) =>
+    throwUnusable(directory, cause),
+  );
+}
+
+function throwUnusable(directory: string, cause: unknown): never {
+  const message = `Cannot restore into ${directory}: ${getErrorMessage(cause)}. Use an empty directory that this process can write.`;
+  throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause });
+}
+
 /** Throws if the data directory has an entry other than `own`, which the restore has created. */
 async function expectEmpty(
   { config, dependencies }: StorageContext,
   own: string[] = [],
 ): Promise<void> {
-  const names = await dependencies.fileSystem.readDirectory(config.directory).catch(ifMissing([]));
+  const names = await dependencies.fileSystem
+    .readDirectory(config.directory)
+    .catch(ifMissing<string[]>([]));
   // The root of a new ext4 volume has this entry.
-  const found = names.find((name) => name !== "lost+found" && !own.includes(name));
+  const allowed = ["lost+found", ...own];
+  const isMarked =
+    names.includes("node.json") &&
+    (await hasUnfinishedRestore(dependencies.fileSystem, config.directory));
+  if (isMarked) allowed.push("node.json");
+  const found = names.find((name) => !allowed.includes(name));
   if (found !== undefined) throw new Error(`it is not empty (it contains ${found})`);
 }
 

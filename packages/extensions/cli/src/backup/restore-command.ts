@@ -1,4 +1,5 @@
 import { restoreBackup } from "@octopii/core";
+import { beginRestore } from "@octopii/core/embedding";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command/command.js";
 import { readStoppedNodeConfig } from "../config/node-config.js";
@@ -9,8 +10,9 @@ const help = `
 Run this command for every initial member of the new cluster, with the same
 backup and an empty data directory, then start the nodes. Their names, IDs and
 addresses may differ from the old ones. The new cluster rejects the old nodes.
-The whole backup is verified before anything is written. A store that runs as a
-single node needs only OCTOPII_DIRECTORY.
+The whole backup is verified before any data is written. After a failure, the
+node refuses to start until a restore succeeds. A store that runs as a single
+node needs only OCTOPII_DIRECTORY.
 
 Examples:
   octopii restore today.backup --config node-1.json
@@ -34,6 +36,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .addHelpText("after", help)
     .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
       const node = readStoppedNodeConfig(options.config);
+      await beginRestore(node.directory);
       const info = await withBackupFile(file, options, io, async (path, replayed) => ({
         ...replayed,
         ...(await restoreBackup(path, node)),

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -61,7 +61,7 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
       code: 1,
       stderr: expect.stringContaining("is corrupt at offset"),
     });
-  expect(existsSync(path("new"))).toBe(false);
+  expect(readdirSync(path("new"))).toEqual(["node.json"]);
   expect(await octopii("restore", path("a.backup"), "--config", config)).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/revoked after this backup are valid again.*certs revoke"/),
