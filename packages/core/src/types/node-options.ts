@@ -156,7 +156,10 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
    * as any member or as an admin.
    */
   readonly secret?: string | undefined;
-  /** The path of a file with the `secret`. The node reads it once, in `start()`. */
+  /**
+   * The path of a file with the `secret`. The node loads it in `start()`. If the file changes
+   * later, the node logs a warning, and keeps the old secret until it restarts.
+   */
   readonly secretFile?: string | undefined;
   /**
    * More DNS names and IP addresses for the certificate that the node issues from the secret. Only

@@ -3,9 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   createAuthority,
+  createSecret,
   type IssuedCertificate,
   issueClientCertificate,
   issueNodeCertificate,
+  loadSecret,
 } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
@@ -47,18 +49,19 @@ async function setUp() {
     for (const [file, text] of Object.entries(files)) writeFileSync(join(secret, file), text);
   };
   const mount = process.platform === "win32" ? overwrite : swapLink;
-  const create = (changes: Partial<NodeOptions> = {}) => {
+  const create = (changes: Partial<NodeOptions> = {}, pollMs = 2_000) => {
     const { id = 1 } = changes;
     const options = { id, cluster, directory: join(root, "data"), members: [{ id, address }] };
+    const identity = changes.secretFile === undefined ? { certificates: secret } : {};
     const node = createNode(
-      { ...options, certificates: secret, transport: "tcp", ...changes },
+      { ...options, ...identity, transport: "tcp", ...changes },
       {
         stateMachine: keyValueStore(),
         logger: { ...noopLogger, info: log, warn: log },
         // Shortens the polling interval.
         scheduler: {
           ...systemScheduler,
-          setTimer: (ms, callback) => systemScheduler.setTimer(ms === 2_000 ? 20 : ms, callback),
+          setTimer: (ms, callback) => systemScheduler.setTimer(ms === pollMs ? 20 : ms, callback),
         },
       },
     );
@@ -162,4 +165,22 @@ it("rejects PEM text in place of paths without printing it", async () => {
   const own = await createAuthority({ cluster });
   const certificates = { ...own, authorities: own.certificate };
   expect(() => create({ certificates })).toThrow(/^[^-]*must hold paths[^-]*$/);
+});
+
+it("warns when secretFile no longer has the secret in use", async () => {
+  const { secret: directory, mount, create, getServerName, count } = await setUp();
+  const old = await loadSecret({ secret: await createSecret({ cluster }) });
+  const next = await loadSecret({ secret: await createSecret({ cluster }) });
+  const original = old.exportTrusting(next.authorities);
+  mount({ secret: original });
+  await create({ secretFile: join(directory, "secret") }, 10_000).start();
+  // The second step of a rotation changes the key, but trusts the same authorities.
+  mount({ secret: next.exportTrusting(old.authorities) });
+  await waitFor(() => expect(count("secretFile has changed")).toBe(1));
+  expect(await getServerName(old.getAuthority())).toBe("node-1");
+  mount({ secret: "a password" });
+  await waitFor(() => expect(count("Failed to read secretFile")).toBeGreaterThan(0));
+  mount({ secret: `${original}\n` });
+  await waitFor(() => expect(count("has the secret in use again")).toBe(1));
+  expect(count("secretFile has changed")).toBe(1);
 });

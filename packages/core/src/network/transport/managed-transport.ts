@@ -14,6 +14,7 @@ import { configurationError, isCoreError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import { watchExpiry } from "../certificates/certificate-files.js";
 import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.js";
+import { watchSecretFile } from "../certificates/watch-secret-file.js";
 import { reservedConnections } from "./connection-limit.js";
 import { createTransport } from "./create-transport.js";
 
@@ -62,13 +63,19 @@ export class ManagedTransport {
     this.serialNumber = readCertificate(credentials.certificate).serialNumber;
     this.#expiryWatch = watchExpiry(credentials.certificate, dependencies);
     const replace = (next: TlsCredentials): Promise<void> => this.replaceCredentials(next);
-    const { certificates, id: nodeId } = config;
+    const { certificates, secretFile, id: nodeId } = config;
     const { fileSystem, polls: scheduler, logger } = dependencies;
     if (certificates !== null)
       this.#fileWatch = watchCertificates(replace, {
         certificates,
         credentials,
         nodeId,
+        fileSystem,
+        scheduler,
+        logger,
+      });
+    else if (secretFile !== null)
+      this.#fileWatch = watchSecretFile(secretFile, credentials.authorities, {
         fileSystem,
         scheduler,
         logger,
