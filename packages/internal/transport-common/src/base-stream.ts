@@ -46,6 +46,8 @@ export abstract class BaseStream<Host extends StreamOwner = StreamOwner> impleme
   readonly queue: SendQueue = new SendQueue();
   /** `write` returned false, and `onDrain` has not been scheduled yet. */
   needsDrain = false;
+  /** A connection may set this while a flush is due, so that further writes do not notify it. */
+  isAwaitingFlush = false;
   /** Both directions are closed for the application. */
   isFinished = false;
   /** The end or reset of the sending direction has been handed to the network. */
@@ -113,7 +115,7 @@ export abstract class BaseStream<Host extends StreamOwner = StreamOwner> impleme
     }
     if (bytes.length > 0) {
       queue.push(bytes);
-      owner.markSendable(this);
+      if (!this.isAwaitingFlush) owner.markSendable(this);
     }
     if (queue.bytes < owner.sendBufferBytes) return true;
     this.needsDrain = true;

@@ -77,8 +77,11 @@ export class FrameSender<Frame extends SizedFrame> {
     this.controlBytes += frame.length;
   }
 
+  /** The caller must ensure that a {@link flush} follows. */
   markSendable(stream: FramedStream): void {
-    if (stream.id >= 0) this.#ready.add(stream);
+    if (stream.id < 0) return;
+    this.#ready.add(stream);
+    stream.isAwaitingFlush = true;
   }
 
   raiseLimit(dataLimit: number): void {
@@ -128,6 +131,7 @@ export class FrameSender<Frame extends SizedFrame> {
       const room = format.maxWriteBytes - at - format.headerBytes;
       if (room < minDataBytes) break;
       this.#ready.delete(stream);
+      stream.isAwaitingFlush = false;
       const allowed = Math.min(
         stream.queue.bytes,
         stream.sendLimit - stream.sent,
