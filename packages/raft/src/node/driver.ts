@@ -21,6 +21,7 @@ import { maxHoldMs, yieldPeriodically } from "./async-iterables.js";
 import { CommitDelay } from "./commit-delay.js";
 import type { Inbox } from "./inbox.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
+import type { SnapshotCalls } from "./snapshots/snapshot-calls.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
 import { WriteQueue } from "./write-queue.js";
 
@@ -39,8 +40,6 @@ export interface DriverCallbacks {
   proposed(result: ProposalResult): void;
   changed(result: ChangeResult): void;
   read(ready: ReadReady): void;
-  /** Everything applied so far is in effect and the state machine is idle. */
-  onApplierIdle(): void;
   /** A turn has ended. */
   onTurnEnd(): void;
   /** Reading the entries from `index` for a follower failed. */
@@ -64,6 +63,7 @@ export class Driver<Result> {
   readonly #callbacks: DriverCallbacks;
   readonly #applier: Applier<Result>;
   readonly #snapshots: Snapshots | null;
+  readonly #snapshotCalls: SnapshotCalls;
   readonly #writes: WriteQueue;
   readonly #commitDelay: CommitDelay;
   readonly #outbox = new Outbox();
@@ -93,6 +93,7 @@ export class Driver<Result> {
     callbacks: DriverCallbacks;
     applier: Applier<Result>;
     snapshots: Snapshots | null;
+    snapshotCalls: SnapshotCalls;
   }) {
     this.#core = parts.core;
     this.#id = parts.id;
@@ -102,6 +103,7 @@ export class Driver<Result> {
     this.#callbacks = parts.callbacks;
     this.#applier = parts.applier;
     this.#snapshots = parts.snapshots;
+    this.#snapshotCalls = parts.snapshotCalls;
     this.#commitDelay = new CommitDelay(parts.dependencies, () => this.wake());
     this.#writes = new WriteQueue(parts.dependencies.storage, parts.group, {
       durable: (sequence) => {
@@ -307,7 +309,9 @@ export class Driver<Result> {
     if (output.reads.length > 0) for (const ready of output.reads) this.#callbacks.read(ready);
     if (output.fetch.length > 0) for (const request of output.fetch) this.#fetch(request);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
-    if (this.#applier.isIdle) this.#callbacks.onApplierIdle();
+    // Everything applied so far is in effect now, so an idle state machine matches the core.
+    if (this.#snapshotCalls.isWanted && this.#applier.isIdle)
+      this.#snapshotCalls.beginIfWanted(() => this.#core.describeSnapshot());
     if (output.apply !== null) this.#apply(output.apply, output);
     const { write } = output;
     // The write completed synchronously, so the work that waited for it continues in this turn.

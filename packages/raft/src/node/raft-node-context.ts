@@ -155,7 +155,6 @@ export class RaftNodeContext<Result> {
       proposed: (result) => calls.proposed(result),
       changed: (result) => calls.changed(result),
       read: (ready) => calls.read(ready, this.core.readableIndex),
-      onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
       onTurnEnd: () => {
         // The timer spans several ticks, but this turn has brought work that needs an earlier one.
         if (this.#ticksLeft > 1 && this.#ticksLeft > this.#getSleepTicks())
@@ -177,6 +176,7 @@ export class RaftNodeContext<Result> {
       callbacks,
       applier: this.#applier,
       snapshots: this.#snapshots,
+      snapshotCalls: this.snapshotCalls,
     });
   }
 
@@ -379,12 +379,14 @@ export class RaftNodeContext<Result> {
   }
 
   #traced(event: TraceEvent): void {
+    // Every write causes these two events. They settle no call, and are not logged.
+    const isRoutine = event.type === "append" || event.type === "commit";
     // Update pending calls first, so that this event does not settle a call made by its own
     // listener.
-    this.calls.observe(event);
+    if (!isRoutine) this.calls.observe(event);
     this.#emit(event);
     this.#snapshots?.observe(event);
-    this.#log?.(event);
+    if (!isRoutine) this.#log?.(event);
   }
 
   fail(error: unknown): void {

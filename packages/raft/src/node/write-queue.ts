@@ -126,8 +126,9 @@ export class WriteQueue {
   }
 
   #report(): void {
-    if (this.#failed || this.#oldest?.isDone !== true) return;
-    for (let done = this.#oldest; done?.isDone === true; done = this.#oldest) {
+    let done = this.#oldest;
+    if (this.#failed || done?.isDone !== true) return;
+    for (; done?.isDone === true; done = this.#oldest) {
       this.#first++;
       if (done.snapshot !== null) this.#events.installed(done.snapshot);
     }

@@ -77,7 +77,7 @@ export class Changes {
   }
 
   /** Whether the next change waits for responses, which any turn may bring. */
-  get isProbing(): boolean {
+  get #isProbing(): boolean {
     return this.#queued[0]?.request.probe !== undefined;
   }
 
@@ -86,8 +86,9 @@ export class Changes {
     this.#isBlocked = false;
   }
 
-  /** Returns the next change for the core. {@link handleResult} must follow. */
+  /** Returns the next change for the core, if one is due. {@link handleResult} must follow. */
   submit(): ChangeRequest | undefined {
+    if (this.#queued.length === 0 || (this.#isBlocked && !this.#isProbing)) return undefined;
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
     this.#submitted = this.#queued.shift() ?? null;
     return this.#submitted?.request;
@@ -187,12 +188,12 @@ export class Changes {
   expire(now: number): void {
     // Probing means that the leader waits for the voters' heartbeat responses. The core checks the
     // probe's deadline only when the change is submitted again.
-    if (this.isProbing) this.unblock();
+    if (this.#isProbing) this.unblock();
     this.#reject(
       ({ waiter }) => waiter.settled || waiter.deadline <= now,
       () => timeoutError("commit"),
     );
-    const missed = this.#isBlocked || this.isProbing ? "changeTurn" : "turn";
+    const missed = this.#isBlocked || this.#isProbing ? "changeTurn" : "turn";
     for (const { waiter, request } of this.#queued)
       if (waiter.deadline <= now) waiter.reject(timeoutError(request.probe ? "probe" : missed));
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);

@@ -20,6 +20,8 @@ import { Reads } from "./reads.js";
 import { Transfers } from "./transfers.js";
 import type { Waiter } from "./waiter.js";
 
+const noReads = { queued: [], abandoned: [] } as const;
+
 interface PendingCallsDependencies {
   readonly id: NodeId;
   /** The core is created later, because its constructor already emits an event. */
@@ -75,13 +77,9 @@ export class PendingCalls<Result> {
    * @param now - in ticks.
    */
   takeInput(inbox: Inbox, now: number | undefined): RaftInput {
-    if (this.changes.hasNext || this.changes.isProbing) inbox.change = this.changes.submit();
-    return inbox.take(
-      now,
-      this.proposals.submit(),
-      this.reads.takeQueued(),
-      this.reads.takeAbandoned(),
-    );
+    inbox.change = this.changes.submit();
+    const reads = this.reads.hasInput ? this.reads.takeInput() : noReads;
+    return inbox.take(now, this.proposals.submit(), reads.queued, reads.abandoned);
   }
 
   proposed(result: ProposalResult): void {

@@ -21,6 +21,8 @@ interface SharedRead extends ReadRequest {
  * it.
  */
 export class Reads {
+  /** Whether {@link takeInput} has anything for the core. Only this class may change it. */
+  hasInput = false;
   readonly #retryMs: number;
   #nextId: number;
   /** The requests for the next turn. */
@@ -69,22 +71,18 @@ export class Reads {
   #queue(request: SharedRead): void {
     request.isQueued = true;
     this.#queued.push(request);
+    this.hasInput = true;
   }
 
-  /** Takes the ids of requests that the core may drop. */
-  takeAbandoned(): number[] {
-    const abandoned = this.#abandoned;
-    if (abandoned.length > 0) this.#abandoned = [];
-    return abandoned;
-  }
-
-  takeQueued(): readonly ReadRequest[] {
-    const queued = this.#queued;
-    if (queued.length === 0) return queued;
-    for (const request of queued) request.isQueued = false;
+  /** Takes the queued requests, and the ids of requests that the core may drop. */
+  takeInput(): { queued: readonly ReadRequest[]; abandoned: readonly number[] } {
+    const input = { queued: this.#queued, abandoned: this.#abandoned };
+    for (const request of this.#queued) request.isQueued = false;
     this.#queued = [];
+    this.#abandoned = [];
     this.#open = { byQuorum: null, byLease: null };
-    return queued;
+    this.hasInput = false;
+    return input;
   }
 
   /**
@@ -132,6 +130,7 @@ export class Reads {
       if (request.waiters.length === 0) {
         this.#pending.delete(id);
         this.#abandoned.push(id);
+        this.hasInput = true;
       } else if (now - request.sentAt >= this.#retryMs) {
         request.sentAt = now;
         this.#queue(request);
@@ -146,7 +145,8 @@ export class Reads {
     for (const { waiters } of this.#pending.values())
       for (const waiter of waiters) waiter.reject(error);
     for (const { waiter } of this.#awaitingApply) waiter.reject(error);
-    this.takeQueued();
+    this.#queued = [];
+    this.#open = { byQuorum: null, byLease: null };
     this.#pending.clear();
     this.#pendingCount = 0;
     this.#awaitingApply = [];

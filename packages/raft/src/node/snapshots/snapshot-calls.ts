@@ -33,6 +33,11 @@ export class SnapshotCalls {
     return this.#waiting.length + this.#inProgress.length;
   }
 
+  /** Whether a snapshot or a copy has been requested, and has not started yet. */
+  get isWanted(): boolean {
+    return this.#isDue || this.#waiting.length > 0 || this.#copies.length > 0;
+  }
+
   /**
    * Queues a call. `dropTrailing` selects what remains of the log before the snapshot: `false`
    * keeps `trailingEntries`, `true` nothing, and `"unretained"` only what `retainLog` asks for.
