@@ -101,7 +101,7 @@ export class PeerLink {
 
   /** The current connection. If there is none, starts dialing and returns null. */
   get connection(): Connection | null {
-    this.dial();
+    if (this.#connection === null) this.#startAttempt();
     return this.#connection;
   }
 

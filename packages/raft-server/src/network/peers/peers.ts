@@ -89,7 +89,7 @@ export class Peers {
   /** The handler of Raft streams. Set it once, before any connection is accepted. */
   set network(network: TransportPeerNetwork) {
     this.#network = network;
-    network.bulkTo = (id) => this.bulkTo(id);
+    network.bulkTo = this.bulkTo.bind(this);
   }
 
   /** Enables handshakes. Until then, every hello gets a `yield` response. */
