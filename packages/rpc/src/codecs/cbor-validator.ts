@@ -25,6 +25,20 @@ export const objectEntriesTag = 48_017;
 /** cbor-x tags the values of an object with this number plus the index of its structure. */
 export const firstStructureTag = 0xe000;
 
+/**
+ * The size of each item that is valid whatever follows its first byte, and 0 for the others. Most
+ * items are of this kind: numbers, short strings, booleans, null and undefined (RFC 8949 §3).
+ */
+const sizesByFirstByte = Uint8Array.from({ length: 256 }, (_, first) => {
+  const major = first >> 5;
+  const info = first & 0x1f;
+  if (major === majorTypes.bytes || major === majorTypes.text) return info < 24 ? 1 + info : 0;
+  const isInteger = major < majorTypes.bytes;
+  const isKnownSimple = major === majorTypes.simple && info >= 20 && info !== 24;
+  if (info > 27 || !(isInteger || isKnownSimple)) return 0;
+  return info < 24 ? 1 : 1 + (1 << (info - 24));
+});
+
 type StructureList = readonly (readonly string[])[];
 
 /**
@@ -69,9 +83,12 @@ class CborValidator {
   run(): string | null {
     const remaining = this.#remaining;
     do {
-      const isBreak =
-        this.#bytes[this.#position] === 0xff && remaining.at(-1) === Number.POSITIVE_INFINITY;
-      if (isBreak) {
+      const first = this.#bytes[this.#position];
+      const size = first === undefined ? 0 : (sizesByFirstByte[first] as number);
+      if (size > 0 && this.#position + size <= this.#bytes.length && this.#items + 1 <= this.#maxItems) {
+        this.#position += size;
+        this.#items += 1;
+      } else if (first === 0xff && remaining.at(-1) === Number.POSITIVE_INFINITY) {
         this.#position += 1;
         remaining.pop();
       } else {

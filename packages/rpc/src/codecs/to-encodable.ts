@@ -74,6 +74,7 @@ export function toEncodable(
   select?: SelectStructure,
   dataClasses = false,
 ): unknown {
+  if (typeof value === "string" && isText(value)) return value;
   return new Converter(maxDepth, select, dataClasses).convert(value, 0);
 }
 
@@ -94,7 +95,6 @@ class Converter {
   }
 
   convert(value: unknown, depth: number): unknown {
-    this.#checkDepth(depth);
     if (typeof value === "string" && !isText(value)) {
       this.#checkDepth(depth + 1);
       return new Utf16String(value);
@@ -204,6 +204,7 @@ class Converter {
         : typeof value === "string" && isText(value);
     if (isPlain && depth <= this.#maxDepth) return value;
     this.#path.push(key);
+    this.#checkDepth(depth);
     const copy = this.convert(value, depth);
     this.#path.pop();
     return copy;
