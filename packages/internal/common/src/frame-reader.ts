@@ -41,6 +41,8 @@ export class FrameReader {
   bytes: Uint8Array = empty;
   start = 0;
   end = 0;
+  /** The memory allocated for an incomplete frame. Only the reader may change it. */
+  allocatedBytes = 0;
 
   readonly #minFrameBytes: number;
   readonly #prefix: Uint8Array = new Uint8Array(prefixBytes);
@@ -68,11 +70,6 @@ export class FrameReader {
     return this.#prefixFilled + this.#partialFilled;
   }
 
-  /** The memory allocated for an incomplete frame. */
-  get allocatedBytes(): number {
-    return this.#partial.length;
-  }
-
   /**
    * Frees the incomplete frame and ignores the rest of it as it arrives. Returns the part that was
    * received. `allocatedBytes` must be above 0.
@@ -81,6 +78,7 @@ export class FrameReader {
     const received = this.#partial.subarray(0, this.#partialFilled);
     this.#skipBytes = this.#length - this.#partialFilled;
     this.#partial = empty;
+    this.allocatedBytes = 0;
     this.#partialFilled = 0;
     this.#prefixFilled = 0;
     return received;
@@ -146,6 +144,7 @@ export class FrameReader {
     }
     if (this.#partialFilled < this.#length) return false;
     this.#partial = empty;
+    this.allocatedBytes = 0;
     this.#partialFilled = 0;
     return this.#setFrame(partial, 0);
   }
@@ -162,6 +161,7 @@ export class FrameReader {
     if (old.length >= size) return old;
     const capacity = Math.min(this.#length, Math.max(this.maxPreallocateBytes, 2 * size));
     this.#partial = new Uint8Array(capacity);
+    this.allocatedBytes = this.#partial.length;
     this.#partial.set(old);
     freeBytes(old);
     return this.#partial;

@@ -68,6 +68,7 @@ export class FrameWriter {
 
   /** The memory used by the queue, and by the write that the stream has not drained yet. */
   get memoryBytes(): number {
+    if (this.queuedBytes === 0 && this.#queue.length === 0 && !this.blocked) return 0;
     const overhead = frameOverheadBytes * (this.#queue.length - this.#head + this.#fragments.size);
     return this.queuedBytes + overhead + (this.blocked ? this.#lastWriteBytes : 0);
   }

@@ -107,6 +107,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     const frames = this.#frames;
     this.memory.update();
     if (
+      this.memory.bufferedBytes > 0 &&
       frames.decoder.allocatedBytes > 2 * smallPayloadBytes &&
       !this.hasMemory(frames.decoder.allocatedBytes)
     )
