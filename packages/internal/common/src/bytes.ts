@@ -24,8 +24,11 @@ export function readU64(bytes: Uint8Array, offset: number): number {
 
 /** Writes a non-negative safe integer as a little-endian u64. */
 export function writeU64(bytes: Uint8Array, offset: number, value: number): void {
-  writeU32(bytes, offset, value);
-  writeU32(bytes, offset + 4, value / twoTo32);
+  const high = value / twoTo32;
+  for (let i = 0; i < 4; i++) {
+    bytes[offset + i] = value >>> (8 * i);
+    bytes[offset + 4 + i] = high >>> (8 * i);
+  }
 }
 
 /** Returns a `DataView` of the same memory. */
