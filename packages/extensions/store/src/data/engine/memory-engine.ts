@@ -144,13 +144,13 @@ class Rows {
 export function memoryEngine(): Engine {
   const rows = new Rows();
   return {
-    get: (key, borrow) => rows.get(key, borrow),
-    peek: (key) => rows.peek(key),
-    range: (from, to, reverse, borrow) => rows.range(from, to, reverse, borrow),
-    count: (from, to, limit) => rows.count(from, to, limit),
-    put: (key, value) => rows.put(key, value),
-    delete: (key) => rows.delete(key),
-    restore: (batches) => rows.restore(batches),
+    get: rows.get.bind(rows),
+    peek: rows.peek.bind(rows),
+    range: rows.range.bind(rows),
+    count: rows.count.bind(rows),
+    put: rows.put.bind(rows),
+    delete: rows.delete.bind(rows),
+    restore: rows.restore.bind(rows),
     close: async () => undefined,
   };
 }

@@ -178,8 +178,9 @@ export class CheckedRows implements EngineReader {
   /** Like {@link write}, for a caller that has the previous value. */
   replace(key: string, previous: Uint8Array | undefined, value: Uint8Array | undefined): void {
     const hash = hashRow(key, value);
-    const kept = isLargeHistory(key, previous) ? this.#historyHashes.get(key) : undefined;
-    const change = hash - (kept ?? hashRow(key, previous));
+    const isNew = previous === undefined;
+    const kept = !isNew && isLargeHistory(key, previous) ? this.#historyHashes.get(key) : undefined;
+    const change = isNew ? hash : hash - (kept ?? hashRow(key, previous));
     try {
       if (!this.#snapshots.isEmpty) this.#snapshots.save(key, previous);
     } catch (error) {

@@ -35,11 +35,8 @@ export class FairQueue<Item extends Queued<Item>> {
   #sparseLead = 0;
   /** The lane of the item that was last removed, if that was out of turn. */
   #early: Lane<Item> | undefined;
-  #length = 0;
-
-  get length(): number {
-    return this.#length;
-  }
+  /** The number of items in all lanes. Only the queue may change it. */
+  length = 0;
 
   getLaneLength(name: string): number {
     return this.#lanes.get(name)?.length ?? 0;
@@ -63,11 +60,11 @@ export class FairQueue<Item extends Queued<Item>> {
 
   /** Removes the first item of a sparse lane, or else of the lane whose turn it is. */
   shift(): Item | undefined {
-    if (this.#length === 0) return undefined;
+    if (this.length === 0) return undefined;
     this.#early = this.#findSparse();
     const lane = this.#early ?? this.#findCurrent();
     const item = lane.first as Item;
-    this.#length--;
+    this.length--;
     lane.first = item.next;
     if (--lane.length === 0) lane.last = null;
     return item;
@@ -107,8 +104,8 @@ export class FairQueue<Item extends Queued<Item>> {
       lane = { name, first: null, last: null, length: 0, debt: 0 };
       this.#lanes.set(name, lane);
     }
-    if (lane.length === 0 && this.#length > 0) this.#sparse.add(lane);
-    this.#length++;
+    if (lane.length === 0 && this.length > 0) this.#sparse.add(lane);
+    this.length++;
     lane.length++;
     return lane;
   }

@@ -1,3 +1,4 @@
+import type { Table } from "../../definition/table.js";
 import type { Clock } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
@@ -55,7 +56,8 @@ const rowOverheadBytes = 64;
 const expiredRecordsPerBatch = 4;
 
 const recordsTable = "$requests";
-const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>(recordsTable);
+type Records = Table<Result[], [number, string]>;
+const getRecords = (tx: Transaction): Records => tx.table(recordsTable);
 
 /** Returns the response of a batch that has already run. */
 export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse | undefined {
@@ -73,9 +75,10 @@ export function writeRecord(
   batch: Batch,
   results: Result[],
   replaced: readonly Result[] | undefined,
+  records: Records = getRecords(tx),
 ): void {
   const [bytes, keptFrom] = tx.requests;
-  getRecords(tx).set([batch.time, batch.id], results);
+  records.set([batch.time, batch.id], results);
   const growthBytes = getRecordSize(results) - (replaced ? getRecordSize(replaced) : 0);
   tx.requests = [bytes + growthBytes, keptFrom];
   if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
@@ -106,7 +109,8 @@ export function runBatch(
   isResumed = false,
 ): BatchSlice {
   const { now: time } = tx;
-  const recorded = getRecords(tx).get([batch.time, batch.id]);
+  const records = getRecords(tx);
+  const recorded = records.get([batch.time, batch.id]);
   if (recorded !== undefined && !isResumed) return { time, results: recorded };
   const [, keptFrom] = tx.requests;
   // The caller dates its next batch by the response's time, which must not precede `keptFrom`.
@@ -114,7 +118,7 @@ export function runBatch(
   const record = (getResults: () => Result[]): BatchSlice =>
     tx.attempt(() => {
       const results = getResults();
-      writeRecord(tx, batch, results, recorded);
+      writeRecord(tx, batch, results, recorded, records);
       const hasMore =
         results.length > (recorded?.length ?? 0) && results.length < batch.calls.length;
       return hasMore && getRecordSize(results) < safeBatchBytes
