@@ -5,11 +5,13 @@
  * message "bytes" is answered with the result of {@link takeAllocatedBytes} instead.
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
-import { type Counts, countCalls, startCounting, takeAllocatedBytes } from "./counters.js";
+import { type Counts, countCalls, countedPackages, startCounting, takeAllocatedBytes } from "./counters.js";
 
 export interface Report {
   readonly isLeader: boolean;
   readonly counts: Counts;
+  /** See {@link countedPackages}. */
+  readonly packages: readonly string[];
 }
 
 const takeCounts = await startCounting();
@@ -72,7 +74,7 @@ process.on("message", (message) => {
   // Commands are 50 ms apart on the stopped clock.
   if (message === "stop time" || stoppedAtMs !== null) stoppedAtMs = now() + 50;
   void takeCounts().then((counts) => {
-    const report: Report = { isLeader: node.isExecuting, counts };
+    const report: Report = { isLeader: node.isExecuting, counts, packages: [...countedPackages] };
     // The hook that counts promises is enabled in a timer.
     setTimeout(() => process.send?.(report));
   });

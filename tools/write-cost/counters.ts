@@ -24,6 +24,9 @@ export interface Counts {
 
 export const payloadBytes = 1_500;
 
+/** The directory names of the packages whose calls have been counted. */
+export const countedPackages: Set<string> = new Set();
+
 const createCounts = (): Counts => ({
   calls: 0,
   promises: 0,
@@ -100,7 +103,9 @@ export async function startCounting(): Promise<() => Promise<Counts>> {
     const taken = { ...counts };
     const { result } = await session.post("Profiler.takePreciseCoverage");
     for (const { url, functions } of result) {
-      if (!/\/packages\/[^/]+\/dist\//.test(url)) continue;
+      const name = /\/packages\/(?:extensions\/)?([^/]+)\/dist\//.exec(url)?.[1];
+      if (name === undefined) continue;
+      countedPackages.add(name);
       for (const { ranges } of functions) taken.calls += ranges[0]?.count ?? 0;
     }
     counts = createCounts();

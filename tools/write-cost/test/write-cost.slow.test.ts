@@ -27,6 +27,7 @@ const limits: Record<"leader" | "follower", Counts> = {
  */
 const allocationLimits = { client: 2.2, leader: 4.9, follower: 1.5 };
 
+const packagesOnPath = ["store", "core", "raft", "raft-server", "walrus", "rpc", "transport-tcp"];
 const cluster = "counted";
 const commands = 21;
 const maxRounds = 20;
@@ -92,6 +93,10 @@ it("does no more work for one remote command than its budget allows", async () =
     for (const { isLeader, counts } of await readReports())
       samples[isLeader ? "leader" : "follower"].push(counts);
   }
+
+  // Calls are recognized by their file's path, so moving a package could hide all of its calls.
+  for (const { packages } of await readReports())
+    expect(packages, "counted packages").toEqual(expect.arrayContaining(packagesOnPath));
 
   // The median ignores the first commands, and an unusual order of acknowledgements. The calls also
   // depend on the timing of I/O, which adds some to most commands on a busy machine, so they are
