@@ -5,7 +5,13 @@
  * message "bytes" is answered with the result of {@link takeAllocatedBytes} instead.
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
-import { type Counts, countCalls, countedPackages, startCounting, takeAllocatedBytes } from "./counters.js";
+import {
+  type Counts,
+  countCalls,
+  countedPackages,
+  startCounting,
+  takeAllocatedBytes,
+} from "./counters.js";
 
 export interface Report {
   readonly isLeader: boolean;

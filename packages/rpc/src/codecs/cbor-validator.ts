@@ -85,7 +85,11 @@ class CborValidator {
     do {
       const first = this.#bytes[this.#position];
       const size = first === undefined ? 0 : (sizesByFirstByte[first] as number);
-      if (size > 0 && this.#position + size <= this.#bytes.length && this.#items + 1 <= this.#maxItems) {
+      if (
+        size > 0 &&
+        this.#position + size <= this.#bytes.length &&
+        this.#items + 1 <= this.#maxItems
+      ) {
         this.#position += size;
         this.#items += 1;
       } else if (first === 0xff && remaining.at(-1) === Number.POSITIVE_INFINITY) {

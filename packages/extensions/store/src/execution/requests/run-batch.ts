@@ -1,7 +1,7 @@
-import type { Table } from "../../definition/table.js";
 import type { Clock } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
+import type { Table } from "../../definition/table.js";
 import type { Handlers, RunAll } from "../executor/handlers.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import {
