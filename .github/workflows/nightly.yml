@@ -51,6 +51,10 @@ jobs:
           - disk-errors-2
           - disk-errors-3
           - disk-errors-4
+          - disk-errors-5
+          - disk-errors-6
+          - disk-errors-7
+          - disk-errors-8
           - etcd-sim-1
           - etcd-sim-2
           - sequences-1
