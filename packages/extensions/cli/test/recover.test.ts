@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { continuousBackup, listBackups } from "@octopii/backup";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
@@ -176,4 +176,25 @@ it.each([
   const restored = await startNode(application, options);
   expect(await restored.commands.add(1)).toEqual(next);
   await restored.close();
+});
+
+it("does not block a joining node, which cannot be restored", async () => {
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
+  const members = [1, 2].map((id) => ({ id, address: `127.0.0.${id}:${lone.port}` }));
+  const config = lone.configure("node", { join: true, members });
+  const { stderr } = await octopii("restore", "missing.backup", "--config", config);
+  expect(stderr).toContain("start it with an empty directory");
+  expect(existsSync(lone.data)).toBe(false);
+});
+
+it("does not mark the data of a node that has lost node.json as a failed restore", async () => {
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
+  const config = lone.configure("node", {});
+  const node = await started(config);
+  await node.close();
+  rmSync(join(lone.data, "node.json"));
+  const before = readdirSync(lone.data);
+  const { stderr } = await octopii("restore", "missing.backup", "--config", config);
+  expect(stderr).toContain("it is not empty");
+  expect(readdirSync(lone.data)).toEqual(before);
 });

@@ -1,4 +1,4 @@
-import { getErrorCode, hashFnv1a, ifMissing } from "@octopii/common";
+import { hashFnv1a, ifMissing } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { RaftServerError } from "../errors.js";
 
@@ -8,7 +8,7 @@ const formatVersion = 1;
 /** Enough for any valid file, even with the maximum number of authorities and peers. */
 const maxIdentityBytes = 64 * 1024;
 /** The contents of `node.json` from the start of a restore until its last step replaces it. */
-const unfinishedRestoreText = '{"restore":"unfinished"}\n';
+export const unfinishedRestoreText = '{"restore":"unfinished"}\n';
 
 /** A node's durable place in its cluster. */
 export interface BootstrapState {
@@ -97,33 +97,7 @@ export async function writeIdentity(
   await fileSystem.syncDirectory(directory);
 }
 
-/**
- * A restore that fails would leave an empty directory, and nodes that are started anyway would
- * create an empty cluster. This function therefore writes a `node.json` that no node starts with.
- * One such member is enough, because a bootstrap needs all initial members. An existing `node.json`
- * is kept, so a restore into the wrong directory does not block its node.
- */
-export async function markUnfinishedRestore(
-  fileSystem: FileSystem,
-  directory: string,
-): Promise<void> {
-  await fileSystem.makeDirectory(directory);
-  const path = `${directory}/${identityFile}`;
-  const file = await fileSystem.open(path, { mode: "create" }).catch((error: unknown) => {
-    if (getErrorCode(error) === "EEXIST") return null;
-    throw error;
-  });
-  if (file === null) return;
-  try {
-    await file.write([new TextEncoder().encode(unfinishedRestoreText)], 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await fileSystem.syncDirectory(directory);
-}
-
-/** Whether `node.json` is the one that {@link markUnfinishedRestore} writes. */
+/** Whether `node.json` is the one that `markUnfinishedRestore` writes. */
 export async function hasUnfinishedRestore(
   fileSystem: FileSystem,
   directory: string,

@@ -1,8 +1,11 @@
-import { ChunkReader } from "@octopii/common";
+import { ChunkReader, getErrorCode } from "@octopii/common";
+import type { FileSystem } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
 import { recoveringIndex } from "@octopii/raft/internal";
 import { DataDirectory } from "../directory/data-directory.js";
+import { identityFile, unfinishedRestoreText } from "../directory/identity-file.js";
 import { openLog } from "../directory/open-log.js";
+import { Quarantine } from "../directory/quarantine.js";
 import {
   createSnapshotStorage,
   type DirectoryOwner,
@@ -20,6 +23,35 @@ interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {
   /** Identifies the backup. Only members with the same checksum form a cluster. */
   readonly checksum: string;
   readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+/**
+ * A restore that fails would leave an empty directory, and nodes that are started anyway would
+ * create an empty cluster. This function therefore writes a `node.json` that no node starts with.
+ * One such member is enough, because a bootstrap needs all initial members. An existing `node.json`
+ * is kept, so a restore into the wrong directory does not block its node.
+ */
+export async function markUnfinishedRestore(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<void> {
+  // A node with data but no `node.json` creates no cluster. The marker would block its repair, and
+  // tell the operator to delete that data.
+  if (await new Quarantine(fileSystem, directory).hasFiles()) return;
+  await fileSystem.makeDirectory(directory);
+  const path = `${directory}/${identityFile}`;
+  const file = await fileSystem.open(path, { mode: "create" }).catch((error: unknown) => {
+    if (getErrorCode(error) === "EEXIST") return null;
+    throw error;
+  });
+  if (file === null) return;
+  try {
+    await file.write([new TextEncoder().encode(unfinishedRestoreText)], 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await fileSystem.syncDirectory(directory);
 }
 
 /**

@@ -10,7 +10,7 @@ import { resolveNodeOptions } from "../../options/resolve-options.js";
 import { skipOwnState } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
 import { configurationError } from "../../types/errors.js";
-import type { NodeOptions } from "../../types/node-options.js";
+import type { NodeConfig, NodeOptions } from "../../types/node-options.js";
 import { createDirectoryOwner } from "../directory/directory-owner.js";
 import {
   checkStorageDependencies,
@@ -83,12 +83,7 @@ export async function restoreBackup(
 ): Promise<BackupInfo> {
   checkArgument("restoreBackup()", "path", path, aPath);
   checkStorageDependencies("restoreBackup()", provided);
-  // No connection is opened, so pass `hasTransport` as true, which makes the credentials optional.
-  const config = resolveNodeOptions(options, true);
-  if (config.join)
-    throw configurationError([
-      `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,
-    ]);
+  const config = resolveInitialMember(options);
   const dependencies = resolveStorageDependencies(provided);
   const context = { config, dependencies };
   const onError = (cause: unknown): never => throwUnusable(config.directory, cause);
@@ -104,14 +99,26 @@ export async function restoreBackup(
 /**
  * Makes a node refuse a new data directory until `restoreBackup` has filled it. Call it before
  * fetching the backup. It does not change a directory that belongs to a node.
+ * @param options - The options that the node will start with.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, before anything is written.
  * @throws {RaftServerError} `DIRECTORY_UNUSABLE`.
  */
-export async function beginRestore(directory: string): Promise<void> {
-  checkArgument("beginRestore()", "directory", directory, aPath);
+export async function beginRestore(options: NodeOptions): Promise<void> {
+  const { directory } = resolveInitialMember(options);
   const { fileSystem } = resolveStorageDependencies({});
   await markUnfinishedRestore(fileSystem, directory).catch((cause: unknown) =>
     throwUnusable(directory, cause),
   );
+}
+
+function resolveInitialMember(options: NodeOptions): NodeConfig {
+  // No connection is opened, so pass `hasTransport` as true, which makes the credentials optional.
+  const config = resolveNodeOptions(options, true);
+  if (config.join)
+    throw configurationError([
+      `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,
+    ]);
+  return config;
 }
 
 function throwUnusable(directory: string, cause: unknown): never {

@@ -36,7 +36,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .addHelpText("after", help)
     .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
       const node = readStoppedNodeConfig(options.config);
-      await beginRestore(node.directory);
+      await beginRestore(node);
       const info = await withBackupFile(file, options, io, async (path, replayed) => ({
         ...replayed,
         ...(await restoreBackup(path, node)),
