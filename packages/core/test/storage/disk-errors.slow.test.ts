@@ -108,6 +108,9 @@ describe.each(sweeps)(
           seed: 1_000 * sweep.percent + seed,
           size: sweep.size,
           options: overrides,
+          // The cluster records events by default. An error in one refers to its stopped node
+          // through the stack trace, and a long run has thousands of those.
+          dependencies: { onEvent: () => undefined },
           simulation: networks[sweep.network],
         }),
       );

@@ -92,6 +92,14 @@ export class MemoryConnection implements Connection {
     if (this.#options.initiator) this.#ping();
   }
 
+  /**
+   * Forgets the other end, once this one sends nothing more. Each end refers to its application,
+   * which refers to its other connections, so one live process could keep every dead one in memory.
+   */
+  unbind(): void {
+    this.#remote = null;
+  }
+
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
     if (this.#isClosed) {
       throw new TransportError(
@@ -336,6 +344,7 @@ export class MemoryConnection implements Connection {
     this.#isClosed = true;
     this.#idleMonitor.stop();
     this.#multiplexer.streams.closeAll(close.code);
+    this.unbind();
     this.#options.onClosed(this);
     this.#settleClosed(close);
     if (inEvent) this.#dispatchCallbacks();

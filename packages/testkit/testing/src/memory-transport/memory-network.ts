@@ -48,10 +48,17 @@ export class NetworkRegistry {
 
   /** Returns the connection ends of the current process at `host`. */
   connectionsAt(host: string): MemoryConnection[] {
-    // A dead process never closes its connections, so remove them here.
-    for (const connection of this.connections)
-      if (!connection.endpoint.alive()) this.connections.delete(connection);
+    this.forgetDeadConnections();
     return [...this.connections].filter(({ endpoint }) => endpoint.host === host);
+  }
+
+  /** Removes the connection ends of dead processes, which never close them. */
+  forgetDeadConnections(): void {
+    for (const connection of this.connections)
+      if (!connection.endpoint.alive()) {
+        this.connections.delete(connection);
+        connection.unbind();
+      }
   }
 
   register(listener: HandshakeListener): void {

@@ -92,6 +92,11 @@ export class EventLoop {
       if (event.callback !== null) this.#insert(0, event, event.isTurn ? index : undefined);
   }
 
+  /** Removes the pending events of `lifetime`. */
+  discard(lifetime: Lifetime): void {
+    this.#heap.removeByOwner(lifetime);
+  }
+
   /** Stops time for the events of `lifetime` until {@link thaw} is called. */
   freeze(lifetime: Lifetime): void {
     lifetime.frozen = this.#heap

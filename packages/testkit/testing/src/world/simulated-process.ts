@@ -266,6 +266,10 @@ export class SimulatedProcess {
     this.#lifetime.state = "dead";
     this.#lifetime.held = [];
     this.#lifetime.frozen = null;
+    // Callbacks of timers and connections refer to the application's state. If the world kept them,
+    // a test with thousands of restarts would run out of memory.
+    this.#machine.context.loop.discard(this.#lifetime);
+    this.#machine.context.memoryNetwork.forgetDeadConnections();
     this.#machine.clock.start();
     this.#note(how, this.incarnation);
     for (const disk of this.#disks) disk.loseProcess(this.#lifetime);
