@@ -12,6 +12,7 @@ function holdState(register: (callback: () => void) => void): WeakRef<object> {
   return new WeakRef(state);
 }
 
+/** V8 sometimes keeps unreachable objects through one collection, so poll this count. */
 async function countRetained(states: readonly WeakRef<object>[]): Promise<number> {
   // A new WeakRef keeps its target until the end of the turn.
   await setImmediate();
@@ -29,7 +30,7 @@ test("frees what the timers of a dead process refer to", async () => {
     states.push(holdState((callback) => process.scheduler.setTimer(3_600_000, callback)));
     process = process.restart();
   }
-  expect(await countRetained(states)).toBeLessThan(restarts / 4);
+  await expect.poll(() => countRetained(states)).toBe(0);
   expect(process.state).toBe("running");
 });
 
@@ -58,6 +59,7 @@ test("frees the connections of two processes that restart in turn", async () => 
     newer = restarted;
   }
   await world.runFor(10_000);
-  expect(await countRetained(states)).toBeLessThan(restarts / 4);
+  // The two running processes keep their state.
+  await expect.poll(() => countRetained(states)).toBe(2);
   expect(world.processes()).toHaveLength(2);
 });
