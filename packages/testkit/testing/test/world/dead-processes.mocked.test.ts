@@ -5,6 +5,10 @@ import type { Connection } from "@octopii/interfaces";
 import { expect, test } from "vitest";
 import { createSimulation, type SimulatedProcess } from "../../src/index.js";
 
+// V8's optimizing compilers sometimes keep objects that the program can no longer reach. These
+// flags affect the whole process, and only a "mocked" test file has a process of its own.
+for (const flag of ["--no-turbofan", "--no-maglev", "--expose-gc"]) setFlagsFromString(flag);
+
 /** Returns a reference to an application's state, which only the registered callback holds. */
 function holdState(register: (callback: () => void) => void): WeakRef<object> {
   const state = { calls: 0 };
@@ -12,11 +16,9 @@ function holdState(register: (callback: () => void) => void): WeakRef<object> {
   return new WeakRef(state);
 }
 
-/** V8 sometimes keeps unreachable objects through one collection, so poll this count. */
 async function countRetained(states: readonly WeakRef<object>[]): Promise<number> {
   // A new WeakRef keeps its target until the end of the turn.
   await setImmediate();
-  setFlagsFromString("--expose-gc");
   runInNewContext("gc()");
   return states.filter((state) => state.deref() !== undefined).length;
 }
@@ -30,7 +32,7 @@ test("frees what the timers of a dead process refer to", async () => {
     states.push(holdState((callback) => process.scheduler.setTimer(3_600_000, callback)));
     process = process.restart();
   }
-  await expect.poll(() => countRetained(states)).toBe(0);
+  expect(await countRetained(states)).toBe(0);
   expect(process.state).toBe("running");
 });
 
@@ -60,6 +62,6 @@ test("frees the connections of two processes that restart in turn", async () => 
   }
   await world.runFor(10_000);
   // The two running processes keep their state.
-  await expect.poll(() => countRetained(states)).toBe(2);
+  expect(await countRetained(states)).toBe(2);
   expect(world.processes()).toHaveLength(2);
 });
