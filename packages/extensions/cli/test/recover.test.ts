@@ -127,7 +127,11 @@ it("reads the configuration that OCTOPII_CONFIG names", async () => {
   expect((await octopii("recover")).stderr).toContain(`${lone.data} contains no log`);
 });
 
-it("restores and recovers a single node that has only a directory", async () => {
+/**
+ * Backs up a single node, and points `OCTOPII_DIRECTORY` at a new directory. `next` is the result
+ * of the first command after the backup.
+ */
+async function prepareRestore() {
   const root = temporaryDirectory();
   const file = join(root, "single.backup");
   const options = { listenAddress: "127.0.0.1:0", tickMs: 10 };
@@ -138,6 +142,11 @@ it("restores and recovers a single node that has only a directory", async () => 
   await old.close();
   vi.stubEnv("OCTOPII_DIRECTORY", join(root, "new"));
   onTestFinished(() => void vi.unstubAllEnvs());
+  return { root, file, options, next };
+}
+
+it("restores and recovers a single node that has only a directory", async () => {
+  const { file, options, next } = await prepareRestore();
   expect((await octopii("restore", file)).stdout).toContain("Start it as the only node");
   const restored = await startNode(application, options);
   expect(await restored.commands.add(1)).toEqual(next);
@@ -155,16 +164,7 @@ it.each([
   ["a destination without a backup", (root: string) => root],
   ["an invalid URL", () => "unknown://bucket"],
 ])("starts no node after a restore from %s, until a retry succeeds", async (_name, locate) => {
-  const root = temporaryDirectory();
-  const file = join(root, "single.backup");
-  const options = { listenAddress: "127.0.0.1:0", tickMs: 10 };
-  const old = await startNode(application, { ...options, directory: join(root, "old") });
-  await old.commands.add(1);
-  await old.backup(file);
-  const next = await old.commands.add(1);
-  await old.close();
-  vi.stubEnv("OCTOPII_DIRECTORY", join(root, "new"));
-  onTestFinished(() => void vi.unstubAllEnvs());
+  const { root, file, options, next } = await prepareRestore();
   expect((await octopii("restore", locate(root))).code).not.toBe(0);
   await expect(startNode(application, options).then((node) => node.close())).rejects.toMatchObject({
     code: "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
