@@ -106,6 +106,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   mayRead(): boolean {
     const frames = this.#frames;
     this.memory.update();
+    // `bufferedBytes` includes the decoder's memory and is usually 0, so it is checked first.
     if (
       this.memory.bufferedBytes > 0 &&
       frames.decoder.allocatedBytes > 2 * smallPayloadBytes &&

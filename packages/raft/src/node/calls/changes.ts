@@ -88,7 +88,8 @@ export class Changes {
 
   /** Returns the next change for the core, if one is due. {@link handleResult} must follow. */
   submit(): ChangeRequest | undefined {
-    if (this.#queued.length === 0 || (this.#isBlocked && !this.#isProbing)) return undefined;
+    if (this.#queued.length === 0) return undefined;
+    if (this.#isBlocked && !this.#isProbing) return undefined;
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
     this.#submitted = this.#queued.shift() ?? null;
     return this.#submitted?.request;
