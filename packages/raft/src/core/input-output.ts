@@ -268,7 +268,7 @@ export interface RaftStatus {
   readonly appliedIndex: Index;
   /** The index of the newest snapshot available to followers; 0 for none. */
   readonly snapshotIndex: Index;
-  /** The configuration in effect on this node. */
+  /** The configuration on this node. It includes every change up to `appliedIndex`. */
   readonly configuration: Configuration;
   /**
    * The index of the entry or snapshot that set `configuration`; 0 until the bootstrap entry is

@@ -20,6 +20,8 @@ export interface ApplierEvents<Result> {
    * @param elapsedMs - how long the state machine took.
    */
   applied(entries: readonly Entry[], results: readonly Result[], elapsedMs: number): void;
+  /** Reports the membership entries of each batch, before `appliedIndex` includes them. */
+  membershipApplied(entries: readonly Entry[]): void;
   /** Part of a long range or a restore is done. */
   readonly progressed: () => void;
   /**
@@ -232,6 +234,7 @@ export class Applier<Result> {
       const changes = entries.filter(changesMembership);
       configurations.push(...changes);
       this.#stateMachine.membershipApplied?.(changes);
+      this.#events.membershipApplied(changes);
     }
     const last = entries.at(-1);
     if (last !== undefined) {

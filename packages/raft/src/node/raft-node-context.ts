@@ -1,9 +1,10 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
+import { listMembers } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import { RaftCore } from "../core/raft-core.js";
 import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
-import type { GroupId, Index } from "../types.js";
+import type { Entry, GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
 import { maxHoldMs } from "./async-iterables.js";
 import { stoppedError } from "./call-errors.js";
@@ -12,7 +13,7 @@ import { createFirstReadId } from "./calls/reads.js";
 import { findCallOptionsError, Waiter, type WaitOptions } from "./calls/waiter.js";
 import { Driver, type DriverCallbacks } from "./driver.js";
 import { Inbox } from "./inbox.js";
-import type { NodeStart } from "./load-node-start.js";
+import { type NodeStart, replayMembership } from "./load-node-start.js";
 import { createEventLog } from "./log-event.js";
 import type { RaftNodeEvent, ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
@@ -47,6 +48,8 @@ export class RaftNodeContext<Result> {
   #ticksLeft = 1;
   /** Reset to null at the start of each turn. */
   #defaultDeadline: number | null = null;
+  /** The configuration after the applied entries, while it is newer than the core's. */
+  #appliedMembership: Pick<RaftStatus, "configuration" | "configurationIndex"> | null = null;
   #stopped = false;
   stoppedBy: unknown = null;
 
@@ -93,11 +96,34 @@ export class RaftNodeContext<Result> {
     this.driver.wake();
   }
 
+  /**
+   * The core learns what was applied only in the step after a whole range, so the applier can be
+   * ahead of it. The status then takes both the index and the configuration from the applier.
+   * Callers trust the member list of the node with the highest applied index, so a new index with
+   * an old list would make a member that was just added appear to be removed.
+   */
   status(): RaftStatus {
     const status = this.core.status();
-    // The core learns the latest applied index only in its next step.
-    const { appliedIndex } = this.#applier;
-    return appliedIndex > status.appliedIndex ? { ...status, appliedIndex } : status;
+    const appliedIndex = Math.max(status.appliedIndex, this.#applier.appliedIndex);
+    if (appliedIndex === status.appliedIndex && this.#appliedMembership === null) return status;
+    return { ...status, ...this.#appliedMembership, appliedIndex };
+  }
+
+  /** Whether `id` is in the configuration that `status()` reports. */
+  isMember(id: NodeId): boolean {
+    if (this.#appliedMembership === null) return this.core.isKnownMember(id);
+    return listMembers(this.#appliedMembership.configuration).includes(id);
+  }
+
+  #recordMembership(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      const before = this.status();
+      // A snapshot that arrived while the entry was being applied has a newer configuration.
+      if (entry.index <= before.configurationIndex) continue;
+      const configuration = replayMembership(before.configuration, [entry]);
+      if (configuration !== before.configuration)
+        this.#appliedMembership = { configuration, configurationIndex: entry.index };
+    }
   }
 
   async close(): Promise<void> {
@@ -227,6 +253,7 @@ export class RaftNodeContext<Result> {
         if (this.#snapshots?.isDueAfter(entries, replayMs) === true) this.snapshotCalls.due();
         this.calls.proposals.applied(entries, results);
       },
+      membershipApplied: (entries) => this.#recordMembership(entries),
       progressed: () => {
         this.inbox.isApplying = true;
       },
@@ -379,6 +406,10 @@ export class RaftNodeContext<Result> {
   }
 
   #traced(event: TraceEvent): void {
+    const hasCoreCaughtUp =
+      event.type === "configuration" &&
+      event.index >= (this.#appliedMembership?.configurationIndex ?? 0);
+    if (hasCoreCaughtUp) this.#appliedMembership = null;
     // Every write causes these two events. They settle no call, and are not logged.
     const isRoutine = event.type === "append" || event.type === "commit";
     // Update pending calls first, so that this event does not settle a call made by its own
