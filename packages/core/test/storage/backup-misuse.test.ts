@@ -36,6 +36,23 @@ it.each([
   await cluster.expectAllWrites(1);
 });
 
+it("does not start after a failed restore, until another one succeeds", async () => {
+  const { cluster, world, run } = await start();
+  await run(cluster.node(1).backup("/a.backup"));
+  const restore = (path: string) => run(restoreBackup(path, restoreOptions, world.process("n1")));
+  await expect(restore("/missing.backup")).rejects.toMatchObject({
+    code: "OCTOPII_CORE_BACKUP_INVALID",
+  });
+  cluster.crash(1, 2, 3);
+  await expect(cluster.startNode(1, { options: restoreOptions })).rejects.toThrow(
+    "has not finished",
+  );
+  await restore("/a.backup");
+  cluster.crash(1);
+  await cluster.startNode(1, { options: restoreOptions });
+  await cluster.expectAllWrites(1);
+});
+
 it("takes no backup from a replica that differs from the majority", async () => {
   const diverging = withWrites(
     createCluster(keyValueStore, {
@@ -100,7 +117,7 @@ it.each([
     code: "OCTOPII_CORE_BACKUP_INVALID",
     message: expect.stringContaining(problem),
   });
-  expect(await world.runUntilSettled(host.fileSystem.readDirectory("/"))).toEqual(["a.backup"]);
+  expect(await world.runUntilSettled(host.fileSystem.readDirectory("/new"))).toEqual(["node.json"]);
 });
 
 it("does not replace /dev/stdout when it is redirected to a file", async () => {

@@ -244,7 +244,7 @@ describe("a restore", () => {
     expect(await get(second.node, "key")).toBe("second");
   });
 
-  it("rejects a truncated, corrupt or foreign file before it writes anything", async () => {
+  it("rejects a truncated, corrupt or foreign file before it writes any data", async () => {
     const { cluster, run, leader, take, createHost } = await start();
     await run(leader.snapshot());
     const backup = await take();
@@ -264,7 +264,7 @@ describe("a restore", () => {
       const host = createHost(`h${i}`, 1, file);
       await expect(run(verifyBackup("/in.backup", host))).rejects.toMatchObject(invalid);
       await expect(run(restoreBackup("/in.backup", options, host))).rejects.toMatchObject(invalid);
-      expect(await run(host.fileSystem.readDirectory("/"))).toEqual(["in.backup"]);
+      expect(await run(host.fileSystem.readDirectory("/data"))).toEqual(["node.json"]);
     }
   });
 
@@ -274,11 +274,12 @@ describe("a restore", () => {
     const options = { id: 1, cluster: "test", directory: "/", members: getMembers([1], "r") };
     const restore = (changes: object) =>
       run(restoreBackup("/in.backup", { ...options, ...changes }, host));
-    await expect(restore({})).rejects.toThrow("it is not empty");
     await expect(
       restore({ directory: "/data", members: getMembers([1, 2], "r"), join: true }),
     ).rejects.toThrow("joins an existing");
     expect(await run(host.fileSystem.readDirectory("/"))).toEqual(["in.backup"]);
+    await expect(restore({})).rejects.toThrow("it is not empty");
+    expect(await run(host.fileSystem.readDirectory("/"))).toEqual(["in.backup", "node.json"]);
   });
 
   it.each(["/data/node.json", "/data/snapshots/"])(

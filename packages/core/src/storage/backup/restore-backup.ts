@@ -67,7 +67,8 @@ export async function* readBackupState(
  * The members bootstrap with a new cluster ID once all of them run. They reject nodes of the old
  * cluster, of another backup, and of an earlier restore of this backup.
  *
- * `BACKUP_INVALID` and a directory that is not empty are reported before anything is written. After
+ * If the options are valid and the call fails, the node refuses to start until a restore succeeds.
+ * `BACKUP_INVALID` and a directory that is not empty are reported before any data is written. After
  * any other failure or a crash, empty the directory and call this function again.
  *
  * The cluster ID is random. One derived from the backup would repeat in a second restore, and the
@@ -87,6 +88,7 @@ export async function restoreBackup(
   const dependencies = resolveStorageDependencies(provided);
   const context = { config, dependencies };
   const onError = (cause: unknown): never => throwUnusable(config.directory, cause);
+  await markUnfinishedRestore(dependencies.fileSystem, config.directory).catch(onError);
   await expectEmpty(context).catch(onError);
   return withBackup(path, dependencies.fileSystem, (backup) =>
     // A node or a second restore may have used the directory while the backup was being verified.
@@ -98,14 +100,18 @@ export async function restoreBackup(
 
 /**
  * Makes a node refuse a new data directory until `restoreBackup` has filled it. Call it before
- * fetching the backup. It does not change a directory that belongs to a node.
+ * fetching or checking the backup. It does not change a directory that belongs to a node.
  * @param options - The options that the node will start with.
  * @throws {CoreError} `CONFIGURATION_INVALID`, before anything is written.
  * @throws {RaftServerError} `DIRECTORY_UNUSABLE`.
  */
-export async function beginRestore(options: NodeOptions): Promise<void> {
+export async function beginRestore(
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<void> {
+  checkStorageDependencies("beginRestore()", provided);
   const { directory } = resolveInitialMember(options);
-  const { fileSystem } = resolveStorageDependencies({});
+  const { fileSystem } = resolveStorageDependencies(provided);
   await markUnfinishedRestore(fileSystem, directory).catch((cause: unknown) =>
     throwUnusable(directory, cause),
   );

@@ -1,4 +1,4 @@
-import { anObject, checkArgument } from "@octopii/common";
+import { anObject, aPath, checkArgument } from "@octopii/common";
 import {
   type BackupInfo,
   CoreError,
@@ -6,7 +6,7 @@ import {
   restoreBackup,
   verifyBackup,
 } from "@octopii/core";
-import type { StorageDependencies } from "@octopii/core/embedding";
+import { beginRestore, type StorageDependencies } from "@octopii/core/embedding";
 import type { StoreDefinition } from "../definition/definition.js";
 import { completeOptions } from "./io/environment.js";
 import type { StartOptions } from "./start-node.js";
@@ -25,14 +25,17 @@ export async function restoreNode(
   dependencies: StorageDependencies = {},
 ): Promise<BackupInfo> {
   checkArgument("restoreNode()", "definition", definition, anObject);
+  checkArgument("restoreNode()", "path", path, aPath);
   checkArgument("restoreNode()", "options", options, anObject);
+  checkArgument("restoreNode()", "dependencies", dependencies, anObject);
+  const completed: StartOptions = completeOptions(definition.name, options, dependencies.logger);
+  const { certificates, dev, engine, timers, worker, recordStacks, tracing, ...nodeOptions } =
+    completed;
+  await beginRestore(nodeOptions as NodeOptions, dependencies);
   const { stateMachine } = await verifyBackup(path, dependencies);
   if (stateMachine !== `store/${definition.name}`) {
     const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, not of store/${definition.name}. Use a backup of this store.`;
     throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
   }
-  const completed: StartOptions = completeOptions(definition.name, options, dependencies.logger);
-  const { certificates, dev, engine, timers, worker, recordStacks, tracing, ...nodeOptions } =
-    completed;
   return restoreBackup(path, nodeOptions as NodeOptions, dependencies);
 }

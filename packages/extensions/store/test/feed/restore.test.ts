@@ -19,7 +19,7 @@ async function createMachine() {
     await cluster.restore("/a.backup", directory, definition);
     return open(directory);
   };
-  return { world, run, restore, ...open("/old") };
+  return { cluster, world, run, restore, ...open("/old") };
 }
 
 it.each([0, 2])(
@@ -44,12 +44,13 @@ it.each([0, 2])(
   },
 );
 
-it("rejects the backup of another store", async () => {
-  const { run, restore, node } = await createMachine();
+it("rejects the backup of another store, and then refuses to start", async () => {
+  const { cluster, run, restore, node } = await createMachine();
   await run(node.backup("/a.backup"));
   await expect(
     restore("/new", defineStore({ name: "other", tables: {} }) as never),
   ).rejects.toMatchObject({
     code: "OCTOPII_STATE_MACHINE_MISMATCH",
   });
+  await expect(cluster.start(1)).rejects.toThrow("A restore into /new has not finished");
 });
