@@ -56,8 +56,8 @@ export async function markUnfinishedRestore(
 
 /**
  * Fills an empty data directory for one initial member of a new cluster. It writes `node.json`
- * last. After a crash, a node therefore finds data without that file, and quarantines the partial
- * copy instead of creating a cluster from it.
+ * last. After a crash, a node therefore still finds the file of `markUnfinishedRestore`, and
+ * refuses to start instead of creating a cluster from the partial copy.
  * @param onLocked - Awaited before the first data is written, once the log's lock excludes a node
  *   and a second restore.
  */
