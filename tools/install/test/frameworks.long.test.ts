@@ -77,11 +77,11 @@ async function startServer(project: string, script: string) {
     variables,
     get: (path: string) => fetch(url + path),
     post: (path: string, body: string) => fetch(url + path, { method: "POST", headers, body }),
-    async stop() {
+    async stop(expectedStderr = /^$/) {
       child.kill("SIGTERM");
       await closed;
       // A process that exits with an open node prints a warning.
-      expect(output.stderr).toBe("");
+      expect(output.stderr).toMatch(expectedStderr);
     },
   };
 }
@@ -142,7 +142,8 @@ describe("NestJS", { timeout }, () => {
     expect(await (await second.get("/orders/1")).json()).toEqual(order);
     const check = "npx octopii schema check dist/shop.js";
     expect(await runToEnd(project, check, second.variables)).toMatch(/orders +1 .*Safe to/s);
-    await second.stop();
+    // The schema check read a backup, so the only line is the audit record of that.
+    await second.stop(/^.* audit=true operation=backup .*\n$/);
     expect(second.output.stdout).not.toContain("Mail started");
   });
 });
