@@ -89,12 +89,19 @@ function failDisks({ world, nodes, getProcess, create }: TestCluster, percent: n
   return faults;
 }
 
-describe.each(sweeps)(
+function listSeeds(sweep: Sweep): readonly number[] {
+  if (!isLong) return [1];
+  return selectShard(Array.from({ length: sweep.seeds }, (_, at) => at + 1));
+}
+
+// A sweep may have fewer seeds than there are shards, and Vitest fails a suite that has no test.
+const sweepsOfShard = sweeps.filter((sweep) => listSeeds(sweep).length > 0);
+
+describe.each(sweepsOfShard)(
   "$size nodes on a $network network with $percent % of disk operations failing",
   (sweep) => {
     const writes = isLong ? sweep.writes : shortWrites;
-    const longSeeds = Array.from({ length: sweep.seeds }, (_, at) => at + 1);
-    const seeds = isLong ? selectShard(longSeeds) : [1];
+    const seeds = listSeeds(sweep);
 
     // Faults are disabled during startup, because almost no start would succeed at these rates.
     it.each(seeds)("loses no acknowledged write, seed %i", { timeout: 600_000 }, async (seed) => {
