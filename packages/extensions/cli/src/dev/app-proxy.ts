@@ -14,6 +14,11 @@ const retryDelayMs = 50;
 const maxAttempts = 2;
 /** A body is kept in memory for the retry. */
 const maxBodyBytes = 256 * 1024 * 1024;
+/**
+ * The time for receiving a whole request. It is the default of node:http, so that a large or
+ * throttled upload that the application would accept also passes the proxy.
+ */
+const requestTimeoutMs = 300_000;
 /** There is no idle timeout, because event streams and WebSockets may be silent for long. */
 const limits = { maxConnections: 2_048, sliceBytes: 65_536, idleTimeoutMs: 0 };
 
@@ -62,6 +67,7 @@ export async function serveAppProxy(
       response.end(`The application did not respond: ${getErrorMessage(error)}.\n`);
     });
   }, limits);
+  server.requestTimeout = requestTimeoutMs;
   const upgraded = new Set<Duplex>();
   server.on("upgrade", (incoming, client, head) => {
     upgraded.add(client);
