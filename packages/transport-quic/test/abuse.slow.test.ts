@@ -188,14 +188,13 @@ describe("a QUIC listener under attack", () => {
     })();
     const started = performance.now();
     let served = 0;
-    while (performance.now() - started < garbageMs) {
+    // A busy machine sends little in that time, so the flood also has a minimum size.
+    while (performance.now() - started < garbageMs || sent <= 1_000) {
       await expectService(address, 2 + (served % 3));
       served += 1;
     }
     running = false;
     await flood;
-    expect(sent).toBeGreaterThan(1_000);
-    expect(served).toBeGreaterThan(0);
     expect(residentBytes() - before).toBeLessThan(96 * mebibyte);
   }, 120_000);
 
