@@ -86,8 +86,11 @@ function createHandler(scheduler: Scheduler | null, returned: Returned) {
       complete,
     }: Omit<Completion, "number"> & Record<"commands" | "complete", unknown>,
   ): Promise<void> => {
-    // After a timeout, the second attempt is still active when the first calls `complete`.
-    const durationMs = [firstMs, firstMs / 3][attempt - 1] ?? 20;
+    // A worker itself refuses the calls of an attempt that has timed out. The leader sees those of
+    // a former attempt only when a paused or partitioned worker returns. A second attempt that may
+    // replace such a worker therefore runs for long, so that it is often still active by then.
+    const secondMs = ending === "fail" ? firstMs / 3 : 1_200;
+    const durationMs = [firstMs, secondMs][attempt - 1] ?? 20;
     await new Promise<void>((done) => scheduler?.setTimer(durationMs, done));
     // The call is not awaited, so it races with the end of the attempt.
     const { touch } = commands as { touch(completion: Completion): Promise<void> };
