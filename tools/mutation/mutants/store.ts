@@ -22,8 +22,17 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "run a retried batch of commands again",
     file: "packages/extensions/store/src/execution/requests/run-batch.ts",
-    patches: [{ find: "if (recorded !== undefined && !isResumed)", replace: "if (false)" }],
+    patches: [
+      { find: "const recorded =", replace: "const recorded = !isResumed ? undefined :" },
+      { find: "return results &&", replace: "return undefined &&" },
+    ],
     profile: "store-leaders",
+  },
+  {
+    name: "resume a retried batch after its recorded calls",
+    file: "packages/extensions/store/src/execution/requests/run-batch.ts",
+    patches: [{ find: "if (recorded !== undefined && !isResumed)", replace: "if (false)" }],
+    tests: ["remote/long-batches"],
   },
   {
     name: "fire a timer that is no longer queued",
