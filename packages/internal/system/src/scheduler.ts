@@ -28,7 +28,9 @@ export const systemClock: Clock = {
 };
 
 function setTimer(delayMs: number, callback: () => void, isBackground: boolean) {
-  const handle = setTimeout(callback, Math.min(delayMs, maxDelayMs));
+  // A caller whose deadline has passed gives a negative delay, for which Node.js prints a warning.
+  const clampedMs = Math.max(0, Math.min(delayMs, maxDelayMs));
+  const handle = setTimeout(callback, clampedMs);
   if (isBackground) handle.unref();
   return { cancel: () => clearTimeout(handle) };
 }

@@ -7,7 +7,7 @@ const { setTimeout, clearTimeout, setImmediate } = timers;
 /** The scheduler of the real event loop, which a test's fake timers do not affect. */
 export const realScheduler: Scheduler = {
   setTimer(delayMs, callback) {
-    const handle = setTimeout(callback, delayMs);
+    const handle = setTimeout(callback, Math.max(0, delayMs));
     return { cancel: () => clearTimeout(handle) };
   },
   nextTurn: (callback) => void setImmediate(callback),
