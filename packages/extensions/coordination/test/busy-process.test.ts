@@ -63,6 +63,28 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     expect([leader().cluster.status().term, lock.signal.aborted]).toEqual([term, false]);
   });
 
+  it("grants a lock with the default TTL, and names a TTL that is too short", async () => {
+    const { world, run, load } = await start();
+    const client = connectCoordinator(world, "waiter");
+    for (const { id } of members) load(id);
+    await expect(run(client.lock("y", { ttlMs: 1_000, timeoutMs: 20_000 }))).rejects.toThrow(
+      "too slow for a ttlMs of 1000.",
+    );
+    const lock = await run(client.lock("y"));
+    expect(lock.signal.aborted).toBe(false);
+  });
+
+  it("passes a lock on if its waiter's TTL is too short to use it", async () => {
+    const { world, run, load } = await start();
+    for (const { id } of members) load(id);
+    const hasty = connectCoordinator(world, "hasty").lock("y", { ttlMs: 2_000, timeoutMs: 60_000 });
+    const hastyError = hasty.catch((error: unknown) => error);
+    await world.runFor(15_000);
+    const lock = await run(connectCoordinator(world, "patient").lock("y", { timeoutMs: 30_000 }));
+    expect(lock.signal.aborted).toBe(false);
+    expect(await run(hastyError)).toMatchObject({ code: "OCTOPII_TIMEOUT" });
+  });
+
   it("keeps the locks of the busy nodes themselves", async () => {
     const { world, run, nodes, load, getProcess } = await start();
     const lock = async (node: (typeof nodes)[number]) =>

@@ -43,7 +43,8 @@ it("takes a free lock with tryLock(), and never queues for a held one", async ()
   world.network.isolate("a");
   await expect(run(a.tryLock("y"))).rejects.toMatchObject({
     code: "OCTOPII_TIMEOUT",
-    message: 'Lock "y" was not acquired within 10000 ms. The cluster is unavailable.',
+    message:
+      'Lock "y" was not acquired within 10000 ms. The cluster is unavailable or too slow for a ttlMs of 10000.',
   });
 });
 

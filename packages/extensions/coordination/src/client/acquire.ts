@@ -1,4 +1,5 @@
 import { getErrorCode, onAbort, sleep } from "@octopii/common";
+import type { Timer } from "@octopii/interfaces";
 import { CoordinationError, isCoordinationError } from "../errors.js";
 import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
 import { followClaim, type Host, isLeaseNotFound, linkSignals, retry } from "./host.js";
@@ -47,7 +48,7 @@ export async function acquire(
   const unlink = linkSignals(controller, request.signal, host.closed);
   const timeOut = (): void => {
     const cause = request.claim.wait === false ? "The" : "It has another holder, or the";
-    const message = `${subject} was not acquired within ${timeoutMs} ms. ${cause} cluster is unavailable.`;
+    const message = `${subject} was not acquired within ${timeoutMs} ms. ${cause} cluster is unavailable or too slow for a ttlMs of ${ttlMs}.`;
     controller.abort(new CoordinationError("OCTOPII_TIMEOUT", message));
   };
   const timer = timeoutMs === undefined ? undefined : host.scheduler.setTimer(timeoutMs, timeOut);
@@ -101,6 +102,7 @@ async function waitForTurn(
   const { signal } = controller;
   const unlink = linkSignals(controller, cancelled, keeper.signal);
   const waiting = new AbortController();
+  let giveUpTimer: Timer | undefined;
   try {
     const { position, ...grant } = await retry(host, signal, () =>
       host.store.commands.lockEnqueue({ ...claim, lease: keeper.id }, { signal }),
@@ -111,9 +113,13 @@ async function waitForTurn(
     void parkWhileWaiting(host, keeper, ttlMs, waiting.signal);
     return await new Promise((resolve, reject) => {
       const accept = (granted: Grant): void => {
-        if (granted.token === 0) return;
+        if (granted.token === 0 || signal.aborted) return;
         waiting.abort();
-        if (keeper.isFresh) resolve(granted);
+        if (keeper.isFresh) return resolve(granted);
+        // Slow keep-alives still renew the lease on the cluster, but their responses may never
+        // leave enough of the TTL to use the lock. This waiter would then block all others forever.
+        // So it gives the lock up after one TTL, and `acquire` joins the queue again.
+        giveUpTimer ??= host.scheduler.setTimer(ttlMs, () => keeper.end("expired"));
       };
       // The grant normally arrives through the watch below. Responses to keep-alives carry it too,
       // so that a client with a stalled watch does not keep the lock without knowing it.
@@ -125,6 +131,7 @@ async function waitForTurn(
       );
     });
   } finally {
+    giveUpTimer?.cancel();
     keeper.onRenewed = undefined;
     waiting.abort();
     unlink();

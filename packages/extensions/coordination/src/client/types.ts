@@ -102,7 +102,11 @@ export interface Lease extends Ownership {
 
 /** Options of the calls that acquire a lock, a permit or a leadership. */
 export interface AcquireOptions {
-  /** How long ownership lasts without a keep-alive, at least 100. Default: 10,000. */
+  /**
+   * How long ownership lasts without a keep-alive, at least 100. While a write takes more than two
+   * thirds of this time, the call waits, because the lock would expire before it could be used.
+   * Default: 10,000.
+   */
   readonly ttlMs?: number | undefined;
   /**
    * How long to wait before rejecting with `TIMEOUT`. Default: no limit, or 10,000 for `tryLock`
