@@ -106,6 +106,6 @@ export async function waitFor<T>(
     if (history.violation !== null) throw new Error(history.violation);
     if (typeof result !== "string") return result;
     if (history.elapsedMs > end)
-      throw new Error(`progress: ${result}, ${maxRecoveryMs / 1_000} s after the faults ended`);
+      throw new Error(`progress: ${result}, after waiting ${maxRecoveryMs / 1_000} s`);
   }
 }

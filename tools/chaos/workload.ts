@@ -24,6 +24,12 @@ const prefix = "register/";
 const periodMs = 200;
 const timeoutMs = 3_000;
 const lockTtlMs = 2_000;
+/**
+ * The client that keeps the default timeout and TTL. The short ones above let a brief fault end a
+ * call or a lock. But if every node has turns of 500 ms, one write takes longer than either, and
+ * progress is guaranteed only with the defaults.
+ */
+const patientClient = 6;
 
 /**
  * The clients. Each uses a register, a lock and a watch. One is pinned to each node, so that
@@ -55,12 +61,12 @@ export class Workload {
     hasStaleReads: boolean,
   ) {
     const all = nodes.map(({ address }) => address);
-    this.#stores = [...all.map((address) => [address]), all, all].map((addresses) =>
+    this.#stores = [...all.map((address) => [address]), all, all].map((addresses, client) =>
       connect<Application>({
         addresses,
         certificates,
         version: "any",
-        requestTimeoutMs: timeoutMs,
+        ...(client !== patientClient && { requestTimeoutMs: timeoutMs }),
       }),
     );
     this.#clients = this.#stores.map((store) => createCoordinator(store));
@@ -224,9 +230,10 @@ export class Workload {
 
   async #lock(client: number, coordinator: Coordinator): Promise<void> {
     const { signal } = this.#calling;
+    const ttlMs = client === patientClient ? undefined : lockTtlMs;
     while (!signal.aborted) {
       try {
-        const lock = await coordinator.lock("lock", { ttlMs: lockTtlMs, signal });
+        const lock = await coordinator.lock("lock", { ttlMs, signal });
         this.locks.acquired(client, lock);
         // Some holders outlast the TTL, so that a fault can expire a lock that is in use.
         await sleep(this.#random.chance(1, 20) ? 1.5 * lockTtlMs : 100);
