@@ -25,9 +25,9 @@ const periodMs = 200;
 const timeoutMs = 3_000;
 const lockTtlMs = 2_000;
 /**
- * The client that keeps the default timeout and TTL. The short ones above let a brief fault end a
- * call or a lock. But if every node has turns of 500 ms, one write takes longer than either, and
- * progress is guaranteed only with the defaults.
+ * The index of the last client, which keeps the default timeout and TTL. The short ones above let a
+ * brief fault end a call or a lock. But if every node has turns of 500 ms, a write takes 2.5 to
+ * 5 s, so progress is guaranteed only with the defaults.
  */
 const patientClient = 6;
 

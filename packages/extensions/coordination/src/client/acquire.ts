@@ -121,6 +121,7 @@ async function waitForTurn(
         // So it gives the lock up after one TTL, and `acquire` joins the queue again.
         giveUpTimer ??= host.scheduler.setTimer(ttlMs, () => keeper.end("expired"));
       };
+      // The response to `lockEnqueue` may have granted the lock, but with too little of the TTL.
       accept(grant);
       // The grant normally arrives through the watch below. Responses to keep-alives carry it too,
       // so that a client with a stalled watch does not keep the lock without knowing it.

@@ -104,7 +104,7 @@ export interface Lease extends Ownership {
 export interface AcquireOptions {
   /**
    * How long ownership lasts without a keep-alive, at least 100. While a write takes more than two
-   * thirds of this time, the call waits, because the lock would expire before it could be used.
+   * thirds of this time, the call waits, because the lock might expire before it could be used.
    * Default: 10,000.
    */
   readonly ttlMs?: number | undefined;
