@@ -12,12 +12,14 @@ import { getProfileFlags, startOctopiiCluster } from "./octopii-cluster.js";
 
 /**
  * `node` is `octopii node`, and `embedded` calls `startNode()`, both with default options. `tcp` is
- * `node` with that transport, and `etcd-api` is `node` with `--etcd` and etcd's client.
+ * `node` with that transport, and `etcd-api` is `node` with `--etcd` and etcd's client. `typed` is
+ * `createNode()` with a state machine of `defineStateMachine()`.
  */
 export const contenderNames = [
   "node",
   "embedded",
   "tcp",
+  "typed",
   "etcd-api",
   "etcd",
   "redis",
@@ -83,18 +85,20 @@ async function startContender(name: ContenderName, directory: string): Promise<C
     const command = [(findEtcd() as Etcd).client, "rounds", cluster.clientCertificates];
     return startClient(name, [...command, ...etcdEndpoints], cluster);
   }
+  const isTyped = name === "typed";
   const getCommand = (home: string): string[] =>
-    getScriptCommand("databases/accounts-node.ts", home);
+    getScriptCommand(isTyped ? "typed/items-node.ts" : "databases/accounts-node.ts", home);
   const cluster = await startOctopiiCluster({
     directory,
     ...(name === "tcp" && { transport: name }),
-    ...(name === "embedded" && { getCommand }),
+    ...((name === "embedded" || isTyped) && { getCommand }),
   });
   const profileFlags = getProfileFlags(`${name}-client`);
   if (profileFlags.length > 0)
     console.error(`${name}: node ${cluster.members.indexOf(await cluster.findLeader()) + 1} leads`);
   const options = JSON.stringify(await cluster.getConnectOptions());
-  return startClient(name, getScriptCommand("octopii-client.ts", options, profileFlags), cluster);
+  const script = isTyped ? "typed/items-client.ts" : "octopii-client.ts";
+  return startClient(name, getScriptCommand(script, options, profileFlags), cluster);
 }
 
 /** Returns the command that runs `script`, whose path is relative to this file. */

@@ -32,6 +32,8 @@ export interface RoundResult {
 }
 
 interface Target {
+  /** Replaces all data with these keys before a round, if their number affects the speed. */
+  fill?(keys: string[]): Promise<unknown>;
   put?(key: string, value: Uint8Array): Promise<unknown>;
   get?(key: string): Promise<unknown>;
   transfer?(from: string, to: string): Promise<unknown>;
@@ -58,13 +60,15 @@ async function prepareOperation(round: Round, target: Target): Promise<Send> {
   const value = randomFillSync(new Uint8Array(round.valueBytes));
   const getKey = (index: number): string => String(index % round.keys).padStart(8, "0");
   const { put, get, transfer } = target;
+  await target.fill?.(Array.from({ length: round.keys }, (_, index) => getKey(index)));
   // Concurrent transfers use different rows, so that no system waits for locks.
   if (round.operation === "transfer" && transfer !== undefined)
     return (index) => transfer(getKey(2 * index), getKey(2 * index + 1));
-  if (round.operation === "transfer" || put === undefined || get === undefined)
+  if (round.operation === "transfer" || put === undefined)
     throw new Error(`This contender has no ${round.operation}.`);
   const write: Send = (index) => put(getKey(index), value);
   if (round.operation === "put") return write;
+  if (get === undefined) throw new Error("This contender has no get.");
   await Promise.all(Array.from({ length: round.keys }, (_, index) => write(index)));
   return (index) => get(getKey(index));
 }

@@ -26,6 +26,7 @@ const createLargePuts = (kib: number): Load => ({
   valueBytes: kib * 1_024,
   keys: 100,
 });
+const createMapPuts = (keys: number): Load => ({ ...createSmallPuts(64), keys });
 
 const workloads: readonly Workload[] = [
   { name: "put-256B-1000-in-flight", load: createSmallPuts(1_000), ...againstEtcd },
@@ -42,6 +43,8 @@ const workloads: readonly Workload[] = [
   { name: "put-64KiB", load: createLargePuts(64), ...againstEtcd, goalRatio: 1.25 },
   { name: "put-64KiB", load: createLargePuts(64), ours: "embedded", peer: "etcd", goalRatio: 0.9 },
   { name: "put-256B-64-in-flight", load: createSmallPuts(64), ours: "etcd-api", peer: "etcd" },
+  { name: "put-map-of-100", load: createMapPuts(100), ours: "typed", peer: "etcd" },
+  { name: "put-map-of-10000", load: createMapPuts(10_000), ours: "typed", peer: "etcd" },
   { name: "transfer-64-in-flight", load: createTransfers(64), ours: "embedded", peer: "redis" },
   { name: "transfer-one-at-a-time", load: createTransfers(1), ours: "embedded", peer: "redis" },
   { name: "transfer-64-in-flight", load: createTransfers(64), ours: "embedded", peer: "postgres" },

@@ -1,0 +1,13 @@
+/** The process that puts load on a typed machine. Its argument is the options of `connect()`. */
+import { connect } from "@octopii/core";
+import { serveRounds } from "../load.js";
+import { itemsMachine } from "./items.js";
+
+const items = itemsMachine.client(await connect(JSON.parse(process.argv[2] ?? "")));
+let puts = 0;
+await serveRounds({
+  fill: (keys) => items.fill(keys),
+  // Each value is new, because an unchanged one would not be logged.
+  put: (key, { length }) => items.put({ key, value: String(puts++).padEnd(length, "x") }),
+});
+process.exit();
