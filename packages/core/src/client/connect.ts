@@ -1,12 +1,18 @@
-import { readCertificateDirectory, withCertificateReload } from "@octopii/certificates";
+import {
+  loadDevCertificates,
+  readCertificateDirectory,
+  withCertificateReload,
+} from "@octopii/certificates";
 import {
   anObject,
   aPath,
   aTransportChoice,
+  boolean,
   checkArgument,
   checkDependencies,
   checkOptions,
   type Rules,
+  rule,
 } from "@octopii/common";
 import type { DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";
 import { createTransport } from "../network/transport/create-transport.js";
@@ -15,22 +21,30 @@ import { type Client, type ClientDependencies, createClient } from "./client.js"
 import type { ClientOptions } from "./client-options.js";
 import { clientOptionRules } from "./option-rules.js";
 
-/** Options of {@link connect}. Either `certificates` or `credentials` is required. */
+/** Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required. */
 export interface ConnectOptions extends ClientOptions {
   /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
    * one identity. Renewed files are loaded within seconds.
    */
   readonly certificates?: string | undefined;
-  /** The client's certificate, private key and trusted authorities. Overrides `certificates`. */
+  /**
+   * Uses the development certificates, as a node with `dev` does. They are in the `certificates`
+   * directory if given, and otherwise in `~/.octopii/dev-certificates`. Default: false.
+   */
+  readonly dev?: boolean | undefined;
+  /** The client's certificate, private key and trusted authorities. Overrides the two above. */
   readonly credentials?: TlsCredentials | undefined;
   /** The protocol to dial, or a custom transport. Default: `auto`, which is TCP. */
   readonly transport?: TransportName | DuplexTransport | undefined;
 }
 
+const aDirectory = rule("a directory (or set dev: true for development)", aPath.accepts);
+
 const optionRules: Rules<ConnectOptions> = {
   ...clientOptionRules,
   certificates: aPath,
+  dev: boolean,
   credentials: anObject,
   transport: aTransportChoice,
 };
@@ -49,7 +63,7 @@ export async function connect(
   checkArgument("connect()", "options", options, anObject);
   checkOptions("connect()", options, optionRules);
   checkDependencies("connect()", dependencies, {});
-  const { certificates, credentials, transport: _, ...clientOptions } = options;
+  const { certificates, dev, credentials, transport: _, ...clientOptions } = options;
   const transport = await openTransport(options, dependencies);
   try {
     return createClient(clientOptions, { ...dependencies, transport });
@@ -68,7 +82,8 @@ async function openTransport(
   const open = (credentials: TlsCredentials) =>
     createTransport({ transport: options.transport ?? "auto", credentials }, logging);
   if (options.credentials !== undefined) return open(options.credentials);
-  checkArgument("connect()", "options.certificates", options.certificates, aPath);
+  if (options.dev) return open(await loadDevCertificates(options.certificates));
+  checkArgument("connect()", "options.certificates", options.certificates, aDirectory);
   const certificates = options.certificates as string;
   const credentials = await readCertificateDirectory(certificates);
   return withCertificateReload(await open(credentials), { certificates, credentials, ...logging });

@@ -12,10 +12,12 @@ import type { EmbeddedNode, Node } from "./node.js";
 
 /**
  * Creates a node. It performs no I/O until {@link Node.start} is called.
+ * @param options - Required options are checked at run time, so that they can come from
+ *   `readEnvironment()`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
  */
-export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
-  return createEmbeddedNode(options, dependencies);
+export function createNode(options: Partial<NodeOptions>, dependencies: NodeDependencies): Node {
+  return createEmbeddedNode(options as NodeOptions, dependencies);
 }
 
 /**

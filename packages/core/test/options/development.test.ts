@@ -1,7 +1,13 @@
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
-import { createNode, keyValueClient, keyValueStore, readEnvironment } from "../../src/index.js";
+import {
+  connect,
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  readEnvironment,
+} from "../../src/index.js";
 
 const members = [1, 2].map((id) => ({ id, address: `127.0.0.1:700${id}` }));
 const single = { cluster: "development", id: 1, members: members.slice(0, 1), dev: true };
@@ -27,6 +33,19 @@ it("creates development certificates once, and restarts with them", async () => 
     }
   }
   expect(await readdir(`${root}/tls`)).toEqual(["dev-1.pem"]);
+});
+
+it("serves a client with dev", async () => {
+  const root = await mkdtemp(`${tmpdir()}/octopii-dev-`);
+  onTestFinished(() => rm(root, { recursive: true }));
+  const certificates = `${root}/tls`;
+  const node = create({ directory: `${root}/data`, certificates, listenAddress: "127.0.0.1:0" });
+  onTestFinished(() => node.close());
+  await node.start();
+  const client = await connect({ addresses: [node.listenAddress], dev: true, certificates });
+  onTestFinished(() => client.close());
+  await keyValueClient(client).put("a", Uint8Array.of(1));
+  expect(await keyValueClient(client).get("a")).toEqual(Uint8Array.of(1));
 });
 
 it.each([

@@ -19,6 +19,23 @@ describe("readEnvironment", () => {
     expect(Object.keys(options)).toEqual(names);
   });
 
+  it("returns options that createNode accepts, or refuses by the missing name", () => {
+    const variables = {
+      OCTOPII_ID: "1",
+      OCTOPII_CLUSTER: "shop",
+      OCTOPII_MEMBERS: "1=a:7001",
+      OCTOPII_DIRECTORY: "/data",
+      OCTOPII_CERTIFICATES: "/tls",
+    };
+    const create = (given: Record<string, string>) =>
+      createNode(readEnvironment({ variables: given }), { stateMachine: keyValueStore() });
+    expect(create(variables).id).toBe(1);
+    for (const name of ["id", "cluster", "members", "directory", "certificates"])
+      expect(() => create({ ...variables, [`OCTOPII_${name.toUpperCase()}`]: "" })).toThrow(
+        new RegExp(`^Invalid node options:.* ${name} `),
+      );
+  });
+
   it("rejects an empty key, which would turn off the encryption of a backup", () => {
     const variables = { OCTOPII_BACKUP_PUBLIC_KEY: "" };
     expect(() => read(variables)).toThrow("OCTOPII_BACKUP_PUBLIC_KEY is empty");

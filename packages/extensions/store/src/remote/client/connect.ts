@@ -1,4 +1,3 @@
-import { loadDevCertificates } from "@octopii/certificates";
 import {
   adaptLogger,
   anObject,
@@ -300,8 +299,7 @@ async function openClient(
   try {
     const given = dependencies.transport ?? findOwnerTransport(directory, dependencies);
     if (given) return createClient({ ...rest, addresses }, { ...dependencies, transport: given });
-    const fixed = credentials ?? (dev ? await loadDevCertificates(certificates) : undefined);
-    const identity = { certificates, credentials: fixed };
+    const identity = { certificates, dev, credentials };
     return await connectToCluster({ ...rest, ...identity, addresses, transport }, dependencies);
   } catch (cause) {
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
