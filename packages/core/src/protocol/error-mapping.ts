@@ -3,7 +3,8 @@ import type { CodedError, Outcome } from "@octopii/interfaces";
 import { isRaftError, type RaftErrorCode } from "@octopii/raft";
 import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
 import { type CallErrorCode, CoreError, type CoreErrorCode } from "../types/errors.js";
-import { isRejection, Rejection } from "../types/state-machine.js";
+import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.js";
+import { decodeRejection, encodeRejection } from "./encode-rejection.js";
 
 /**
  * Says whether a call is retried:
@@ -52,8 +53,9 @@ const isCoreErrorCode = (code: unknown): code is CoreErrorCode =>
 export const isCallErrorCode = (code: unknown): code is CallErrorCode =>
   typeof code === "string" && Object.hasOwn(callErrors, code);
 
-/** Returns null for an error without one of core's codes. */
+/** Returns null for an error without one of core's codes, and for a rejection with any code. */
 export function getErrorKind(error: unknown): ErrorKind | null {
+  if (isRejection(error)) return null;
   const code = getErrorCode(error);
   return isCoreErrorCode(code) ? errorTable[code][0] : null;
 }
@@ -79,8 +81,6 @@ const outageStatuses: readonly RpcStatus[] = ["UNAVAILABLE", "DEADLINE_EXCEEDED"
 export const isClusterError = (error: unknown): boolean =>
   isRpcError(error) &&
   (outageStatuses.includes(error.status) || isCoreErrorCode(error.details?.code));
-
-const rejectionCode = "OCTOPII_CORE_REJECTED";
 
 const raftCodes: Record<RaftErrorCode, CoreErrorCode> = {
   OCTOPII_RAFT_NOT_LEADER: "OCTOPII_UNAVAILABLE",
@@ -131,11 +131,7 @@ export function toCallerError(error: unknown): unknown {
  */
 export function toRpcError(error: unknown): unknown {
   const own = toCallerError(error);
-  if (isRejection(own))
-    return new RpcError("FAILED_PRECONDITION", own.message, {
-      outcome: "failed",
-      details: { code: rejectionCode },
-    });
+  if (isRejection(own)) return toRpcRejection(own);
   const { code, details } = objectOrEmpty(own) as Partial<CoreError>;
   if (!isCoreErrorCode(code)) return own;
   return new RpcError(errorTable[code][1], getMessageWithCause(own), {
@@ -145,13 +141,29 @@ export function toRpcError(error: unknown): unknown {
   });
 }
 
+/** `details.code` decides about retries, so the application's code has a field of its own. */
+function toRpcRejection(rejection: Rejection): RpcError {
+  // Encoding omits oversized data, for which RPC would drop all details.
+  const { message, code, data } = decodeRejection(encodeRejection(rejection));
+  const details = {
+    code: defaultRejectionCode,
+    ...(code !== defaultRejectionCode && { rejectionCode: code }),
+    ...(data !== undefined && { data }),
+  };
+  return new RpcError("FAILED_PRECONDITION", message, { outcome: "failed", details });
+}
+
 function fromRpcError(error: RpcError): Error {
   if (error.details?.streamCode === rpcStreamCodes.frameTooLarge && error.outcome === "unknown") {
     const message = `A request or response on this connection exceeded the receiver's size limit. Set the same maxEntryBytes on every node and client.`;
     return new CoreError("OCTOPII_TOO_LARGE", message, { outcome: "unknown", cause: error });
   }
-  const code = error.details?.code;
-  if (code === rejectionCode) return new Rejection(error.message);
+  const { code, rejectionCode, data } = error.details ?? {};
+  if (code === defaultRejectionCode)
+    return new Rejection(error.message, {
+      code: typeof rejectionCode === "string" ? rejectionCode : code,
+      data,
+    });
   const known = isCoreErrorCode(code) ? code : (rpcCodes[error.status] ?? "OCTOPII_UNAVAILABLE");
   // A code such as `CLOSED` describes the remote node. The caller would take it for its own state,
   // and would not try another member.

@@ -1,5 +1,6 @@
+import { decodeRejection } from "../protocol/encode-rejection.js";
 import { CoreError } from "../types/errors.js";
-import { type Halt, haltedError, Rejection } from "../types/state-machine.js";
+import { type Halt, haltedError } from "../types/state-machine.js";
 import { damagedError } from "./damage.js";
 import {
   type CachedResult,
@@ -20,10 +21,10 @@ export type ApplyResult =
   | { readonly halted: Halt }
   | { readonly damage: string };
 
-/** Returns a command's result, or throws its {@link Rejection} or {@link CoreError}. */
+/** Returns a command's result, or throws its `Rejection` or {@link CoreError}. */
 export function unwrapResult(outcome: ApplyResult): Uint8Array {
   if ("result" in outcome) return outcome.result;
-  if ("rejection" in outcome) throw new Rejection(outcome.rejection);
+  if ("rejection" in outcome) throw decodeRejection(outcome);
   if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
   if ("damage" in outcome) throw damagedError(outcome.damage, "unknown");
   if ("isOrphan" in outcome) {

@@ -1,5 +1,6 @@
 import { andThen, copyBytes, isThenable } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
+import { encodeRejection } from "../protocol/encode-rejection.js";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { findBytesError } from "../types/errors.js";
 import { chainKey, type Screened } from "../types/screened.js";
@@ -234,6 +235,6 @@ function toResult(result: Uint8Array): CachedResult {
 }
 
 function toRejection(error: unknown): CachedResult {
-  if (isRejection(error)) return { rejection: error.message };
+  if (isRejection(error)) return encodeRejection(error);
   throw error;
 }

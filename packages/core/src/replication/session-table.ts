@@ -1,15 +1,17 @@
 import {
   type ChunkReader,
+  concatBytes,
   encodeListHeader,
   readU32,
   readU64,
   writeU32,
   writeU64,
 } from "@octopii/common";
+import type { EncodedRejection } from "../protocol/encode-rejection.js";
 import type { SessionCommand } from "../protocol/envelope.js";
 
 /** A command's outcome, kept for retries. */
-export type CachedResult = { readonly result: Uint8Array } | { readonly rejection: string };
+export type CachedResult = { readonly result: Uint8Array } | EncodedRejection;
 
 /** Why a session's command was not applied. */
 export type SessionError =
@@ -42,6 +44,7 @@ export const maxResultBytes: number = 16 * 1024 * 1024;
 /** The size charged for each result in addition to its bytes. */
 const resultOverheadBytes = 64;
 const formatVersion = 1;
+const kinds = { result: 0, rejection: 1, codedRejection: 2 } as const;
 const encoder = new TextEncoder();
 /**
  * By default, a decoder drops a leading byte order mark. A rejection would then be shorter on a
@@ -129,7 +132,8 @@ export class SessionTable {
   /**
    * Encodes the table: `version u8, sessions u32`, then for each session, least recently used
    * first, `id u64, lowestPendingSequence u64, results u32`, then for each of its results
-   * `sequence u64, kind u8, length u32, bytes`.
+   * `sequence u64, kind u8, length u32, bytes`. The bytes of a rejection with a code or data are
+   * `length u32, fields, message`.
    */
   *encode(): Generator<Uint8Array, void, void> {
     yield encodeListHeader(formatVersion, this.#sessions.size);
@@ -159,7 +163,7 @@ export class SessionTable {
       const length = readU32(result, 9);
       // No length check: a single result may exceed `maxResultBytes`.
       const bytes = (await reader.expect(length)).slice();
-      const kept = result[8] === 1 ? { rejection: decoder.decode(bytes) } : { result: bytes };
+      const kept = decodeResult(result[8] as number, bytes);
       session.results.set(readU64(result, 0), kept);
       this.#count(session, getCost(kept));
     }
@@ -211,14 +215,33 @@ function hasRoom({ lowestPendingSequence, bytes }: Session, sequence: number): b
 /** Copies a result so that it does not retain a larger buffer. `slice` would not copy a Buffer. */
 const copyResult = (kept: CachedResult): CachedResult =>
   "result" in kept ? { result: new Uint8Array(kept.result) } : kept;
-const getBytes = (kept: CachedResult): Uint8Array =>
-  "result" in kept ? kept.result : encoder.encode(kept.rejection);
 const getCost = (kept: CachedResult): number => getBytes(kept).length + resultOverheadBytes;
+
+function getKind(kept: CachedResult): number {
+  if ("result" in kept) return kinds.result;
+  return kept.fields === undefined ? kinds.rejection : kinds.codedRejection;
+}
+
+function getBytes(kept: CachedResult): Uint8Array {
+  if ("result" in kept) return kept.result;
+  const message = encoder.encode(kept.rejection);
+  if (kept.fields === undefined) return message;
+  const length = new Uint8Array(4);
+  writeU32(length, 0, kept.fields.length);
+  return concatBytes([length, kept.fields, message]);
+}
+
+function decodeResult(kind: number, bytes: Uint8Array): CachedResult {
+  if (kind === kinds.rejection) return { rejection: decoder.decode(bytes) };
+  if (kind !== kinds.codedRejection) return { result: bytes };
+  const end = 4 + readU32(bytes, 0);
+  return { rejection: decoder.decode(bytes.subarray(end)), fields: bytes.slice(4, end) };
+}
 
 function encodeSession({ id, lowestPendingSequence, results }: Session): Uint8Array {
   const all = [...results].map(([sequence, kept]) => ({
     sequence,
-    isRejection: "rejection" in kept,
+    kind: getKind(kept),
     bytes: getBytes(kept),
   }));
   const encoded = new Uint8Array(all.reduce((sum, { bytes }) => sum + 13 + bytes.length, 20));
@@ -226,9 +249,9 @@ function encodeSession({ id, lowestPendingSequence, results }: Session): Uint8Ar
   writeU64(encoded, 8, lowestPendingSequence);
   writeU32(encoded, 16, all.length);
   let at = 20;
-  for (const { sequence, isRejection, bytes } of all) {
+  for (const { sequence, kind, bytes } of all) {
     writeU64(encoded, at, sequence);
-    encoded[at + 8] = Number(isRejection);
+    encoded[at + 8] = kind;
     writeU32(encoded, at + 9, bytes.length);
     encoded.set(bytes, at + 13);
     at += 13 + bytes.length;

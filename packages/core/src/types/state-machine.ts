@@ -1,4 +1,5 @@
-import type { CodedError, Logger } from "@octopii/interfaces";
+import { anything, aString, checkOptions } from "@octopii/common";
+import type { Logger } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import { CoreError } from "./errors.js";
 
@@ -204,26 +205,53 @@ export type Restorable = StateMachine & {
   readonly restore: NonNullable<StateMachine["restore"]>;
 };
 
+export const defaultRejectionCode = "OCTOPII_CORE_REJECTED";
+
+/** Marks rejections, since the application chooses their code, and a subclass its name. */
+const rejectionKey = Symbol.for("octopii.rejection");
+
 /**
- * Thrown by `apply` to reject a command. The caller of `propose` receives it, on any node or
- * client.
- * - `OCTOPII_CORE_REJECTED`: The state machine refused the command. Remedy: Handle it as a result,
- *   with `isRejection`.
+ * Thrown by `apply` or `query` to reject a request. The caller receives it, on any node or client.
+ * It is never retried, whatever its code. Its message, code and data must be the same on every
+ * replica.
+ * - `OCTOPII_CORE_REJECTED`: The state machine refused the command, and gave no code of its own.
+ *   Remedy: Handle it as a result, with `isRejection`.
  */
-export class Rejection extends Error implements CodedError {
-  readonly code = "OCTOPII_CORE_REJECTED" as const;
+export class Rejection extends Error {
+  /** The application's name for the reason, such as `SOLD_OUT`. Default: `OCTOPII_CORE_REJECTED`. */
+  readonly code: string;
+  /**
+   * Plain data for the caller, of at most 15 KiB as CBOR, including the code. Other data is omitted
+   * when the rejection is recorded or sent, and the message then says so.
+   */
+  readonly data: unknown;
   readonly outcome = "failed" as const;
 
-  /** @param message - Shown to the caller. It must be the same on every replica. */
-  constructor(message: string) {
+  /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` for an unknown option or a non-string code. */
+  constructor(
+    message: string,
+    options: { readonly code?: string | undefined; readonly data?: unknown } = {},
+  ) {
     super(message);
+    checkOptions("new Rejection()", options, { code: aString, data: anything });
     this.name = "Rejection";
+    this.code = options.code ?? defaultRejectionCode;
+    this.data = options.data;
+    Object.defineProperty(this, rejectionKey, { value: true });
   }
 }
 
 /** Whether `error` is a {@link Rejection}. Works across multiple copies of this package. */
-export function isRejection(error: unknown): error is Rejection {
-  return error instanceof Error && (error as Partial<Rejection>).code === "OCTOPII_CORE_REJECTED";
+export function isRejection(error: unknown): error is Rejection;
+/** Whether `error` is a {@link Rejection} with this code. */
+export function isRejection<Code extends string>(
+  error: unknown,
+  code: Code,
+): error is Rejection & { readonly code: Code };
+export function isRejection(error: unknown, code?: string): boolean {
+  if (!(error instanceof Error) || !Object.hasOwn(error, rejectionKey)) return false;
+  // As a callback of `filter()`, this function receives an index in place of the code.
+  return typeof code !== "string" || (error as Rejection).code === code;
 }
 
 /** Whether `value` is valid as `StateMachine.name`. */

@@ -46,7 +46,10 @@ describe("SessionTable", () => {
     table.open(7);
     expect(table.apply(command(7, 1), () => result(1))).toEqual(result(1));
     expect(table.apply(command(7, 2), () => ({ rejection: "no" }))).toEqual({ rejection: "no" });
+    const coded = { rejection: "sold out", fields: Uint8Array.of(1, 2, 3) };
+    table.apply(command(7, 3), () => coded);
     for (const one of [table, await copyThroughSnapshot(table)]) {
+      expect(one.apply(command(7, 3), never)).toEqual(coded);
       expect(one.apply(command(7, 1), never)).toEqual(result(1));
       expect(one.apply(command(7, 2), never)).toEqual({ rejection: "no" });
       // Concurrent commands may arrive out of order.

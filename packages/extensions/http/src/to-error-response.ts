@@ -2,6 +2,9 @@ import { objectOrEmpty } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
 import { toJsonValue } from "./to-json-value.js";
 
+/** Marks a `Rejection` of core. Importing `isRejection` would load all of core. */
+const rejectionKey = Symbol.for("octopii.rejection");
+
 const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_INVALID_ARGUMENT", 400],
   ["OCTOPII_STORE_INVALID_INPUT", 400],
@@ -14,11 +17,12 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_UNAVAILABLE", 503],
   ["OCTOPII_STORE_INDEX_NOT_READY", 503],
   ["OCTOPII_STORE_SCHEMA_MISMATCH", 503],
+  ["OCTOPII_CORE_SCHEMA_MISMATCH", 503],
   ["OCTOPII_NO_SPACE", 507],
 ]);
 
 /**
- * Converts the error of a request that called a store to a JSON response:
+ * Converts the error of a request that called a store or a state machine to a JSON response:
  *
  * - A rejection has `{ code, data }` and the status 409. `data.retryAfterMs` sets `Retry-After`.
  *   The data of `UNIQUE_VIOLATION` has only the `table` and the `index`. A bigint becomes a
@@ -59,14 +63,15 @@ function findResponse(
   const { name, code, data, outcome, message } = objectOrEmpty(error);
   const own = findOwnResponse(error);
   if (own !== undefined) return own;
-  if (name === "StoreRejection") {
+  if (name === "StoreRejection" || rejectionKey in objectOrEmpty(error)) {
     const key = String(code);
     const status = (Object.hasOwn(rejectionStatuses, key) && rejectionStatuses[key]) || 409;
     const fields = objectOrEmpty(data);
     const seconds = Math.ceil((fields.retryAfterMs as number) / 1_000);
     const headers = Number.isFinite(seconds) ? { "retry-after": String(seconds) } : {};
     // The store adds the key of the other row, which may belong to another user.
-    const shown = code === "UNIQUE_VIOLATION" ? { table: fields.table, index: fields.index } : data;
+    const hasKey = name === "StoreRejection" && code === "UNIQUE_VIOLATION";
+    const shown = hasKey ? { table: fields.table, index: fields.index } : data;
     const body = JSON.stringify({ code, data: shown }, toJsonValue);
     return new Response(body, {
       status,

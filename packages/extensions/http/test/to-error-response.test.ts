@@ -1,4 +1,5 @@
 import { runInNewContext } from "node:vm";
+import { Rejection } from "@octopii/core";
 import { StoreError, StoreRejection } from "@octopii/store";
 import { HTTPException } from "hono/http-exception";
 import { describe, expect, it } from "vitest";
@@ -22,6 +23,10 @@ describe("toErrorResponse", () => {
       409,
       { code: "UNIQUE_VIOLATION", data: { table: "users", index: "email" } },
     ],
+    [new Rejection("No."), 409, { code: "OCTOPII_CORE_REJECTED" }],
+    [new Rejection("No.", { code: "NOT_FOUND", data: 1n }), 404, { code: "NOT_FOUND", data: "1" }],
+    [new Rejection("No.", { code: "OCTOPII_BUSY" }), 409, { code: "OCTOPII_BUSY" }],
+    [{ code: "OCTOPII_CORE_SCHEMA_MISMATCH" }, 503, { code: "OCTOPII_CORE_SCHEMA_MISMATCH" }],
     [new SyntaxError("a secret"), 400, { code: "INVALID_JSON", message: "Invalid JSON." }],
     [
       new StoreError("OCTOPII_STORE_INVALID_INPUT", "No name."),

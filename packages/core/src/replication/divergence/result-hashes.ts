@@ -10,6 +10,7 @@ import {
   writeU64,
 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
+import type { EncodedRejection } from "../../protocol/encode-rejection.js";
 import type { CachedResult } from "../session-table.js";
 
 /** A hash of a replica after its first `count` commands. The last of them was at `index`. */
@@ -48,7 +49,7 @@ export class ResultHashes {
   add(index: Index, outcome: CachedResult): void {
     const seed = hashWord(this.#hash, index);
     this.#hash =
-      "result" in outcome ? hashBytes(seed, outcome.result) : hashText(seed, outcome.rejection);
+      "result" in outcome ? hashBytes(seed, outcome.result) : hashRejection(seed, outcome);
     this.#index = index;
     let position = ++this.#count;
     for (let level = 0; level < levels; level++, position /= strideFactor) {
@@ -105,6 +106,11 @@ export class ResultHashes {
       yield this.#slots.subarray(offset, offset + used * slotBytes);
     }
   }
+}
+
+function hashRejection(seed: number, { rejection, fields }: EncodedRejection): number {
+  const hash = hashText(seed, rejection);
+  return fields === undefined ? hash : hashBytes(hash, fields);
 }
 
 /** @param position - Counts the checkpoints of the level, starting at 1. */

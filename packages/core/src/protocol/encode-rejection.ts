@@ -1,0 +1,43 @@
+import { type Codec, cborCodec } from "@octopii/rpc";
+import { defaultRejectionCode, Rejection } from "../types/state-machine.js";
+
+/** A {@link Rejection} that shares no objects with the state machine. */
+export interface EncodedRejection {
+  /** The message. */
+  readonly rejection: string;
+  /** `{ code, data }` as CBOR. Absent if the rejection has neither. */
+  readonly fields?: Uint8Array | undefined;
+}
+
+type Fields = Partial<Pick<Rejection, "code" | "data">>;
+
+const fieldsCodec: Codec<Fields> = cborCodec();
+/** Fits into the 16 KiB of an RPC error's details. */
+const maxFieldsBytes = 15 * 1024;
+
+/**
+ * A rejection often quotes the command's input. If data that cannot be sent were an error, a caller
+ * could halt every replica with one large input. Such data is therefore omitted, for local callers
+ * too, and the message says so. The note is constant, because replicas compare their results.
+ */
+export function encodeRejection({ message, code, data }: Rejection): EncodedRejection {
+  if (code === defaultRejectionCode && data === undefined) return { rejection: message };
+  const fields = tryEncode({ code, data });
+  if (fields !== undefined) return { rejection: message, fields };
+  const note = `The rejection's data was omitted. Use plain data, of at most ${maxFieldsBytes} bytes with the code.`;
+  return { rejection: `${message} (${note})`, fields: tryEncode({ code }) };
+}
+
+export function decodeRejection({ rejection, fields }: EncodedRejection): Rejection {
+  // Decode a copy, because the caller may modify the byte arrays in its data.
+  return new Rejection(rejection, fields && fieldsCodec.decode(new Uint8Array(fields)));
+}
+
+function tryEncode(fields: Fields): Uint8Array | undefined {
+  try {
+    const bytes = fieldsCodec.encode(fields);
+    return bytes.length <= maxFieldsBytes ? new Uint8Array(bytes) : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,69 @@
+import { expect, it } from "vitest";
+import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, isRejection, Rejection } from "../../src/index.js";
+import { bytes, text } from "../support/nodes.js";
+
+/** Starts a cluster that rejects each request, with the request's text as the code. */
+async function start(data: unknown) {
+  const seen: string[] = [];
+  const reject = (request: Uint8Array): never => {
+    seen.push(text(request));
+    throw new Rejection("No.", { code: text(request), data });
+  };
+  const cluster = await startCluster(() => ({ apply: reject, query: reject }));
+  const client = createClient(
+    { addresses: members.map(({ address }) => address) },
+    getSystem(cluster.world.process("client", asClient())),
+  );
+  const callers = [cluster.leader(), cluster.follower(), client];
+  const getError = (call: Promise<unknown>) => cluster.run(call.catch((error) => error));
+  return { ...cluster, seen, callers, getError };
+}
+
+it.each(["SOLD_OUT", "OCTOPII_UNAVAILABLE", "OCTOPII_CORE_SESSION_EXPIRED", "OCTOPII_RAFT_BUSY"])(
+  "gives every caller the code %s and the data, and does not retry",
+  async (code) => {
+    const data = { left: 2n, seats: new Map([["a", new Date(5)]]) };
+    const { run, seen, callers, getError } = await start(data);
+    const expected = { name: "Rejection", message: "No.", code, data, outcome: "failed" };
+    for (const caller of callers) {
+      const session = await run(caller.openSession());
+      expect(await getError(caller.propose(bytes(code)))).toMatchObject(expected);
+      expect(await getError(session.propose(bytes(code)))).toMatchObject(expected);
+      expect(await getError(caller.query(bytes(code)))).toMatchObject(expected);
+      await run(session.close());
+    }
+    expect(seen).toHaveLength(callers.length * (2 * members.length + 1));
+  },
+);
+
+it.each([
+  ["too large", "x".repeat(16_000)],
+  ["not plain", { run: Math.abs }],
+])("keeps the code and does not halt if the data is %s", async (_, data) => {
+  const { callers, getError } = await start(data);
+  for (const caller of callers)
+    expect(await getError(caller.propose(bytes("SOLD_OUT")))).toMatchObject({
+      code: "SOLD_OUT",
+      data: undefined,
+      message: expect.stringContaining("data was omitted"),
+    });
+});
+
+it("recognizes a rejection by its class, and optionally by its code", () => {
+  class SoldOut extends Rejection {
+    override name = "SoldOut";
+  }
+  const error = new SoldOut("No.", { code: "SOLD_OUT" });
+  expect(isRejection(error)).toBe(true);
+  expect(isRejection(error, "SOLD_OUT")).toBe(true);
+  expect(isRejection(error, "OTHER")).toBe(false);
+  expect(isRejection(new Rejection("No."), "OCTOPII_CORE_REJECTED")).toBe(true);
+  expect(isRejection(Object.assign(new Error("No."), { code: "SOLD_OUT" }))).toBe(false);
+  expect(() => new Rejection("No.", { code: 409 as never })).toThrow("code must be a string");
+});
