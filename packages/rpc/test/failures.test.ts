@@ -179,7 +179,7 @@ describe("deadlines", () => {
       outcome: "unknown",
       method: "hang",
     });
-    expect(String(await error)).toMatch(/right did not respond to "hang" within 250 ms/);
+    expect(String(await error)).toMatch(/right at fake:1 did not respond to "hang" within 250 ms/);
     expect(signal?.reason).toMatchObject({ status: "DEADLINE_EXCEEDED" });
     expect(server.stats()).toMatchObject({ runningHandlers: 0, handlersFailed: 0, lateResults: 1 });
   });

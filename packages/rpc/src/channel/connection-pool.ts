@@ -448,10 +448,13 @@ function unreachableError(servers: readonly UnreachableServer[], wasAccepted: bo
   // Name a server without an identity problem, since a retry may succeed there.
   const candidate =
     servers.find(({ failure }) => getIdentityRejection(failure) === null) ?? servers[0];
-  const others = servers.length > 1 ? ` or any of the ${servers.length - 1} other servers` : "";
+  const others = servers.length > 1 ? " or any other server" : "";
   const failures = servers.flatMap(({ failure }) => failure ?? []);
   const causes = new Set([candidate?.failure, ...failures].map(describeFailure));
-  const message = `Cannot reach ${candidate?.address ?? "a server"}${others}: ${[...causes].join(" ")}`;
+  // The failures usually end with the same advice, so keep only the last copy of each sentence.
+  const sentences = [...causes].flatMap((cause) => cause.split(/(?<=\.) /));
+  const distinct = sentences.filter((sentence, at) => sentences.lastIndexOf(sentence) === at);
+  const message = `Cannot reach ${candidate?.address ?? "a server"}${others}: ${distinct.join(" ")}`;
   return new RpcError("UNAVAILABLE", message, { outcome: "failed", cause: candidate?.failure });
 }
 

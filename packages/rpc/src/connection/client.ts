@@ -176,7 +176,7 @@ export class ConnectionClient implements RpcClient {
 
   /** Fails a pending call with `UNAVAILABLE`. */
   abandon(call: OutboundCall, reason: string): void {
-    const message = `Call to "${call.method}" on ${this.peer.name} was abandoned. ${reason} Retry only if the method is idempotent.`;
+    const message = `Call to "${call.method}" on ${this.#describePeer()} was abandoned. ${reason} Retry only if the method is idempotent.`;
     this.#stream?.cancel(call, "UNAVAILABLE", message);
   }
 
@@ -342,16 +342,16 @@ export class ConnectionClient implements RpcClient {
       throw createUnsentError(
         method,
         "UNAVAILABLE",
-        `Cannot call "${method}" on ${this.peer.name}. ${stream.message}`,
+        `Cannot call "${method}" on ${this.#describePeer()}. ${stream.message}`,
         stream,
       );
     }
     if (stream.pending >= maxOutboundCalls) {
-      const message = `Cannot call "${method}" on ${this.peer.name}: too many pending calls (maxOutboundCalls is ${maxOutboundCalls}). Retry later.`;
+      const message = `Cannot call "${method}" on ${this.#describePeer()}: too many pending calls (maxOutboundCalls is ${maxOutboundCalls}). Retry later.`;
       throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
     }
     if (this.#hasRoom(stream, size)) return stream;
-    const message = `Cannot call "${method}" on ${this.peer.name}: the send queue is full (maxQueuedBytes is ${maxQueuedBytes}). Retry later.`;
+    const message = `Cannot call "${method}" on ${this.#describePeer()}: the send queue is full (maxQueuedBytes is ${maxQueuedBytes}). Retry later.`;
     throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
   }
 
@@ -365,7 +365,7 @@ export class ConnectionClient implements RpcClient {
       this.#stream = new ClientStream(
         this.#endpoint,
         this.connection.openStream(this.#endpoint.protocol),
-        this.peer.name,
+        this.#describePeer(),
         this,
       );
       return this.#stream;
@@ -403,6 +403,11 @@ export class ConnectionClient implements RpcClient {
     this.#closeReason = `The connection was closed (${detail}). Reconnect to continue.`;
     this.#stream?.abandon(this.#closeReason);
     this.#onClosed(this);
+  }
+
+  /** Includes the address, because several servers can share one certificate. */
+  #describePeer(): string {
+    return `${this.peer.name} at ${this.connection.remoteAddress}`;
   }
 }
 

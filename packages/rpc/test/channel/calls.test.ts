@@ -37,6 +37,15 @@ describe("connecting", () => {
     expect(await settle(call)).toBe("a");
   });
 
+  it("names each unreachable server, and gives their common advice once", async () => {
+    const { channel, dialErrors, settle } = await startServers();
+    for (const address of ["a:1", "b:1"])
+      dialErrors.set(address, new Error(`${address} refused. Check the port.`));
+    expect(String(await settle(channel.call(ask, "")))).toMatch(
+      /any other server: .:1 refused\. .:1 refused\. Check the port\./,
+    );
+  });
+
   it("does not use a closed connection", async () => {
     const { world, channel, disconnect, settle } = await startServers();
     await settle(channel.call(ask, ""));
