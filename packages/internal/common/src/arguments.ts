@@ -10,6 +10,18 @@ function createArgumentError(call: string, problem: string): TypeError {
   return Object.assign(error, { code: "OCTOPII_INVALID_ARGUMENT", outcome: "failed" });
 }
 
+/** A rule that lists its methods, if it comes from {@link withMethods}. */
+type MethodRule = Rule & { readonly methods?: readonly string[] };
+
+const listMethods = (methods: readonly string[]): string =>
+  methods.map((method) => `${method}()`).join(", ");
+
+function describeMismatch({ expected, methods = [] }: MethodRule, value: unknown): string {
+  const missing = methods.filter((method) => typeof Object(value)[method] !== "function");
+  if (missing.length === methods.length) return `${expected}, not ${formatValue(value)}`;
+  return `${expected}, but it lacks ${listMethods(missing)}`;
+}
+
 /**
  * Checks one argument of a public function.
  * @param call - The function as the caller knows it, such as `sendFile()`.
@@ -17,7 +29,7 @@ function createArgumentError(call: string, problem: string): TypeError {
  */
 export function checkArgument(call: string, name: string, value: unknown, expects: Rule): void {
   if (expects.accepts(value)) return;
-  throw createArgumentError(call, `${name} must be ${expects.expected}, not ${formatValue(value)}`);
+  throw createArgumentError(call, `${name} must be ${describeMismatch(expects, value)}`);
 }
 
 /**
@@ -43,7 +55,7 @@ export function findOptionsError(
     const problem =
       expects === undefined
         ? `is unknown; the known keys are ${Object.keys(rules).join(", ")}`
-        : `must be ${expects.expected}, not ${formatValue(value)}`;
+        : `must be ${describeMismatch(expects, value)}`;
     return createArgumentError(call, `${name}.${key} ${problem}`);
   }
   return null;
@@ -86,12 +98,13 @@ export function checkDependencies<Dependencies>(
 }
 
 /** Accepts an object that has all of the given methods. */
-export function withMethods(kind: string, ...methods: readonly string[]): Rule {
-  return rule(`${kind} with ${methods.map((method) => `${method}()`).join(", ")}`, (value) => {
+export function withMethods(kind: string, ...methods: readonly string[]): MethodRule {
+  const accepts = (value: unknown): boolean => {
     for (const method of methods)
       if (typeof (value as Record<string, unknown> | null)?.[method] !== "function") return false;
     return true;
-  });
+  };
+  return { expected: `${kind} with ${listMethods(methods)}`, accepts, methods };
 }
 
 /** Accepts an array whose items all satisfy `item`. */

@@ -34,3 +34,8 @@ test.each<[string, () => unknown]>([
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);
 });
+
+test("names the method that a logger lacks", () => {
+  const logger = { ...console, trace: undefined };
+  expect(() => checkDependencies("open()", wrong({ logger }), {})).toThrow("but it lacks trace().");
+});
