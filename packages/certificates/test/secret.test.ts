@@ -97,3 +97,10 @@ it("trusts another authority only if it is one of this cluster", async () => {
   for (const pem of [foreign.certificate, leaf.certificate, ""])
     expect(() => secret.exportTrusting(pem)).toThrow("The secret cannot trust");
 });
+
+it.each(["", "OCTOPII_SECRET="])("hides a secretFile that is %jSECRET in base64", async (start) => {
+  const secretFile = btoa(start + text);
+  const shown = inspect(await loadSecret({ secretFile }).catch((error: unknown) => error));
+  expect(shown).toContain("contains a cluster secret");
+  expect(shown).not.toContain(secretFile.slice(50, 70));
+});
