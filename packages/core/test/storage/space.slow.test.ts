@@ -75,6 +75,16 @@ describe("maxDataBytes", () => {
 });
 
 describe("minFreeBytes", () => {
+  it("does not advise deleting data if the state machine's deletes are refused too", async () => {
+    const create = () => ({ apply: () => value, query: () => value });
+    const options = { minFreeBytes: 50 * mib };
+    const { run, world, leader } = await startCluster(create, { size: 1, options });
+    await leaveFree(world, leader(), 10 * mib);
+    await expect(run(leader().propose(value))).rejects.toThrow(
+      "all commands are rejected. Free or add space on that node.",
+    );
+  });
+
   it("rejects growth on every node while one follower is low, until it has space or stops", async () => {
     const { world, leader, follower } = await startCluster(keyValueStore, {
       seed: 4,

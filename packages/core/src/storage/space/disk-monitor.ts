@@ -77,9 +77,9 @@ export class DiskMonitor {
   getNoSpaceReason(pendingBytes: number): string | null {
     const overQuota = this.#checkQuota(pendingBytes);
     if (overQuota !== null) return overQuota;
-    if (this.#isLow) return describeLowDisk(this.#context.config.id);
+    if (this.#isLow) return this.#describeLowDisk(this.#context.config.id);
     if (this.#lowVoters.size === 0) return null;
-    return describeLowDisk(Math.min(...this.#lowVoters.keys()));
+    return this.#describeLowDisk(Math.min(...this.#lowVoters.keys()));
   }
 
   /** @throws {CoreError} `NO_SPACE` if space is short and the entry may grow the data. */
@@ -98,9 +98,24 @@ export class DiskMonitor {
     if (maxDataBytes === null) return null;
     const dataBytes = this.#context.dependencies.stateMachine.getDataBytes?.() ?? 0;
     if (dataBytes + pendingBytes < maxDataBytes) return null;
-    const message = `The data has reached the quota of ${maxDataBytes} bytes, so writes that grow it are rejected. Delete data, or raise maxDataBytes on every node.`;
+    const advice = this.#acceptsDeletes()
+      ? "writes that grow it are rejected. Delete data, or raise"
+      : "all commands are rejected. Raise";
+    const message = `The data has reached the quota of ${maxDataBytes} bytes, so ${advice} maxDataBytes on every node.`;
     this.#parts.group.alarms.raise({ type: "quotaExceeded", message });
     return message;
+  }
+
+  #describeLowDisk(id: NodeId): string {
+    const advice = this.#acceptsDeletes()
+      ? "writes that grow the data are rejected. Free or add space on that node, or delete data"
+      : "all commands are rejected. Free or add space on that node";
+    return `Node ${id} has less free disk space than minFreeBytes, or too few inodes (see df -i), so ${advice}.`;
+  }
+
+  /** Without `mayGrow`, a delete is refused like any other command, so it is no remedy. */
+  #acceptsDeletes(): boolean {
+    return this.#context.dependencies.stateMachine.mayGrow !== undefined;
   }
 
   #isVoter(id: NodeId): boolean {
@@ -162,7 +177,7 @@ export class DiskMonitor {
     const lacksBytes = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
     this.#isLow = lacksBytes || (usage.freeInodes !== null && usage.freeInodes < minInodes);
     if (this.#isLow) {
-      group.alarms.raise({ type: "diskLow", message: describeLowDisk(config.id) });
+      group.alarms.raise({ type: "diskLow", message: this.#describeLowDisk(config.id) });
       // Reclaiming creates files before it removes any, so it cannot work without a free inode.
       if (lacksBytes && usage.freeInodes !== 0 && dependencies.stateMachine.snapshot !== undefined)
         void this.#reclaimer.run(usage, minFreeBytes);
@@ -175,9 +190,6 @@ export class DiskMonitor {
       if (member !== config.id) memberCalls.notify(member, diskLowMethod, this.#isLow, {});
   }
 }
-
-const describeLowDisk = (id: NodeId): string =>
-  `Node ${id} has less free disk space than minFreeBytes, or too few inodes (see df -i), so writes that grow the data are rejected. Free or add space on that node, or delete data.`;
 
 /** These limits end the walk if the directory contains a symbolic link loop or foreign files. */
 const maxDepth = 4;
