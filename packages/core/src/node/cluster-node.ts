@@ -309,7 +309,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   service: EmbeddedNode["service"] = (service, member, options) => {
     checkArgument("service()", "member", member, integer(1));
     const target = createMemberTarget(
-      () => this.#expectRunning().memberCalls.requireRoute(member),
+      () => this.#expectRunning().memberCalls.forServices.requireRoute(member),
       () => this.#checkMember(member),
       (limits) => this.#createRetryContext(limits),
     );

@@ -59,7 +59,10 @@ export class CallRoute implements CallTarget {
     this.#client = dependencies.getClient(shared);
     this.#sampledAt = dependencies.clock.now();
     this.#sampledBytes = countBytes(shared);
-    bulk.hasCalls = (connection) => !dependencies.getClient(connection).isIdle;
+    // The node and its services each have a route, and the calls of either keep TCP open.
+    const hasOtherCalls = bulk.hasCalls;
+    bulk.hasCalls = (connection) =>
+      hasOtherCalls(connection) || !dependencies.getClient(connection).isIdle;
   }
 
   call<Request, Response>(

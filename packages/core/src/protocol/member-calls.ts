@@ -25,10 +25,20 @@ export class MemberCalls {
   readonly #dependencies: Dependencies;
   readonly #clients = new WeakMap<Connection, RpcClient>();
   readonly #routes = new WeakMap<BulkConnection, CallRoute>();
+  #forServices: MemberCalls | undefined;
 
   constructor(rpc: Rpc, dependencies: Dependencies) {
     this.#rpc = rpc;
     this.#dependencies = dependencies;
+  }
+
+  /**
+   * Uses the same connections with other RPC clients. Each client has its own call slots and send
+   * queue, so an application's streams cannot use up those of forwarded writes.
+   */
+  get forServices(): MemberCalls {
+    this.#forServices ??= new MemberCalls(this.#rpc, this.#dependencies);
+    return this.#forServices;
   }
 
   /**

@@ -13,6 +13,7 @@ import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { AnyOperation } from "../permissions/permissions.js";
 import { toRpcError } from "../protocol/error-mapping.js";
 import { isOwnMethod } from "../protocol/methods.js";
+import { createServiceLimit } from "./create-service-limit.js";
 import type { NodeServiceOptions } from "./service-options.js";
 
 /** The router that holds a method's handler, and the permission that its callers need. */
@@ -43,6 +44,7 @@ const optionRules = {
 export class ServiceRegistry {
   readonly #layer: Layer;
   readonly #routes = new Map<string, Route>();
+  readonly #limit = createServiceLimit();
 
   constructor(layer: Layer) {
     this.#layer = layer;
@@ -55,7 +57,7 @@ export class ServiceRegistry {
   ): void {
     checkOptions("serve()", options, optionRules);
     const router = createRouter();
-    const interceptors = [convertErrors, ...(options.interceptors ?? [])];
+    const interceptors = [this.#limit, convertErrors, ...(options.interceptors ?? [])];
     registerService(router, service, handlers, { interceptors });
     const names = Object.keys(service.methods).map((key) => `${service.name}.${key}`);
     this.#add(names, { router, operation: operations[options.callers ?? "members"] });
