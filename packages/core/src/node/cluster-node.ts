@@ -61,6 +61,7 @@ import { createNodeContext, type NodeContext, type RunningNode } from "./node-co
 import { getPeerProgress, getStatus } from "./node-status.js";
 import { openNode } from "./open-node.js";
 import { watchQuery } from "./watch-query.js";
+import { WatchQueue } from "./watch-queue.js";
 
 type StartedNode = RunningNode & { readonly forwarder: Forwarder };
 
@@ -72,6 +73,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly shippingLane: NodeLane;
   readonly #context: NodeContext;
   readonly #retryTimers: RetryTimers;
+  readonly #watchQueue: WatchQueue;
   readonly #queries: QueryRunner;
   /** The proposals and queries that `close()` waits for. */
   readonly #pending = new PendingWork();
@@ -90,6 +92,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const dependencies = resolveDependencies(provided, config, () => this.close());
     this.#context = createNodeContext(config, dependencies);
     this.#retryTimers = this.#context.retryTimers;
+    this.#watchQueue = new WatchQueue(this.#retryTimers);
     this.#queries = new QueryRunner(dependencies.clock, dependencies.scheduler);
     this.shippingLane = createNodeLane(this.#context.lane, (member, find, options) =>
       this.#createRetryContext(options).run(async () => {
@@ -186,7 +189,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const { changes } = this.#expectRunning(true).group.stateMachine;
     const isStopped = (): boolean => this.#closing !== null || this.#isStopped;
     const query = this.query.bind(this);
-    return watchQuery({ context: this.#context, changes, query, isStopped }, request, options);
+    const node = { context: this.#context, changes, queue: this.#watchQueue, query, isStopped };
+    return watchQuery(node, request, options);
   }
 
   canReadNow(consistency: Consistency): boolean {

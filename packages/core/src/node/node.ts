@@ -77,7 +77,7 @@ export interface Node extends ClusterAdmin {
    * Yields the result of a query, linearizable by default, and then each newer result on this
    * replica whose bytes differ. A slow consumer receives only the latest, and delays no command.
    * The iteration waits through an outage, a restore or a halt, and ends when the node closes or
-   * stops. It rejects with the signal's reason, or with the error of the query.
+   * stops, or at `return()`. It rejects with the signal's reason, or with the error of the query.
    * @throws {CoreError} `CLOSED` if the node has not been started.
    */
   watch(request: Uint8Array, options?: WatchOptions): AsyncIterableIterator<Uint8Array>;

@@ -1,14 +1,16 @@
-import { aSignal, aString, checkOptions, copyBytes, oneOf } from "@octopii/common";
+import { aSignal, aString, checkOptions, copyBytes, onAbort, oneOf } from "@octopii/common";
 import { isRetryable } from "../protocol/error-mapping.js";
 import type { StateChanges } from "../replication/state-changes.js";
 import type { Replicated, WatchOptions } from "../types/call-options.js";
 import { findBytesError, isCoreError } from "../types/errors.js";
 import type { NodeContext } from "./node-context.js";
+import type { WatchQueue } from "./watch-queue.js";
 
 interface WatchedNode extends Pick<Replicated, "query"> {
   readonly context: NodeContext;
   /** Also notified when the node stops. */
   readonly changes: StateChanges;
+  readonly queue: WatchQueue;
   isStopped(): boolean;
 }
 
@@ -26,7 +28,45 @@ export function watchQuery(
   const invalid = findBytesError("The query", request);
   if (invalid !== null) throw invalid;
   // The generator starts at its first `next()`, when the caller may have reused the arguments.
-  return generateResults(node, copyBytes(request), { ...options });
+  return abortOnReturn(options.signal, (signal) =>
+    generateResults(node, copyBytes(request), { ...options, signal }),
+  );
+}
+
+/**
+ * A generator queues `return()` behind a pending `next()`, so a watch whose result never changes
+ * would outlive its consumer. The returned iterator therefore aborts the generator first.
+ * @param signal - Has a listener only during `next()`, so it does not retain an abandoned watch.
+ */
+function abortOnReturn(
+  signal: AbortSignal | undefined,
+  generate: (signal: AbortSignal) => AsyncGenerator<Uint8Array, void>,
+): AsyncIterableIterator<Uint8Array> {
+  const controller = new AbortController();
+  const results = generate(controller.signal);
+  let hasReturned = false;
+  return {
+    async next() {
+      if (signal?.aborted) controller.abort(signal.reason);
+      const stopListening = onAbort(signal, (reason) => controller.abort(reason));
+      try {
+        return await results.next();
+      } catch (error) {
+        if (hasReturned) return { done: true, value: undefined };
+        throw error;
+      } finally {
+        stopListening();
+      }
+    },
+    return() {
+      hasReturned = true;
+      controller.abort();
+      return results.return();
+    },
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
 }
 
 /**
@@ -46,7 +86,8 @@ async function* generateResults(
   const local: WatchOptions = { ...options, consistency: "stale" };
   let previous: Uint8Array | null = null;
   for (;;) {
-    const read = await readWhenAvailable(node, request, previous === null ? options : local);
+    const isFirst: boolean = previous === null;
+    const read = await readWhenAvailable(node, request, isFirst ? options : local, isFirst);
     if (read === null) return;
     if (previous === null || Buffer.compare(previous, read.result) !== 0) {
       previous = read.result;
@@ -58,12 +99,14 @@ async function* generateResults(
 
 /**
  * Retries the query without a deadline, and warns once after `requestTimeoutMs`.
+ * @param isFirst - The first query is an ordinary read, and does not queue behind other watches.
  * @returns The result and the count of changes before it; null if the node has stopped.
  */
 async function readWhenAvailable(
   node: WatchedNode,
   request: Uint8Array,
   options: WatchOptions,
+  isFirst: boolean,
 ): Promise<{ readonly result: Uint8Array; readonly seen: number } | null> {
   const { config, dependencies, retryTimers } = node.context;
   const { clock, logger } = dependencies;
@@ -72,7 +115,9 @@ async function readWhenAvailable(
     options.signal?.throwIfAborted();
     try {
       // Even without a delay, this lets Raft finish its turn and respond to the commands first.
-      await retryTimers.sleep(delayMs, options.signal);
+      if (isFirst || delayMs > 0) await retryTimers.sleep(delayMs, options.signal);
+      if (!isFirst) await node.queue.wait(options.signal);
+      options.signal?.throwIfAborted();
       // Read the count first, so that a change during the query is not missed.
       const seen = node.changes.count;
       const result = await node.query(request, { ...options, retry: false });

@@ -246,3 +246,49 @@ it("ends at close(), and rejects at an abort, while it waits for a quorum", asyn
   const [last] = await run(Promise.all([closed, node.close()]));
   expect(last.done).toBe(true);
 });
+
+/** The state is the last command. */
+function createRegister(onQuery: () => void): StateMachine {
+  let state = new Uint8Array(1);
+  return {
+    apply(command) {
+      state = command.slice();
+      return state;
+    },
+    query() {
+      onQuery();
+      return state;
+    },
+  };
+}
+
+it("ends at return() while it waits for a change", async () => {
+  const { run, world, leader } = await startCluster(() => createRegister(() => queryCount++));
+  const { signal } = new AbortController();
+  const watch = leader().watch(new Uint8Array(), { signal });
+  await run(watch.next());
+  const pending = watch.next();
+  await world.runFor(100);
+  queryCount = 0;
+  void watch.return?.();
+  await run(leader().propose(Uint8Array.of(1)));
+  expect(await run(pending)).toEqual({ done: true, value: undefined });
+  expect(queryCount).toBe(0);
+  expect(getEventListeners(signal, "abort")).toEqual([]);
+});
+
+it("runs commands between the queries of many watches, which all reach the last state", async () => {
+  const create = () => createRegister(() => queryCount++);
+  const { run, world, leader } = await startCluster(create, { size: 1 });
+  const node = leader();
+  const watches = Array.from({ length: 500 }, () => collect(node.watch(new Uint8Array())));
+  const reach = (state: number) =>
+    world.runUntil(() => watches.every(({ values }) => values.at(-1)?.[0] === state));
+  await reach(0);
+  queryCount = 0;
+  for (const state of [1, 2, 3]) await run(node.propose(Uint8Array.of(state)));
+  expect(queryCount).toBeLessThan(watches.length / 2);
+  await reach(3);
+  await run(node.propose(Uint8Array.of(4)));
+  await run(Promise.all([node.close(), ...watches.map(({ ended }) => ended)]));
+});
