@@ -98,6 +98,7 @@ export { findPemCertificates, findPemPrivateKey } from "./pem.js";
 export { PendingWork } from "./pending-work.js";
 export { RangeIndex } from "./range-index.js";
 export { RejectionLog } from "./rejection-log.js";
+export { chooseLeaders, isNewer, isSameRelease, type Release, type VoterCode } from "./release.js";
 export { runDetached } from "./run-detached.js";
 export { containsSecret, misplacedSecretReason, secretPrefix } from "./secret-prefix.js";
 export { Semaphore } from "./semaphore.js";

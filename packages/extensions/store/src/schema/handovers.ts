@@ -1,8 +1,9 @@
+import type { Release } from "@octopii/common";
 import { encodeKey } from "../data/encoding/keys.js";
 import { readValue } from "../data/encoding/values.js";
 import type { EngineReader } from "../data/engine/engine.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-import { formatRelease, type Release } from "./release.js";
+import { formatRelease } from "./release.js";
 
 /**
  * For each release that is not yet known to be stable, the number of transfers of leadership to it

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { sleep } from "@octopii/common";
+import { isNewer, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { encodeKey } from "../data/encoding/keys.js";
 import { encodeValue, readValue } from "../data/encoding/values.js";
@@ -14,7 +14,7 @@ import {
   deriveSchema,
 } from "./derive-schema.js";
 import { type Manifest, type ManifestRow, manifestsTable, readManifests } from "./manifest.js";
-import { formatRelease, isNewer } from "./release.js";
+import { formatRelease } from "./release.js";
 import type { Feature, StoreParts } from "./store-parts.js";
 import { getSchema, isMatching, readSchema } from "./stored-schema.js";
 

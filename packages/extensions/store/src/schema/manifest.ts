@@ -1,4 +1,4 @@
-import { objectOrEmpty } from "@octopii/common";
+import { objectOrEmpty, type Release } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
 import { getPrefixRange } from "../data/encoding/keys.js";
@@ -8,7 +8,6 @@ import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy, type JobPolicy } from "../definition/job-settings.js";
 import type { ReadTransaction } from "../execution/executor/transaction.js";
 import { hashSchema } from "./hash-schema.js";
-import type { Release } from "./release.js";
 
 /** What a member's definition declares, as data. */
 export interface Manifest extends Release {

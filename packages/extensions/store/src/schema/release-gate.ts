@@ -1,7 +1,8 @@
+import { isNewer, isSameRelease, type Release } from "@octopii/common";
 import type { EngineReader } from "../data/engine/engine.js";
 import { StoreError } from "../definition/errors.js";
 import type { Manifest, Manifests } from "./manifest.js";
-import { type CallerRelease, isNewer, isSameRelease, type Release } from "./release.js";
+import type { CallerRelease } from "./release.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /**

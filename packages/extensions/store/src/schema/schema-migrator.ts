@@ -1,4 +1,12 @@
-import { getErrorMessage, sleep } from "@octopii/common";
+import {
+  chooseLeaders,
+  getErrorMessage,
+  isNewer,
+  isSameRelease,
+  type Release,
+  sleep,
+  type VoterCode,
+} from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
@@ -12,7 +20,7 @@ import { readHandovers, setHandovers, stableLeaderMs } from "./handovers.js";
 import type { Manifest } from "./manifest.js";
 import type { ManifestRecorder } from "./manifest-recorder.js";
 import { MigrationRun } from "./migration-run.js";
-import { formatRelease, isNewer, isSameRelease, type Release } from "./release.js";
+import { formatRelease } from "./release.js";
 import type { StoreParts } from "./store-parts.js";
 import {
   getSchema,
@@ -22,13 +30,7 @@ import {
   setSchema,
 } from "./stored-schema.js";
 
-/** A node's release, and the schema versions that it can migrate. */
-export interface CodeReport extends Release {
-  readonly id: NodeId;
-  /** The oldest schema version from which the node has all migrations up to its own version. */
-  readonly migratesFrom: number;
-  /** Whether a migration has failed in this process since it last served. */
-  readonly hasFailed: boolean;
+export interface CodeReport extends VoterCode {
   /** Whether it has caught up with a leader, and is neither recovering nor closing. */
   readonly isReady: boolean;
 }
@@ -433,37 +435,4 @@ function getRemedy(stored: StoredSchema, reports: CodeReport[]): string {
   if (newer.length > 0) return "Deploy the same new version on a majority of the voters.";
   const needed = stored.version + (stored.cursor === undefined ? 0 : 1);
   return `A migration cannot be undone. Deploy version ${needed} or later.`;
-}
-
-/**
- * Returns the voters that should lead, or none if no reachable voter can use the data. It prefers
- * those that can migrate to a version that a majority runs, then those that match the stored
- * version.
- * @param reports - One report from each reachable voter.
- * @param voters - The number of all voters, including unreachable ones.
- */
-function chooseLeaders(
-  stored: StoredSchema,
-  reports: readonly CodeReport[],
-  voters: number,
-): CodeReport[] {
-  const newer = reports.filter(
-    (one) => one.version > stored.version && one.migratesFrom <= stored.version,
-  );
-  const chooseUpgraders = (candidates: CodeReport[]): CodeReport[] => {
-    const groups = candidates.map(({ version }) =>
-      candidates.filter((one) => one.version === version),
-    );
-    const majority = groups.find((group) => group.length > voters / 2);
-    // Once a migration has started, the old code can no longer use the data. Waiting for a majority
-    // would only prolong the outage, so any candidate may finish it.
-    return majority ?? (stored.isMigrating ? candidates : []);
-  };
-  const preferences = [
-    chooseUpgraders(newer.filter((one) => !one.hasFailed)),
-    reports.filter((one) => isMatching(stored, one.version)),
-    // As a last resort, use nodes whose migration has failed, because a retry may succeed.
-    chooseUpgraders(newer),
-  ];
-  return preferences.find((choice) => choice.length > 0) ?? [];
 }

@@ -1,8 +1,8 @@
+import type { Release } from "@octopii/common";
 import { encodeKey } from "../data/encoding/keys.js";
 import { readValue } from "../data/encoding/values.js";
 import type { EngineReader } from "../data/engine/engine.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-import type { Release } from "./release.js";
 
 /** The replicated schema state. A new store has none until its first leader writes it. */
 export interface StoredSchema {

@@ -1,4 +1,4 @@
-import { isNewer } from "../../schema/release.js";
+import { isNewer } from "@octopii/common";
 
 /** What a server has declared to the other processes of its data directory. */
 export interface Server {
