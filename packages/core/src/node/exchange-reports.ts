@@ -1,8 +1,10 @@
+import type { Release } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
 import type { StateChecker } from "../cluster/consistency/state-checker.js";
 import type { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import type { ReleaseLeader } from "../cluster/leadership/release-leader.js";
 import type { Timekeeper, TimeReport } from "../cluster/time/timekeeper.js";
 import type { HashReport } from "../replication/divergence/divergence-detector.js";
 import type { BackupReport } from "../types/backup.js";
@@ -19,6 +21,8 @@ export interface MemberReport {
   readonly settleMs: number;
   /** Absent if the sender knows nothing of a continuous backup. */
   readonly backup?: BackupReport;
+  /** Absent unless the sender runs a typed machine. */
+  readonly release?: Release;
 }
 
 export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
@@ -31,6 +35,7 @@ interface Reporters {
   readonly timekeeper: Timekeeper;
   readonly stateChecker: StateChecker;
   readonly busyLeader: BusyLeaderRelief;
+  readonly releaseLeader: ReleaseLeader | undefined;
   readonly backup: BackupReport;
 }
 
@@ -45,7 +50,7 @@ interface ReportExchange extends Feature {
 export function exchangeReports(
   { id, cluster }: NodeConfig,
   { rpc, memberCalls, group: { raft } }: Pick<Components, "rpc" | "memberCalls" | "group">,
-  { timekeeper, stateChecker, busyLeader, backup }: Reporters,
+  { timekeeper, stateChecker, busyLeader, releaseLeader, backup }: Reporters,
 ): ReportExchange {
   rpc.router.onOneWay(memberReportMethod, (report, { peer }) => {
     const from = listMembers(raft.status().configuration).find((member) => member === peer.nodeId);
@@ -53,6 +58,7 @@ export function exchangeReports(
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
     timekeeper.receive(from, report.time);
     busyLeader.postpone(report.settleMs);
+    if (report.release !== undefined) releaseLeader?.receive(from, report.release);
     // Only the leader uploads to the continuous backup. Other members merely repeat its reports.
     if (from === raft.leaderId) {
       backup.position = report.backup?.position ?? null;
@@ -66,6 +72,7 @@ export function exchangeReports(
       hashes,
       settleMs: busyLeader.settleMs,
       ...((backup.position ?? backup.refusal) !== null && { backup }),
+      ...(releaseLeader && { release: releaseLeader.release }),
     };
     memberCalls.notify(member, memberReportMethod, report, {});
   };

@@ -1,5 +1,6 @@
 import { StateChecker } from "../cluster/consistency/state-checker.js";
 import { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import { ReleaseLeader } from "../cluster/leadership/release-leader.js";
 import { UnfitLeaderRelief } from "../cluster/leadership/unfit-leader.js";
 import { RemovalDetector } from "../cluster/membership/removal-detector.js";
 import { type Joining, startJoining } from "../cluster/membership/start-joining.js";
@@ -39,11 +40,14 @@ export function startFeatures(
   const timekeeper: Timekeeper = new Timekeeper(context, group, (member, time) =>
     reports.send(member, time),
   );
-  const busyLeader = new BusyLeaderRelief(context, parts);
+  const { hooks } = group.stateMachine.screen;
+  const releaseLeader = hooks && new ReleaseLeader(context, parts, hooks);
+  const busyLeader = new BusyLeaderRelief(context, { ...parts, releaseLeader });
   const reports = exchangeReports(context.config, parts, {
     timekeeper,
     stateChecker,
     busyLeader,
+    releaseLeader,
     backup,
   });
   const alarmMonitor = new AlarmMonitor(context, group.alarms, parts.bootstrap);
@@ -55,6 +59,7 @@ export function startFeatures(
     timekeeper,
     busyLeader,
     new UnfitLeaderRelief(context, parts),
+    ...(releaseLeader ? [releaseLeader] : []),
     reports,
     alarmMonitor,
     watchMissingBackup(context.config, group),

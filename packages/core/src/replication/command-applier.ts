@@ -3,7 +3,7 @@ import type { Entry, Index } from "@octopii/raft";
 import { encodeRejection } from "../protocol/encode-rejection.js";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { findBytesError } from "../types/errors.js";
-import { chainKey, type Screened } from "../types/screened.js";
+import { getScreenHooks, type ScreenHooks } from "../types/screened.js";
 import { type Halt, isRejection, type StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
 import { BackupNonces } from "./backup-nonces.js";
@@ -64,7 +64,8 @@ export class CommandApplier {
   receivedIndex: Index = 0;
   /** Stays true if the transaction fails to begin or end, which stops the node. */
   isInTransaction = false;
-  readonly #machine: StateMachine & Partial<Screened>;
+  readonly #machine: StateMachine;
+  readonly #hooks: ScreenHooks | undefined;
   readonly #damage: Damage;
   readonly #onHalt: (halt: Halt, error: unknown) => void;
   /**
@@ -75,6 +76,7 @@ export class CommandApplier {
 
   constructor(machine: StateMachine, damage: Damage, onHalt: (halt: Halt, error: unknown) => void) {
     this.#machine = machine;
+    this.#hooks = getScreenHooks(machine);
     this.#damage = damage;
     this.#onHalt = onHalt;
     this.digests = new DigestSamples(machine);
@@ -162,18 +164,25 @@ export class CommandApplier {
     // A command that throws on a damaged state may succeed on the other replicas. Do not halt,
     // because the repair applies the entry again.
     if (signal.aborted) return { damage: this.#damage.description as string };
-    const reason = `${describeForStatus(error)}. If the command is the cause, every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
+    const remedy =
+      this.#hooks === undefined
+        ? "If the command is the cause, every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry."
+        : "Restart this node. If it halts again, replace it, or restore a backup if every node does.";
+    const reason = `${describeForStatus(error)}. ${remedy}`;
     this.halt = { index, term, reason, needsRestart: false };
     this.#onHalt(this.halt, error);
     return { halted: this.halt };
   }
 
   #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult | Promise<ApplyResult> {
-    const chain = this.#machine[chainKey];
     // Refuse a command that the leader screened after one that was dropped (see `CommandScreen`).
     // Do so before the session table sees it. The client retries with the same sequence, and would
     // receive a recorded refusal every time.
-    if (chain !== undefined && "command" in envelope && chain.isOrphan(envelope.command))
+    if (
+      this.#hooks !== undefined &&
+      "command" in envelope &&
+      this.#hooks.isOrphan(envelope.command)
+    )
       return { isOrphan: true };
     switch (envelope.kind) {
       case "plain":
@@ -204,10 +213,7 @@ export class CommandApplier {
   }
 
   #applyCommand({ index, term }: Entry, command: Uint8Array): CachedResult | Promise<CachedResult> {
-    if (this.skipped.trySkip(index)) {
-      this.#machine[chainKey]?.skip(command);
-      return this.#record(index, skippedResult);
-    }
+    if (this.skipped.trySkip(index)) return this.#record(index, skippedResult);
     try {
       const result = this.#machine.apply(plainView(command), { index, term });
       if (!isThenable(result)) return this.#record(index, toResult(result));

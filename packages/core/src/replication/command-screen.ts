@@ -3,8 +3,8 @@ import type { RaftNode } from "@octopii/raft";
 import { decodeEnvelope } from "../protocol/envelope.js";
 import { type AttemptLimits, maxCallTimeoutMs } from "../protocol/retry.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
-import { CoreError } from "../types/errors.js";
-import { type Screened, screenKey } from "../types/screened.js";
+import { CoreError, isCoreError } from "../types/errors.js";
+import { getScreenHooks, type ScreenHooks } from "../types/screened.js";
 import type { StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
 import { plainView } from "./command-applier.js";
@@ -14,9 +14,9 @@ import type { SessionTable } from "./session-table.js";
 const sliceMs = 50;
 
 /**
- * Screens commands: the leader runs each one before it logs it, and logs a rejection instead if the
- * command throws. Such a command would otherwise halt every replica. Only the state machines of
- * `defineStateMachine` have the `Screened` hook for this. Other proposals go straight to Raft.
+ * Screens commands: the leader runs each one, and logs its changes and its result in place of the
+ * call. Only the state machines of `defineStateMachine` have the hooks for this. Other proposals go
+ * straight to Raft.
  *
  * The hook runs a command on the state that the earlier commands will produce, so it must have seen
  * exactly the commands that are still to be applied. After an election or a failed proposal, those
@@ -28,7 +28,12 @@ const sliceMs = 50;
  * screening, proposals therefore wait for the next event loop turn, in order.
  */
 export class CommandScreen {
-  readonly #screen: Screened[typeof screenKey] | undefined;
+  /** Undefined for a hand-written state machine. */
+  readonly hooks: ScreenHooks | undefined;
+  /** The total time spent screening. */
+  elapsedMs = 0;
+  /** Called when a command is refused because it needs other code, or a migration. */
+  onCallerWaits: (() => void) | undefined;
   readonly #sessions: SessionTable;
   /** One key for each unsettled proposal. The attempts of a session's command have equal keys. */
   readonly #pending = new Set<unknown>();
@@ -36,10 +41,9 @@ export class CommandScreen {
   #exactTerm = 0;
   readonly #waiting = new Set<() => void>();
   #sliceSpentMs = 0;
-  #elapsedMs = 0;
 
-  constructor(machine: StateMachine & Partial<Screened>, sessions: SessionTable) {
-    this.#screen = machine[screenKey];
+  constructor(machine: StateMachine, sessions: SessionTable) {
+    this.hooks = getScreenHooks(machine);
     this.#sessions = sessions;
   }
 
@@ -50,12 +54,11 @@ export class CommandScreen {
     limits: AttemptLimits,
     deps: BaseDependencies,
   ): Promise<ApplyResult> {
-    const screen = this.#screen;
-    if (screen === undefined) return raft.propose(data, { ...limits, copy: false });
+    if (this.hooks === undefined) return raft.propose(data, { ...limits, copy: false });
     const { signal, timeoutMs } = limits;
     signal?.throwIfAborted();
     const waitMs = Math.min(timeoutMs, maxCallTimeoutMs);
-    const submit = (): Promise<ApplyResult> => this.#submit(screen, raft, data, limits, deps);
+    const submit = (): Promise<ApplyResult> => this.#submit(raft, data, limits, deps);
     let start: (() => void) | undefined;
     const proposed =
       this.#sliceSpentMs < sliceMs && this.#waiting.size === 0
@@ -78,11 +81,12 @@ export class CommandScreen {
     return signal === undefined ? limited : orAborted(limited, signal);
   }
 
-  /** Returns the time spent screening since the previous call. */
-  takeElapsedMs(): number {
-    const elapsedMs = this.#elapsedMs;
-    this.#elapsedMs = 0;
-    return elapsedMs;
+  /** Proposes the entry that migrates a typed state. It is refused in the same cases as a command. */
+  async proposeMigration(raft: RaftNode<ApplyResult>): Promise<void> {
+    const key = Symbol();
+    this.#expectExact(raft.status(), key);
+    const entry = (this.hooks as ScreenHooks).screenMigration(this.#pending.size === 0);
+    await this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs, copy: false }));
   }
 
   #startSlice(): void {
@@ -95,30 +99,23 @@ export class CommandScreen {
   }
 
   #submit(
-    screen: Screened[typeof screenKey],
     raft: RaftNode<ApplyResult>,
     data: Uint8Array,
     limits: AttemptLimits,
-    { clock, scheduler, logger }: BaseDependencies,
+    { clock, scheduler }: BaseDependencies,
   ): Promise<ApplyResult> {
-    const { role, currentTerm, appliedIndex, lastIndex } = raft.status();
+    const status = raft.status();
+    const { role } = status;
     // Raft rejects a proposal in these states, so pass it on unscreened to get that error. A
     // candidate is not included: it may lead by the time that Raft takes the proposal, and would
     // then log an unscreened command.
     if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
       return raft.propose(data, limits);
     limits.signal?.throwIfAborted();
-    const isIdle = this.#pending.size === 0;
-    if (role === "leader" && isIdle && appliedIndex === lastIndex) this.#exactTerm = currentTerm;
     const envelope = decodeEnvelope(data);
     const inSession = envelope.kind === "command";
     const key = inSession ? `${envelope.session}/${envelope.sequence}` : Symbol();
-    // Also refuse a retry while its first attempt is pending. The hook would run the command twice,
-    // but the replicas would apply it once.
-    if (this.#exactTerm !== currentTerm || this.#pending.has(key)) {
-      const message = "No leader has applied the earlier commands yet. Retry shortly.";
-      throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
-    }
+    this.#expectExact(status, key);
     let entry = data;
     if ("command" in envelope) {
       const startedAt = clock.now();
@@ -130,15 +127,37 @@ export class CommandScreen {
       entry =
         inSession && !this.#sessions.isNew(envelope)
           ? header
-          : concatBytes([header, screen(plainView(envelope.command), isIdle, logger)]);
+          : concatBytes([header, this.#screen(plainView(envelope.command))]);
       const elapsedMs = clock.now() - startedAt;
-      this.#elapsedMs += elapsedMs;
+      this.elapsedMs += elapsedMs;
       this.#sliceSpentMs += elapsedMs;
       if (this.#sliceSpentMs >= sliceMs) scheduler.nextTurn(() => this.#startSlice());
     }
     // Do not give Raft the caller's timeout or signal. It would drop the command, although later
     // ones were screened on its result.
     return this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs, copy: false }));
+  }
+
+  /** @throws {CoreError} `UNAVAILABLE` unless the hooks have seen exactly the unapplied entries. */
+  #expectExact(status: ReturnType<RaftNode<ApplyResult>["status"]>, key: unknown): void {
+    const { role, currentTerm, appliedIndex, lastIndex } = status;
+    const isLeader = role === "leader";
+    if (isLeader && this.#pending.size === 0 && appliedIndex === lastIndex)
+      this.#exactTerm = currentTerm;
+    // Also refuse a retry while its first attempt is pending. The hook would run the command twice,
+    // but the replicas would apply it once.
+    if (isLeader && this.#exactTerm === currentTerm && !this.#pending.has(key)) return;
+    const message = "No leader has applied the earlier commands yet. Retry shortly.";
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
+  }
+
+  #screen(call: Uint8Array): Uint8Array {
+    try {
+      return (this.hooks as ScreenHooks).screen(call, this.#pending.size === 0);
+    } catch (error) {
+      if (isCoreError(error, "OCTOPII_UNAVAILABLE")) this.onCallerWaits?.();
+      throw error;
+    }
   }
 
   async #track(key: unknown, proposed: Promise<ApplyResult>): Promise<ApplyResult> {

@@ -77,6 +77,8 @@ export class ReplicatedStateMachine {
   /** True while the state is being replaced. Queries must not see a partial state. */
   #isRestoring = false;
   #isClosed = false;
+  /** The part of `screen.elapsedMs` that Raft has received in an estimate. */
+  #estimatedScreenMs = 0;
 
   constructor(
     machine: EmbeddedStateMachine,
@@ -221,8 +223,10 @@ export class ReplicatedStateMachine {
       applySome: (commands, shouldYield, onProgress) =>
         this.#begin({ commands, results: [], onProgress, shouldYield, hasYielded: false }),
       estimateReplayMs: (applyMs) => {
-        // The leader reuses the results of its screening, but a replay has to compute them.
-        const totalMs = applyMs + this.screen.takeElapsedMs();
+        // The leader reuses the collections that its screening has copied, but a replay has to copy
+        // them again. The time of the screening is an upper bound for that.
+        const totalMs = applyMs + this.screen.elapsedMs - this.#estimatedScreenMs;
+        this.#estimatedScreenMs = this.screen.elapsedMs;
         // Raft takes a snapshot once a replay would take too long. A persisted state is not
         // replayed at a restart, and a halted or damaged one refuses snapshots, so neither counts.
         return this.#checkpointer === null && this.isWorking ? totalMs : 0;

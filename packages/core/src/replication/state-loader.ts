@@ -2,6 +2,7 @@ import type { Entry, Index, ResumePoint, SnapshotStorage, StoredLog } from "@oct
 import { RaftServerError } from "@octopii/raft-server";
 import type { LogOutline } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
+import type { ScreenHooks } from "../types/screened.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
 import type { ReplicatedStateMachine } from "./replicated-state-machine.js";
 
@@ -44,9 +45,11 @@ export class StateLoader {
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
   readonly #checkpointer: Checkpointer | null;
+  readonly #hooks: ScreenHooks | undefined;
   #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(snapshots: SnapshotStorage, checkpointer: Checkpointer | null) {
+  constructor(snapshots: SnapshotStorage, checkpointer: Checkpointer | null, hooks?: ScreenHooks) {
+    this.#hooks = hooks;
     this.#checkpointer = checkpointer;
     this.#snapshots = snapshots;
   }
@@ -61,6 +64,10 @@ export class StateLoader {
 
   /** Receives each entry that is read, in order. */
   read(entry: Entry): void {
+    if (this.#hooks !== undefined && entry.kind === "command") {
+      const envelope = decodeEnvelope(entry.data);
+      if ("command" in envelope) this.#hooks.checkFormat(envelope.command);
+    }
     const isMembership = entry.kind === "configuration" || entry.kind === "bootstrap";
     if (isMembership) this.#membershipEntries.push({ ...entry, data: new Uint8Array(entry.data) });
     if (isMembership || this.#skips.read(entry)) this.#checkpointer?.addControlIndex(entry.index);

@@ -56,6 +56,12 @@ export type CallErrorCode =
  *   up-to-date voter.
  * - `OCTOPII_CORE_SESSION_EXPIRED`: The session or the retried command's result was evicted.
  *   Remedy: Check `outcome`, and open a new session.
+ * - `OCTOPII_CORE_HANDLER_FAILED`: A command or a migration of `defineStateMachine` threw, and
+ *   changed nothing. Remedy: Fix the handler. The node that ran it logs the stack.
+ * - `OCTOPII_CORE_UNKNOWN_NAME`: The node has no such command or query. Remedy: Correct the name,
+ *   or deploy its code with a higher `release`.
+ * - `OCTOPII_CORE_SCHEMA_MISMATCH`: The state was migrated past the caller's `version`. Remedy:
+ *   Deploy that version to the caller.
  * - `OCTOPII_CORE_SNAPSHOT_FAILED`: A snapshot failed. No data is lost. Remedy: Check the disk
  *   space and `snapshot()`.
  * - `OCTOPII_CORE_BACKUP_FAILED`: A backup could not be produced or written. Remedy: Fix `cause`,
@@ -70,6 +76,9 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_CHANGE_REJECTED"
   | "OCTOPII_CORE_TRANSFER_FAILED"
   | "OCTOPII_CORE_SESSION_EXPIRED"
+  | "OCTOPII_CORE_HANDLER_FAILED"
+  | "OCTOPII_CORE_UNKNOWN_NAME"
+  | "OCTOPII_CORE_SCHEMA_MISMATCH"
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
   | "OCTOPII_CORE_BACKUP_FAILED"
   | "OCTOPII_CORE_BACKUP_INVALID";

@@ -1,27 +1,55 @@
-import type { Logger } from "@octopii/interfaces";
+import type { Release } from "@octopii/common";
+import type { Clock, Logger } from "@octopii/interfaces";
+import type { StateMachine } from "./state-machine.js";
 
 /** Registered, because a definition and its node may come from different copies of the package. */
 export const screenKey: unique symbol = Symbol.for("octopii.screen");
-export const chainKey: unique symbol = Symbol.for("octopii.chain");
+
+/** What a typed replica needs from the node that runs it. */
+export interface ScreenHost {
+  readonly maxEntryBytes: number;
+  readonly clock: Pick<Clock, "now">;
+  readonly logger: Logger;
+}
 
 /**
  * The internal hooks of the state machines that `defineStateMachine` creates.
  *
- * `CommandScreen` explains how they work together.
+ * `CommandScreen` explains how a command reaches the log, and `ReleaseLeader` which node leads.
  */
-export interface Screened {
+export interface ScreenHooks {
+  /** The `version` and the `release` of the definition. */
+  readonly release: Release;
+  /** The `version` of the applied state. */
+  readonly stateVersion: number;
   /**
-   * Keeps a command that would halt the replicas out of the log. The leader calls it for each new
-   * command, in log order, and also while another command is applied. It must not modify the state.
-   * `simulate` and `testStateMachine` do not call it, so that they report such commands.
-   * @param isIdle - Whether every earlier return value has been applied or never will be.
-   * @returns What to log: `command` or a rejection, with its position among the commands.
+   * Call it once, before {@link screen}.
+   * @throws {CoreError} `CONFIGURATION_INVALID` if the initial state does not fit in an entry.
    */
-  [screenKey](command: Uint8Array, isIdle: boolean, logger: Logger): Uint8Array;
-  readonly [chainKey]: {
-    /** Whether the leader ran `command` after one that was not applied. Replicas then refuse it. */
-    isOrphan(command: Uint8Array): boolean;
-    /** Counts a skipped command as applied, because later ones may have been acknowledged. */
-    skip(command: Uint8Array): void;
-  };
+  attach(host: ScreenHost): void;
+  /**
+   * Runs a command without changing the applied state. The leader calls it for each new command, in
+   * log order.
+   * @param isIdle - Whether every earlier entry has been applied or never will be.
+   * @returns The entry to log: the changes and the result, or the rejection.
+   * @throws {CoreError} if this code must not run the call. Nothing is logged then.
+   */
+  screen(call: Uint8Array, isIdle: boolean): Uint8Array;
+  /**
+   * Like {@link screen}, but returns the entry that migrates the state to this code's version.
+   * @throws {CoreError} `HANDLER_FAILED` if a migration is missing, throws or changes too much.
+   */
+  screenMigration(isIdle: boolean): Uint8Array;
+  /** Migrates a copy of the applied state, and throws as {@link screenMigration} would. */
+  tryMigration(): void;
+  /** Whether the leader made `entry` after one that was not applied. Replicas then refuse it. */
+  isOrphan(entry: Uint8Array): boolean;
+  /** @throws {CoreError} `STATE_MACHINE_MISMATCH` if `entry` has another format. */
+  checkFormat(entry: Uint8Array): void;
+  /** Returns a function that hashes the state as it is now, however late it is called. */
+  captureDigest(): () => number;
 }
+
+/** Returns the hooks of a typed machine, or undefined for a hand-written one. */
+export const getScreenHooks = (machine: StateMachine): ScreenHooks | undefined =>
+  (machine as { readonly [screenKey]?: ScreenHooks })[screenKey];

@@ -1,16 +1,11 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine } from "../../src/index.js";
-import { callCodec } from "../../src/machines/typed/typed-replica.js";
-import {
-  encodeClose,
-  encodeOpen,
-  encodeSessionCommand,
-  encodeSkip,
-} from "../../src/protocol/envelope.js";
+import { encodeCall } from "../../src/machines/typed/call-codec.js";
+import { encodeClose, encodeOpen, encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { RaftGroup } from "../../src/replication/raft-group.js";
 
-/** `pop` throws on an empty stack, which halts the replicas unless the leader's copy is exact. */
+/** `pop` throws on an empty stack, which shows whether the leader's copy is exact. */
 const stack = defineStateMachine({
   name: "stack",
   state: [] as string[],
@@ -42,7 +37,7 @@ it("screens the retry of a command that timed out but is in the log", async () =
   expect(await run(settle(client.pop(undefined, { timeoutMs: 20 })))).toBe("OCTOPII_TIMEOUT");
   const retry = settle(client.pop());
   world.network.heal();
-  expect(await run(retry)).toBe("OCTOPII_CORE_REJECTED");
+  expect(await run(retry)).toBe("OCTOPII_CORE_HANDLER_FAILED");
   expect(await run(client.all())).toEqual([]);
 });
 
@@ -70,7 +65,7 @@ it("runs a session's forwarded command once on the copy, however often it is sen
     const pushed = client.push("a");
     if (isApplied) await run(pushed);
     const outcomes = await run(Promise.all([pushed, client.pop(), client.pop()].map(settle)));
-    expect(outcomes).toEqual([1, "a", "OCTOPII_CORE_REJECTED"]);
+    expect(outcomes).toEqual([1, "a", "OCTOPII_CORE_HANDLER_FAILED"]);
   }
 });
 
@@ -91,12 +86,12 @@ it("applies no command that depends on one that was too large", async () => {
   const client = stack.client(leader());
   await run(client.all());
   const calls = [client.push("a".repeat(4096)), client.pop()];
-  expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_CORE_REJECTED");
+  expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_CORE_HANDLER_FAILED");
   expect(await run(client.all())).toEqual([]);
 });
 
 const inSession = (session: number, name: string, sequence = 0, lowestPendingSequence = 0) => {
-  const command = callCodec.encode([name, "a"]);
+  const command = encodeCall({ name, input: "a", release: null });
   return encodeSessionCommand({ session, sequence, lowestPendingSequence, command });
 };
 
@@ -117,7 +112,7 @@ it.each<[string, (session: number) => Uint8Array[]]>([
   const client = stack.client(leader());
   const popped = settle(client.pop());
   await run(Promise.all(sent));
-  expect(await run(popped)).toBe("OCTOPII_CORE_REJECTED");
+  expect(await run(popped)).toBe("OCTOPII_CORE_HANDLER_FAILED");
   // The pop is retried, so a concurrent push could overtake it.
   expect(await run(client.push("b"))).toBe(1);
   await world.runFor(500);
@@ -125,18 +120,20 @@ it.each<[string, (session: number) => Uint8Array[]]>([
     expect(await run(stack.client(node).all(undefined, { consistency: "stale" }))).toEqual(["b"]);
 });
 
-it("keeps the acknowledged commands after one that an operator skips", async () => {
-  const { run, leader } = await startCluster(stack.create);
-  const spy = vi.spyOn(RaftGroup.prototype, "propose");
-  onTestFinished(() => spy.mockRestore());
-  const client = stack.client(leader());
-  await run(client.push("a"));
-  const { raft } = spy.mock.contexts.at(-1) as RaftGroup;
-  const skip = encodeSkip(raft.status().lastIndex);
-  await run(client.push("b"));
-  await run(raft.propose(skip));
-  await run(client.push("c"));
-  expect(await run(client.all())).toEqual(["b", "c"]);
+it("refuses to skip an entry, because the later ones assume its changes", async () => {
+  let faultyIndex = 0;
+  const { run, leader } = await startCluster(() => {
+    const machine = stack.create();
+    const apply: typeof machine.apply = (entry, context) => {
+      if (context.index === faultyIndex) throw new Error("fault");
+      return machine.apply(entry, context);
+    };
+    return { ...machine, apply };
+  });
+  await run(stack.client(leader()).push("a"));
+  faultyIndex = leader().status().lastIndex + 1;
+  expect(await run(settle(stack.client(leader()).push("b")))).toBe("OCTOPII_HALTED");
+  await expect(run(leader().skipEntry(faultyIndex))).rejects.toThrow("restore a backup");
 });
 
 it.each([1, 2, 3])("keeps the replicas equal while leaders change, seed %i", async (seed) => {

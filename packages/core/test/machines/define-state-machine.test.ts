@@ -1,7 +1,7 @@
 import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
 import { type Immutable, produce } from "immer";
-import { expect, expectTypeOf, it } from "vitest";
+import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import {
   asClient,
   getAddress,
@@ -15,7 +15,8 @@ import {
   Rejection,
   type StateMachine,
 } from "../../src/index.js";
-import { type Screened, screenKey } from "../../src/types/screened.js";
+import { PendingEntries } from "../../src/machines/typed/pending-entries.js";
+import { getScreenHooks, type ScreenHooks } from "../../src/types/screened.js";
 
 type Service = { name: string; ports: number[] };
 
@@ -32,12 +33,15 @@ const registry = defineStateMachine({
   queries: { find: ({ services }, name: string) => services.get(name), all: (state) => state },
 });
 
-const direct = (
-  machine: StateMachine,
-  screen = (machine as StateMachine & Screened)[screenKey],
-) => ({
-  propose: async (command: Uint8Array) =>
-    machine.apply(screen(command, true, noopLogger), { index: 1, term: 1 }),
+function attach(machine: StateMachine): ScreenHooks {
+  const hooks = getScreenHooks(machine) as ScreenHooks;
+  hooks.attach({ maxEntryBytes: Infinity, clock: { now: () => 0 }, logger: noopLogger });
+  return hooks;
+}
+
+const direct = (machine: StateMachine, hooks = attach(machine)) => ({
+  propose: async (call: Uint8Array) =>
+    machine.apply(hooks.screen(call, true), { index: 1, term: 1 }),
   query: async (request: Uint8Array) => machine.query(request),
 });
 
@@ -58,12 +62,12 @@ it("serves typed calls on nodes, clients and sessions, and restores its snapshot
 });
 
 it("shares no object with callers or other replicas", async () => {
-  const client = registry.client(direct(registry.create()));
+  const client = registry.testClient();
   const input = { name: "web", ports: [80] };
   for (const held of [input, await client.register(input), await client.find("web")])
     (held as Service).ports.push(1);
   expect((await client.find("web"))?.ports).toEqual([80]);
-  expect(await registry.client(direct(registry.create())).find("web")).toBeUndefined();
+  expect(await registry.testClient().find("web")).toBeUndefined();
 });
 
 it("rejects unknown commands and undecodable input", async () => {
@@ -95,7 +99,7 @@ const queue = defineStateMachine({
   queries: { all: (state) => state, sort: ({ items }) => (items as string[]).sort() },
 });
 
-it("rejects the commands that throw, and applies those around them", async () => {
+it("fails the commands that throw, and applies those around them", async () => {
   const { run, node, leader } = await startCluster(queue.create);
   for (const id of [1, 2, 3, 1]) {
     const client = queue.client(id === 2 ? await run(node(id).openSession()) : node(id));
@@ -107,7 +111,7 @@ it("rejects the commands that throw, and applies those around them", async () =>
       client.pop(),
     ]);
     const outcomes = await run(Promise.all(sent.flat().map((call) => call.catch((e) => e.name))));
-    expect(outcomes).toEqual(sent.flatMap(() => [undefined, "Rejection", 1, "Rejection"]));
+    expect(outcomes).toEqual(sent.flatMap(() => [undefined, "CoreError", 1, "CoreError"]));
     expect(await run(client.all())).toEqual({ calls: calls + 30, items: [] });
     await run(client.push("kept"));
     await run(leader().transferLeadership((leader().id % 3) + 1));
@@ -124,9 +128,6 @@ it("keeps the state when a query modifies it or a command rejects late", async (
     await expect(client.push("")).rejects.toThrow(new Rejection("empty"));
     await expect(client.sort()).rejects.toThrow(TypeError);
   }
-  await expect(queue.client(direct(machine, (command) => command)).push("")).rejects.toThrow(
-    "empty",
-  );
   expect(await client.all()).toEqual({ calls: 2, items: ["b", "a"] });
 });
 
@@ -149,7 +150,7 @@ it("treats an object that is stored twice, or a constant, as a value", async () 
   }
 });
 
-it("runs a command once on each replica, and warns once above 10,000 items", async () => {
+it("runs a command only on the leader, and warns once above 10,000 items", async () => {
   let runs = 0;
   const list = defineStateMachine({
     name: "list",
@@ -169,7 +170,7 @@ it("runs a command once on each replica, and warns once above 10,000 items", asy
     warnings.push(logs.filter((line) => line.includes("nested maps")).length);
   }
   await world.runFor(200);
-  expect({ runs, warnings }).toEqual({ runs: 9, warnings: [0, 1, 1] });
+  expect({ runs, warnings }).toEqual({ runs: 3, warnings: [0, 1, 1] });
 });
 
 it("loses nothing in a deploy and a rollback that change fields and commands", async () => {
@@ -190,11 +191,12 @@ it("loses nothing in a deploy and a rollback that change fields and commands", a
   };
   await run(client().drop());
   await run(node(1).snapshot());
-  await expect(run(client().count())).rejects.toThrow(Rejection);
+  await expect(run(client().count())).rejects.toMatchObject({ code: "OCTOPII_CORE_UNKNOWN_NAME" });
   await deploy(v2);
   expect(await run(client().count())).toBe(1);
   await deploy(v1);
-  await expect(run(client().all())).rejects.toMatchObject({ code: "OCTOPII_HALTED" });
+  await run(client().drop());
+  expect(await run(client().all())).toEqual({ meta: { count: 1 }, tags: ["new"] });
   await deploy(v2);
   expect(await run(client().all())).toEqual({ meta: { count: 1 }, tags: ["new"] });
 });
@@ -210,12 +212,14 @@ it("gives a replaced object the same fields after a restore as after a replay", 
   for (const hasSnapshot of [false, true]) {
     let release = define({});
     const { run, node, restart } = await startCluster(() => release.create(), { size: 1 });
-    for (const fields of [{ a: 1 }, { a: 1, b: 2 }]) {
+    let fields = {};
+    for (const added of [{ a: 1 }, { b: 2 }]) {
+      fields = { ...fields, ...added };
       await run(release.client(node(1)).replace());
       if (hasSnapshot) await run(node(1).snapshot());
       release = define(fields);
       await restart(1);
-      expect(await run(release.client(node(1)).all())).toEqual({ replaced: {}, kept: fields });
+      expect(await run(release.client(node(1)).all())).toEqual({ replaced: added, kept: fields });
     }
   }
 });
@@ -245,9 +249,6 @@ it.each<[string, unknown]>([
   expect(() => define(value)).toThrow(message);
   const { create, client } = define(new Set([1]));
   await expect(client(direct(create())).spoil()).rejects.toThrow(message);
-  const old = create();
-  await client(direct(old, (command) => command)).spoil();
-  expect(() => old.snapshot()).toThrow(message);
 });
 
 it("refuses the command that nests the state too deeply for a snapshot", async () => {
@@ -283,22 +284,24 @@ it("refuses a handler that returns a promise, whose failure crashes nothing", as
 });
 
 it("keeps few copies of a large collection for pending commands", async () => {
-  let runs = 0;
+  const take = vi.spyOn(PendingEntries.prototype, "take");
+  onTestFinished(() => take.mockRestore());
+  const countDecoded = () => take.mock.results.filter(({ value }) => value === undefined).length;
   const { create, client } = defineStateMachine({
     name: "a",
     state: { items: new Array<number>(20_000).fill(0) },
     commands: {
       add({ items }) {
-        runs++;
         return items.push(0);
       },
     },
     queries: {},
   });
-  const machine = create() as StateMachine & Screened;
+  const machine = create();
+  const hooks = attach(machine);
   const list = client({
     async propose(command) {
-      const entry = machine[screenKey](command, false, noopLogger);
+      const entry = hooks.screen(command, false);
       // Yield, so that all commands are pending before the first is applied.
       await Promise.resolve();
       return machine.apply(entry, { index: 1, term: 1 });
@@ -307,10 +310,10 @@ it("keeps few copies of a large collection for pending commands", async () => {
   });
   const lengths = Array.from({ length: 30 }, (_, at) => 20_001 + at);
   expect(await Promise.all(lengths.map(() => list.add()))).toEqual(lengths);
-  // The states of 24 commands fit the limit, so the other 6 run again.
-  expect(runs).toBe(36);
+  // The states of 24 commands fit the limit, so the other 6 are decoded.
+  expect(countDecoded()).toBe(6);
   await list.add();
-  expect(runs).toBe(37);
+  expect(countDecoded()).toBe(6);
 });
 
 it("refuses a constant whose inner objects a query could modify", async () => {
@@ -327,6 +330,9 @@ it.each<[string, object]>([
   ["a synchronous function", { commands: { add: async () => 0 } }],
   ['"get" is taken', { commands: { get: () => 0 } }],
   ["an object, array, Map or Set", { state: 0 }],
+  ["release", { release: -1 }],
+  ["from 2 to version (1)", { migrations: { 2: () => 0 } }],
+  ["a synchronous function", { version: 2, migrations: { 2: async () => 0 } }],
   ["name", { name: undefined }],
 ])("refuses an invalid definition: %s", (message, change) => {
   const valid = { name: "a", state: {}, commands: {}, queries: { get: () => 0 } };

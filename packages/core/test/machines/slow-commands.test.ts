@@ -42,12 +42,12 @@ async function start(options = {}, getCostMs = (_position: number) => 10) {
   };
   const client = await restart();
   await cluster.run(client.get());
-  return { run: cluster.run, thread, client, restart };
+  return { run: cluster.run, thread, client, restart, node: cluster.node };
 }
 
 const positions = Array.from({ length: 250 }, (_, at) => at);
 
-it("yields while it screens and replays a burst, and keeps the order", async () => {
+it("yields while it screens a burst, and keeps the order", async () => {
   const { run, thread, client, restart } = await start({ snapshotThreshold: 0 });
   expect(await run(Promise.all(positions.map(() => client.next())))).toEqual(positions);
   expect(await run((await restart()).get())).toBe(250);
@@ -55,11 +55,12 @@ it("yields while it screens and replays a burst, and keeps the order", async () 
 });
 
 it("counts the leader's screening toward the next snapshot", async () => {
-  const { run, thread, client, restart } = await start();
+  const { run, thread, client, restart, node } = await start();
   for (const _ of positions) await run(client.next());
+  expect(node(1).status().snapshotIndex).toBeGreaterThan(140);
   const before = thread.busyMs;
   expect(await run((await restart()).get())).toBe(250);
-  expect(thread.busyMs - before).toBeLessThan(1_100);
+  expect(thread.busyMs).toBe(before);
 });
 
 it("yields between slow commands that follow fast ones", async () => {

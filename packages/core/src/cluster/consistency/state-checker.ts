@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import { hasDigest } from "../../replication/divergence/digest-samples.js";
 import {
   DivergenceDetector,
   type HashReport,
@@ -53,9 +54,13 @@ export class StateChecker implements Feature {
     // Only commands are hashed, so no member could confirm a later entry of another kind, such as a
     // new leader's empty one. A confirmation of the last command covers those entries.
     const [, lastCommandIndex = 0] = own.results.at(-1) ?? [];
-    const hasDigest =
-      this.#context.dependencies.stateMachine.digest !== undefined && !alarms.get("digestFailed");
+    const needsDigest =
+      hasDigest(this.#context.dependencies.stateMachine) && !alarms.get("digestFailed");
     const { configuration } = raft.status();
-    return this.#detector.isConfirmed(configuration, Math.min(index, lastCommandIndex), hasDigest);
+    return this.#detector.isConfirmed(
+      configuration,
+      Math.min(index, lastCommandIndex),
+      needsDigest,
+    );
   }
 }

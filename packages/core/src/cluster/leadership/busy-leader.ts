@@ -3,6 +3,7 @@ import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octo
 import type { Settings } from "../../options/settings.js";
 import type { Feature } from "../../types/feature.js";
 import { Handover, type HandoverParts, type HandoverSettings, handoverMethod } from "./handover.js";
+import type { ReleaseLeader } from "./release-leader.js";
 
 /** The event loop's utilization is measured over at least this long. */
 const windowMs = 2_000;
@@ -24,6 +25,7 @@ export const idleMethod: Method<void, boolean> = defineMethod("octopii.idle", {
 type Context = HandoverSettings & Settings<"mayHandOverTo" | "measureLeaderWork">;
 interface Parts extends HandoverParts {
   readonly rpc: Rpc;
+  readonly releaseLeader: ReleaseLeader | undefined;
 }
 
 /** Running totals, in milliseconds. */
@@ -89,7 +91,8 @@ export class BusyLeaderRelief implements Feature {
   #takeSample(): Sample {
     const { clock, measureLeaderWork } = this.#context.dependencies;
     const at = clock.now();
-    return { at, activeMs: at - (clock.idleTime?.() ?? 0), leaderWorkMs: measureLeaderWork() };
+    const leaderWorkMs = measureLeaderWork() + this.#parts.group.stateMachine.screen.elapsedMs;
+    return { at, activeMs: at - (clock.idleTime?.() ?? 0), leaderWorkMs };
   }
 
   /**
@@ -141,6 +144,7 @@ export class BusyLeaderRelief implements Feature {
   async #isIdleSuccessor(voter: NodeId): Promise<boolean> {
     const { config, dependencies } = this.#context;
     if (!dependencies.mayHandOverTo(voter)) return false;
+    if (this.#parts.releaseLeader?.isRunBy(voter) === false) return false;
     // The responses wait for this node's slow turns.
     const options = { timeoutMs: config.electionTimeoutMs + windowMs };
     // `handoverMethod` transfers nothing. It returns whether the voter is able and willing to lead.

@@ -2,20 +2,27 @@ import {
   anObject,
   checkArgument,
   checkOptions,
+  createDefaultLogger,
+  defaultMaxEntryBytes,
+  integer,
   isObject,
   rule,
   withMethods,
 } from "@octopii/common";
-import type { Immutable } from "immer";
+import { printToStderr, systemClock } from "@octopii/system";
+import { freeze, type Immutable } from "immer";
 import type {
   CallOptions,
   QueryOptions,
   Replicated,
   WatchOptions,
 } from "../../types/call-options.js";
+import { screenKey } from "../../types/screened.js";
 import { isStateMachineName, type Restorable } from "../../types/state-machine.js";
-import { encodeState, validateState } from "./state-codec.js";
-import { callCodec, createTypedReplica } from "./typed-replica.js";
+import { decodeResult, encodeCall } from "./call-codec.js";
+import { decodeState, encodeState, validateState } from "./state-codec.js";
+import { StateUpgrader } from "./state-upgrader.js";
+import { createTypedReplica, type TypedCode } from "./typed-replica.js";
 
 /** Synchronous functions by name. Each takes the state and at most one input. */
 export type StateHandlers<State> = Record<string, (state: State, input: never) => unknown>;
@@ -48,6 +55,11 @@ export interface StateMachineDefinition<Commands, Queries> {
     target: Replicated<Options>,
   ): StateCalls<Commands, Options> & StateCalls<Queries, QueryOptions>;
   /**
+   * Returns a client of a new in-memory replica, for unit tests. It needs no port, directory or
+   * cleanup. Its calls take a leader's path, so they have the same results and errors as on a node.
+   */
+  testClient(): StateCalls<Commands, CallOptions> & StateCalls<Queries, QueryOptions>;
+  /**
    * Yields a copy of a query's result on the replica of `node`, and another whenever the result has
    * changed. By default, the first result is linearizable, and waits for a quorum. Later results
    * may lag behind the cluster, but never go backwards. A slow consumer receives only the
@@ -70,6 +82,10 @@ const aHandler = rule("a synchronous function", (value) => value?.constructor?.n
 /**
  * Defines an in-memory state machine with typed commands, queries and snapshots.
  *
+ * Only the leader runs a command, and the log stores its changes and its result. A command may
+ * therefore use clocks and randomness, and a deploy may change it. It must have no side effects,
+ * because it runs again if its leader is deposed first.
+ *
  * The state, inputs and results are plain data, as `cborCodec` of `@octopii/rpc` defines it, and
  * callers receive copies. The state is frozen. It cannot hold dates or byte arrays, and the keys of
  * its maps and sets are primitives. An object that is stored twice becomes two values. A command
@@ -84,11 +100,34 @@ export function defineStateMachine<
 >(definition: {
   /** See `StateMachine.name`. The client passes it with each call. */
   readonly name: string;
-  /** The initial state. A property that a later release adds also appears in a restored state. */
+  /**
+   * The initial state, which must be a constant that fits in `maxEntryBytes`. A property that a
+   * later release adds gets its initial value in an existing state too.
+   */
   readonly state: State;
   /**
-   * Modify a draft of the state, deterministically. Types are not checked at run time. The leader
-   * runs each command before it logs it. If it throws there, it is rejected and changes nothing.
+   * A build number. Raise it when you add a handler or an input: a call runs only on code whose
+   * release is at least its caller's, and the highest release leads. Default: 0.
+   */
+  readonly release?: number;
+  /**
+   * The version of the state's shape. Raise it, and add a migration, to rename, convert or derive a
+   * field. The leader migrates once a majority of the voters has the version, and its commands wait
+   * until then. Callers of older versions then get `SCHEMA_MISMATCH`, for good. Default: 1.
+   */
+  readonly version?: number;
+  /**
+   * For each version, a deterministic function that converts the state of the version before it.
+   * It modifies its draft, in which new fields have their initial values, or returns a new state.
+   * If it throws or its changes exceed `maxEntryBytes`, nothing changes, older code keeps serving,
+   * and the node raises `deployStuck`.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: only the migration knows the shape of its old state.
+  readonly migrations?: Readonly<Record<number, (state: any) => unknown>>;
+  /**
+   * Modify a draft of the state. Types are not checked at run time. A command that throws changes
+   * nothing. Its caller gets a `Rejection` as it was thrown, and `HANDLER_FAILED` for any other
+   * error. If its changes and result exceed `maxEntryBytes`, it fails with `TOO_LARGE`.
    */
   readonly commands: Commands & StateHandlers<NoInfer<State>>;
   /** Receive the frozen state. */
@@ -96,10 +135,12 @@ export function defineStateMachine<
 }): StateMachineDefinition<Commands, Queries> {
   const caller = "defineStateMachine()";
   const rules = { name: aName, state: aState, commands: anObject, queries: anObject };
-  checkOptions(caller, definition, rules, "definition");
+  const optional = { release: integer(0), version: integer(1), migrations: anObject };
+  checkOptions(caller, definition, { ...rules, ...optional }, "definition");
   for (const [key, required] of Object.entries(rules))
     checkArgument(caller, key, definition[key as keyof typeof rules], required);
-  const { name, commands, queries } = definition;
+  const { name, commands, queries, release = 0, version = 1, migrations = {} } = definition;
+  checkMigrations(migrations, version);
   // `await` would mistake a client with a `then` method for a promise.
   const taken = new Set(["then"]);
   for (const [key, handler] of [...Object.entries(commands), ...Object.entries(queries)]) {
@@ -109,31 +150,58 @@ export function defineStateMachine<
   }
   const initial = encodeState(definition.state);
   validateState(definition.state);
+  const upgrader = new StateUpgrader(freeze(decodeState(initial), true), version, migrations);
+  const code = { name, release: { version, number: release }, commands, queries, upgrader };
   return {
-    create: () => createTypedReplica(name, initial, commands, queries),
-    client(target: Replicated) {
-      const bind = (handlers: object, method: keyof Replicated) =>
-        Object.keys(handlers).map((key) => [
-          key,
-          async (input: unknown, options?: CallOptions) => {
-            const request = callCodec.encode([key, input]);
-            return callCodec.decode(
-              await target[method](request, { ...options, stateMachine: name }),
-            );
-          },
-        ]);
-      return Object.fromEntries([...bind(commands, "propose"), ...bind(queries, "query")]);
-    },
+    create: () => createTypedReplica(code),
+    client: (target: Replicated) => createCalls(code, target),
+    testClient: () => createCalls(code, createTestLeader(code)),
     watch(node, query, ...[input, options]) {
       checkArgument("watch()", "node", node, withMethods("a node", "watch"));
       const aQuery = rule("the name of a query", (key) => Object.hasOwn(queries, String(key)));
       checkArgument("watch()", "query", query, aQuery);
-      const request = callCodec.encode([query, input]);
+      const request = encodeCall({ name: query, input, release: code.release });
       return decodeResults(node.watch(request, { ...options, stateMachine: name }));
     },
   };
 }
 
+function checkMigrations(migrations: object, version: number): void {
+  for (const [key, migration] of Object.entries(migrations)) {
+    checkArgument("defineStateMachine()", `migrations[${key}]`, migration, aHandler);
+    if (!/^[1-9]\d*$/.test(key) || Number(key) < 2 || Number(key) > version)
+      throw new TypeError(
+        `defineStateMachine(): migrations[${key}] must be for a version from 2 to version (${version}). Its key is the version that it produces.`,
+      );
+  }
+}
+
+function createCalls<Calls>(code: TypedCode, target: Replicated): Calls {
+  const bind = (handlers: object, method: keyof Replicated) =>
+    Object.keys(handlers).map((name) => [
+      name,
+      async (input: unknown, options?: CallOptions) => {
+        const request = encodeCall({ name, input, release: code.release });
+        return decodeResult(await target[method](request, { ...options, stateMachine: code.name }));
+      },
+    ]);
+  return Object.fromEntries([...bind(code.commands, "propose"), ...bind(code.queries, "query")]);
+}
+
+/** Stands in for the leader of a cluster that commits each entry at once. */
+function createTestLeader(code: TypedCode): Replicated {
+  const replica = createTypedReplica(code);
+  const hooks = replica[screenKey];
+  const logger = createDefaultLogger(undefined, printToStderr);
+  hooks.attach({ maxEntryBytes: defaultMaxEntryBytes, clock: systemClock, logger });
+  const commit = (entry: Uint8Array) => replica.apply(entry, { index: 1, term: 1 });
+  void commit(hooks.screenMigration(true));
+  return {
+    propose: async (call) => commit(hooks.screen(call, true)),
+    query: async (call) => replica.query(call),
+  };
+}
+
 async function* decodeResults<Result>(results: AsyncIterable<Uint8Array>): AsyncGenerator<Result> {
-  for await (const result of results) yield callCodec.decode(result) as Result;
+  for await (const result of results) yield decodeResult(result) as Result;
 }

@@ -1,6 +1,5 @@
 import { types } from "node:util";
 import { type Codec, cborCodec } from "@octopii/rpc";
-import { isDraft, original } from "immer";
 
 /** The state has no size limit, and may nest the deepest input of a command. */
 export const stateCodec: Codec<object> = cborCodec({
@@ -118,41 +117,5 @@ export function validateState(state: object, valid?: WeakMap<object, number>): n
   return maxItems;
 }
 
-const isRecord = (value: unknown): value is Record<string, unknown> =>
+export const isRecord = (value: unknown): value is Record<string, unknown> =>
   isObject(value) && (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype;
-
-/** The objects of a state that stem from the initial state, and not from a command. */
-const initialObjects = new WeakSet<object>();
-
-/**
- * Adds the properties that the initial state has gained since a snapshot was taken. A replica that
- * replays the whole log starts from the new release's initial state. One that restores an older
- * snapshot would lack the new properties, and the two would diverge. A property that a command has
- * deleted or replaced stays as it is.
- * @param known - The result of {@link listInitialFields} at the snapshot.
- */
-export function addNewFields(state: unknown, known: unknown, initial: unknown): void {
-  if (!isRecord(state) || !isRecord(known) || !isRecord(initial)) return;
-  initialObjects.add(state);
-  for (const [key, value] of Object.entries(initial)) {
-    if (Object.hasOwn(state, key)) addNewFields(state[key], known[key], value);
-    else if (!Object.hasOwn(known, key)) state[key] = markInitial(value);
-  }
-}
-
-/** Records that `value` and its plain objects stem from the initial state, and returns it. */
-export function markInitial<T>(value: T): T {
-  if (!isRecord(value)) return value;
-  initialObjects.add(value);
-  for (const child of Object.values(value)) markInitial(child);
-  return value;
-}
-
-/** Returns the keys of `initial` as a tree, which ends where a command has replaced an object. */
-export function listInitialFields(state: unknown, initial: unknown): object | null {
-  if (!isRecord(state) || !isRecord(initial)) return null;
-  if (!initialObjects.has(isDraft(state) ? (original(state) as object) : state)) return null;
-  return Object.fromEntries(
-    Object.entries(initial).map(([key, value]) => [key, listInitialFields(state[key], value)]),
-  );
-}

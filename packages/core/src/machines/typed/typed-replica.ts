@@ -1,235 +1,241 @@
-import { concatBytes, getErrorMessage, readU64, writeU64 } from "@octopii/common";
-import { type Codec, cborCodec } from "@octopii/rpc";
-import { enableMapSet, enablePatches, freeze, Immer, type PatchListener } from "immer";
-import { chainKey, type Screened, screenKey } from "../../types/screened.js";
-import { isRejection, Rejection, type Restorable } from "../../types/state-machine.js";
-import { withCloneGuard } from "./clone-guard.js";
 import {
-  addNewFields,
-  decodeState,
-  type EncodedState,
-  encodeState,
-  listInitialFields,
-  markInitial,
-  stateCodec,
-  validateState,
-} from "./state-codec.js";
+  concatBytes,
+  getErrorMessage,
+  hashWord,
+  objectOrEmpty,
+  type Release,
+} from "@octopii/common";
+import { CoreError, configurationError } from "../../types/errors.js";
+import { type ScreenHooks, type ScreenHost, screenKey } from "../../types/screened.js";
+import { isRejection, type Restorable } from "../../types/state-machine.js";
+import { decodeCall, encodeFailure, encodeResult, type HandlerNames } from "./call-codec.js";
+import { checkCaller, deployWaitError } from "./check-caller.js";
+import { hashState } from "./hash-state.js";
+import type { Step } from "./pending-entries.js";
+import { ReplicatedState } from "./replicated-state.js";
+import { type Handler, runCommand, runHandler } from "./run-handler.js";
+import { validateState } from "./state-codec.js";
+import { findDelta } from "./state-delta.js";
+import type { StateUpgrader } from "./state-upgrader.js";
+import { checkEntryFormat, emptyRoot, encodeEntry, type Root } from "./stored-format.js";
 
-type Handlers = Record<string, (state: never, input: never) => unknown>;
+/** One release of the application's code. */
+export interface TypedCode {
+  readonly name: string;
+  readonly release: Release;
+  readonly commands: Readonly<Record<string, Handler>>;
+  readonly queries: Readonly<Record<string, Handler>>;
+  readonly upgrader: StateUpgrader;
+}
 
-/** Encodes results and calls. A call is `[name, input]`, or `[null, message]` for a rejection. */
-export const callCodec: Codec<unknown> = cborCodec();
+/** An entry that the leader may log. A rejection has no step. */
+interface Draft {
+  readonly entry: Uint8Array;
+  readonly step?: Step;
+  /** The size of the largest collection that the step has copied. */
+  readonly items?: number;
+}
 
 const maxMessageLength = 500;
+/** Each command logs at most one error in this time, so a caller cannot flood the log. */
+const errorIntervalMs = 1_000;
 /** Copying a collection of this size limits a cluster to a few hundred commands a second. */
 const largeCollectionItems = 10_000;
 const largeCollectionWarning =
   "A command copied a large collection, which slows the cluster; split it into nested maps, or use @octopii/store or a plain StateMachine";
-/** Bounds the copies of collections that the leader keeps for commands that it has yet to apply. */
-const maxPendingItems = 500_000;
 
-/** The leader logs this byte, which starts no CBOR item, then a u64 position, then the call. */
-const positionMark = 0xff;
-const headerBytes = 9;
-
-function addPosition(call: Uint8Array, position: number): Uint8Array {
-  const header = new Uint8Array(headerBytes).fill(positionMark);
-  writeU64(header, 1, position);
-  return concatBytes([header, call]);
-}
-
-/** Returns how many commands precede `command`; null if no leader has screened it. */
-const readPosition = (command: Uint8Array): number | null =>
-  command[0] === positionMark && command.length >= headerBytes ? readU64(command, 1) : null;
-
-/** The state after a command, and the command's encoded result. */
-interface Step {
-  readonly state: object;
-  readonly result: Uint8Array;
-}
-
-/** The commands that the leader has screened but not applied yet, in order. */
-class PendingCommands {
-  /** The state after all of them, or null if they change nothing. */
-  state: object | null = null;
-  #queue: { command: Uint8Array; step: Step | undefined; items: number }[] = [];
-  #items = 0;
-
-  get length(): number {
-    return this.#queue.length;
-  }
-
-  /**
-   * Appends `command` and returns it.
-   * @param items - The size of the largest collection that `step` has copied.
-   */
-  push(command: Uint8Array, step?: Step, items = 0): Uint8Array {
-    this.state = step?.state ?? this.state;
-    // Beyond the limit, the step is not kept, and `apply` runs the command again.
-    if (this.#queue.length === 0 || this.#items + items <= maxPendingItems) {
-      this.#queue.push({ command, step, items });
-      this.#items += items;
-    } else this.#queue.push({ command, step: undefined, items: 0 });
-    return command;
-  }
-
-  /** Returns the step of `command`, if it is the expected one and its step was kept. */
-  take(command: Uint8Array): Step | undefined {
-    const expected = this.#queue.shift();
-    const isExpected = expected !== undefined && Buffer.compare(expected.command, command) === 0;
-    if (isExpected && this.#queue.length > 0) this.#items -= expected.items;
-    else this.clear();
-    return isExpected ? expected.step : undefined;
-  }
-
-  clear(): void {
-    this.state = null;
-    this.#queue = [];
-    this.#items = 0;
-  }
-}
-
-type Snapshot = [state: EncodedState, initialFields: Uint8Array, applied: number];
-
-/**
- * Creates one replica of a `defineStateMachine` definition.
- *
- * The leader screens each command: it runs the command before logging it (see `CommandScreen`).
- * States are immutable, so that leaves the applied state unchanged, and the leader's `apply` reuses
- * the result. The logged command carries its position among all screened commands. If an earlier
- * one is dropped, it would run on a state for which it was never checked. Its position then does
- * not match, and every replica refuses it.
- */
-export function createTypedReplica(
-  name: string,
-  initial: EncodedState,
-  commands: Handlers,
-  queries: Handlers,
-): Restorable & Screened {
-  const template = decodeState(initial);
-  const runCommand = createCommandRunner(commands, template);
-  let state = freeze(markInitial(decodeState(initial)), true);
-  const pending = new PendingCommands();
-  const valid = new WeakMap<object, number>();
-  let hasWarned = false;
-  /** The number of screened commands applied, and so the position of the next one. */
-  let applied = 0;
+/** Creates one replica of a `defineStateMachine` definition. */
+export function createTypedReplica(code: TypedCode): Restorable & { [screenKey]: ScreenHooks } {
+  const state = new ReplicatedState();
+  const replica = new TypedReplica(code, state);
   return {
-    name,
-    [screenKey](command, isIdle, logger) {
-      if (isIdle) pending.clear();
-      const base = pending.state ?? state;
-      const position = applied + pending.length;
-      try {
-        // Encoding the changes refuses class instances, functions and cycles.
-        const next = runCommand(base, command, (changes) => void stateCodec.encode(changes));
-        const items = validateState(next.state, valid);
-        if (items > largeCollectionItems && !hasWarned) {
-          hasWarned = true;
-          logger.warn({ stateMachine: name, items }, largeCollectionWarning);
-        }
-        return pending.push(addPosition(command, position), next, items);
-      } catch (error) {
-        return pending.push(addPosition(encodeRejection(error), position));
-      }
-    },
-    [chainKey]: {
-      isOrphan: (command) => (readPosition(command) ?? applied) !== applied,
-      // An operator has skipped this entry. It still counts: the commands after it may have been
-      // acknowledged, and would otherwise be refused as orphans.
-      skip(command) {
-        if (readPosition(command) !== null) applied++;
-      },
-    },
-    apply(command) {
-      const isScreened = readPosition(command) !== null;
-      if (isScreened) applied++;
-      const next = isScreened
-        ? (pending.take(command) ?? runCommand(state, command.subarray(headerBytes)))
-        : runCommand(state, command);
-      state = next.state;
-      return next.result;
-    },
-    query: (request) => callCodec.encode(run(queries, state, decodeCall(request))),
-    snapshot() {
-      const saved = encodeState(state);
-      // The test tools apply commands that no leader has validated.
-      validateState(state, valid);
-      // Records which fields this release's initial state has. A later release's `restore` can then
-      // tell a new field, which it must add, from one that a command has deleted.
-      const known = listInitialFields(state, template) ?? {};
-      return { chunks: [callCodec.encode([saved, stateCodec.encode(known), applied])] };
-    },
+    name: code.name,
+    [screenKey]: replica,
+    apply: (entry) => state.apply(entry),
+    query: (request) => replica.query(request),
+    snapshot: () => ({ chunks: [state.snapshot()] }),
     async restore(chunks) {
       const parts: Uint8Array[] = [];
       for await (const chunk of chunks) parts.push(chunk);
-      const [saved, known, count] = callCodec.decode(concatBytes(parts)) as Snapshot;
-      const restored = decodeState(saved);
-      addNewFields(restored, stateCodec.decode(known), decodeState(initial));
-      state = freeze(restored, true);
-      applied = count;
-      pending.clear();
+      state.restore(concatBytes(parts));
     },
   };
 }
 
-/** Returns a function that runs a command on a draft of `base`, which itself never changes. */
-function createCommandRunner(commands: Handlers, template: object) {
-  enableMapSet();
-  enablePatches();
-  // The application may have turned freezing off in immer's shared instance.
-  const immer = new Immer();
-  return (base: object, command: Uint8Array, onChanges?: PatchListener): Step => {
-    const call = decodeCall(command);
-    let known: object | null = null;
-    // The result is part of the draft, so that immer resolves the drafts inside it.
-    const root: { state: object; result?: unknown } = { state: base };
-    const recipe = (draft: typeof root): void => {
-      draft.result = withCloneGuard(() => run(commands, draft.state, call));
-      known = listInitialFields(draft.state, template);
-    };
-    const { state, result } = immer.produce(root, recipe, onChanges);
-    // A later release's new fields are added only to objects that are marked as stemming from the
-    // initial state. immer copies each object that changes, which loses the mark. This call marks
-    // the copies, and adds no field.
-    addNewFields(state, known, template);
-    return { state, result: callCodec.encode(result) };
-  };
-}
+/**
+ * Runs the application's code on a {@link ReplicatedState}. States are immutable, so running a
+ * command or a migration changes nothing. It only produces the entry that does.
+ */
+class TypedReplica implements ScreenHooks {
+  readonly release: Release;
+  readonly checkFormat = checkEntryFormat;
+  readonly #code: TypedCode;
+  readonly #state: ReplicatedState;
+  readonly #valid = new WeakMap<object, number>();
+  readonly #loggedErrors = new Map<string, { readonly at: number; suppressed: number }>();
+  #host!: ScreenHost;
+  #hasWarned = false;
 
-/** Returns the call that the leader logs in place of a command that threw `error`. */
-function encodeRejection(error: unknown): Uint8Array {
-  if (isRejection(error)) return callCodec.encode([null, error.message]);
-  const reason = getErrorMessage(error).slice(0, maxMessageLength);
-  return callCodec.encode([null, `The command failed and changed nothing: ${reason}`]);
-}
-
-type Call = [name: string, input: unknown];
-
-function run(handlers: Handlers, state: object, [key, input]: Call): unknown {
-  // During a deploy, a newer leader may commit a command that this release lacks. A `Rejection`
-  // would make this replica drop an acknowledged write and continue. A plain error halts it
-  // instead.
-  if (!Object.hasOwn(handlers, key))
-    throw new Error(`This release has no handler ${JSON.stringify(key.slice(0, 64))}`);
-  const result = handlers[key]?.(state as never, input as never);
-  if (!(result instanceof Promise)) return result;
-  // The handler continues after its draft has been revoked, so its promise may reject. Ignore that,
-  // because an unhandled rejection would end the process.
-  result.catch(() => undefined);
-  throw new TypeError(`${key}() returned a promise. A handler must be synchronous.`);
-}
-
-function decodeCall(request: Uint8Array): Call {
-  let message = "The request cannot be decoded. Send it with the definition's client().";
-  try {
-    const call = callCodec.decode(request);
-    const [key, input] = Array.isArray(call) ? call : [];
-    if (typeof key === "string") return [key, input];
-    if (key === null && typeof input === "string") message = input;
-  } catch {
-    // A rejection is a result, which must be equal on all replicas. The decoder's message may
-    // differ between releases, so use the fixed one.
+  constructor(code: TypedCode, state: ReplicatedState) {
+    this.release = code.release;
+    this.#code = code;
+    this.#state = state;
   }
-  throw new Rejection(message);
+
+  get stateVersion(): number {
+    return this.#state.root.schema.version;
+  }
+
+  attach(host: ScreenHost): void {
+    this.#host = host;
+    const { length } = this.#draftUpgrade(emptyRoot).entry;
+    if (length > host.maxEntryBytes)
+      throw configurationError([
+        `the initial state takes ${length} bytes in the log, which exceeds maxEntryBytes (${host.maxEntryBytes}). Load that data with commands, or raise the limit on every node`,
+      ]);
+  }
+
+  isOrphan(entry: Uint8Array): boolean {
+    return this.#state.isOrphan(entry);
+  }
+
+  captureDigest(): () => number {
+    const { state, schema } = this.#state.root;
+    return () => hashWord(hashState(state), hashState(schema));
+  }
+
+  query(request: Uint8Array): Uint8Array {
+    const { name, input, release } = decodeCall(request);
+    checkCaller(release, this.release, this.stateVersion);
+    if (name === null) return encodeResult(this.#listHandlers());
+    const handler = this.#findHandler("queries", name);
+    const { state } = this.#explainUpgrade(() => this.#code.upgrader.upgrade(this.#state.root));
+    return encodeResult(runHandler(name, handler, state, input));
+  }
+
+  screen(request: Uint8Array, isIdle: boolean): Uint8Array {
+    const base = this.#getBase(isIdle);
+    const { name, input, release } = decodeCall(request);
+    checkCaller(release, this.release, this.stateVersion);
+    const { version } = this.release;
+    if (base.schema.version !== version)
+      throw deployWaitError(
+        `The state is not migrated to version ${version} yet. The migration starts when a majority of the voters runs that version. If it does not, see the alarm deployStuck.`,
+      );
+    const draft = this.#draftCommand(base, name ?? "", input);
+    const { maxEntryBytes } = this.#host;
+    if (draft.entry.length <= maxEntryBytes) return this.#push(draft);
+    const message = `The changes and the result of ${name}() take ${draft.entry.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Change or return less, or raise the limit on every node.`;
+    return this.#push(this.#draft(base, base, encodeFailure("OCTOPII_TOO_LARGE", message)));
+  }
+
+  screenMigration(isIdle: boolean): Uint8Array {
+    return this.#push(this.#draftMigration(this.#getBase(isIdle)));
+  }
+
+  tryMigration(): void {
+    this.#draftMigration(this.#state.root);
+  }
+
+  /** Returns the state after the pending entries. */
+  #getBase(isIdle: boolean): Root {
+    const { pending, root } = this.#state;
+    if (isIdle) pending.clear();
+    return pending.root ?? root;
+  }
+
+  get #nextPosition(): number {
+    return this.#state.position + this.#state.pending.length;
+  }
+
+  #push({ entry, step, items = 0 }: Draft): Uint8Array {
+    if (items > largeCollectionItems && !this.#hasWarned) {
+      this.#hasWarned = true;
+      this.#host.logger.warn({ stateMachine: this.#code.name, items }, largeCollectionWarning);
+    }
+    this.#state.pending.push(entry, step, items);
+    return entry;
+  }
+
+  /** @throws {TypeError} if the new state is not plain, frozen data. */
+  #draft(base: Root, root: Root, result: Uint8Array): Draft {
+    const schema = root.schema === base.schema ? null : root.schema;
+    // Encoding the changes refuses class instances, functions and cycles.
+    const entry = encodeEntry(this.#nextPosition, [
+      findDelta(base.state, root.state),
+      result,
+      schema,
+    ]);
+    const items = root === base ? 0 : validateState(root.state as object, this.#valid);
+    return { entry, step: { root, result }, items };
+  }
+
+  #draftCommand(base: Root, name: string, input: unknown): Draft {
+    const handler = this.#findHandler("commands", name);
+    try {
+      const view = this.#code.upgrader.upgrade(base);
+      const { state, result } = runCommand(name, handler, view.state, input);
+      return this.#draft(base, { state, schema: view.schema }, result);
+    } catch (error) {
+      if (isRejection(error))
+        return { entry: encodeEntry(this.#nextPosition, { message: error.message }) };
+      this.#logError(name, error);
+      const reason = getErrorMessage(error).slice(0, maxMessageLength);
+      const message = `The command ${name}() failed and changed nothing. The leader's log has its stack. Cause: ${reason}`;
+      return this.#draft(base, base, encodeFailure("OCTOPII_CORE_HANDLER_FAILED", message));
+    }
+  }
+
+  #draftUpgrade(base: Root): Draft {
+    return this.#draft(base, this.#code.upgrader.upgrade(base), encodeResult(undefined));
+  }
+
+  #draftMigration(base: Root): Draft {
+    const { maxEntryBytes } = this.#host;
+    if (base.schema.version > this.release.version)
+      throw deployWaitError("Another leader has migrated the state to a later version.");
+    return this.#explainUpgrade(() => {
+      const draft = this.#draftUpgrade(base);
+      if (draft.entry.length <= maxEntryBytes) return draft;
+      throw new RangeError(
+        `Its changes take ${draft.entry.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Raise the limit on every node first.`,
+      );
+    });
+  }
+
+  #explainUpgrade<Result>(upgrade: () => Result): Result {
+    try {
+      return upgrade();
+    } catch (cause) {
+      const message = `The migration to version ${this.release.version} failed and changed nothing: ${getErrorMessage(cause)}`;
+      throw new CoreError("OCTOPII_CORE_HANDLER_FAILED", message, { cause });
+    }
+  }
+
+  #listHandlers(): HandlerNames {
+    return { commands: Object.keys(this.#code.commands), queries: Object.keys(this.#code.queries) };
+  }
+
+  #findHandler(kind: keyof HandlerNames, name: string): Handler {
+    const handlers = this.#code[kind];
+    if (Object.hasOwn(handlers, name)) return handlers[name] as Handler;
+    const { commands, queries } = this.#listHandlers();
+    throw new CoreError(
+      "OCTOPII_CORE_UNKNOWN_NAME",
+      `This node has no handler ${JSON.stringify(name.slice(0, 64))} among its ${kind}. It has the commands [${commands.join(", ")}] and the queries [${queries.join(", ")}]. Correct the name, or deploy the handler with a higher release.`,
+    );
+  }
+
+  #logError(command: string, error: unknown): void {
+    const { clock, logger } = this.#host;
+    const last = this.#loggedErrors.get(command);
+    if (last !== undefined && clock.now() - last.at < errorIntervalMs) {
+      last.suppressed++;
+      return;
+    }
+    this.#loggedErrors.set(command, { at: clock.now(), suppressed: 0 });
+    // The default logger shows only the message of an error.
+    const { stack } = objectOrEmpty(error);
+    logger.error({ error, stack, command, suppressed: last?.suppressed ?? 0 }, "Command failed");
+  }
 }

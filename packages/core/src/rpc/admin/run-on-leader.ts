@@ -116,6 +116,10 @@ async function skipOnLeader(
       "OCTOPII_UNAVAILABLE",
       "Only the leader can skip an entry, and no leader is known.",
     );
+  if (stateMachine.screen.hooks !== undefined)
+    throw rejectedError(
+      "the later entries of a typed state machine are changes that assume this one. Replace the nodes that have halted, or restore a backup if all have",
+    );
   if (stateMachine.hasSkipped(index)) return;
   if (stateMachine.halt?.index !== index)
     throw rejectedError(

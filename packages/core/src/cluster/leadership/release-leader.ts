@@ -1,0 +1,247 @@
+import {
+  chooseLeaders,
+  isNewer,
+  isSameRelease,
+  objectOrEmpty,
+  type Release,
+  type VoterCode,
+} from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
+import { statusMethod } from "../../protocol/methods.js";
+import { isImpaired } from "../../replication/storage-alarms.js";
+import { isCoreError } from "../../types/errors.js";
+import type { Feature } from "../../types/feature.js";
+import type { ScreenHooks } from "../../types/screened.js";
+import { Handover, type HandoverParts, type HandoverSettings, handoverMethod } from "./handover.js";
+
+/** Returns the code that the receiving member runs. */
+export const releaseMethod: Method<void, VoterCode> = defineMethod("octopii.release", {
+  request: voidCodec,
+  response: cborCodec<VoterCode>(),
+});
+
+/** The least time between two polls of the voters, because each waiting call requests one. */
+const minPollIntervalMs = 100;
+/** How often a node tries its migration on a copy, since commands change what it has to convert. */
+const trialIntervalMs = 10_000;
+/** A leader that cannot serve raises the alarm after this time. A handover takes far less. */
+const stuckAfterMs = 5_000;
+/** The delays after successive handovers to one release. The last one repeats. */
+const handoverDelaysMs = [500, 500, 1_000, 2_000, 4_000, 15_000, 60_000];
+/** The delays start again after this time without a handover. */
+const stableMs = 5 * 60_000;
+
+interface Parts extends HandoverParts {
+  readonly rpc: Rpc;
+}
+
+/**
+ * Moves the leadership of a typed machine to the newest code that may use the state, and migrates
+ * the state once a majority of the voters runs a new version.
+ *
+ * Any voter can win an election, because the only node with the whole log may have the wrong code.
+ * Such a leader refuses calls (see `checkCaller`), so this class affects only how long they wait. A
+ * leader that can serve hands over only to newer code, so handovers cannot form a cycle.
+ *
+ * A migration locks older code out for good. The members' reports may predate a rollback, so they
+ * only start a poll of the voters, and the responses to that poll decide.
+ */
+export class ReleaseLeader implements Feature {
+  readonly release: Release;
+  readonly #context: HandoverSettings;
+  readonly #parts: Parts;
+  readonly #hooks: ScreenHooks;
+  readonly #reported = new Map<NodeId, Release>();
+  #nextPollAt = -Infinity;
+  #nextTrialAt = -Infinity;
+  #migrationError: Error | null = null;
+  /** Since when this node has led without being able to serve. */
+  #stuckSince = Infinity;
+  /** The commit indexes at the last two rounds. A caught-up voter has applied the older one. */
+  #commitIndexes = { older: 0, newer: 0 };
+  #handovers = { to: { version: 0, number: 0 }, count: 0, nextAt: -Infinity };
+
+  constructor(context: HandoverSettings, parts: Parts, hooks: ScreenHooks) {
+    this.release = hooks.release;
+    this.#context = context;
+    this.#parts = parts;
+    this.#hooks = hooks;
+    parts.rpc.router.handle(releaseMethod, () => this.#createReport());
+    parts.group.stateMachine.screen.onCallerWaits = () => this.#startPoll();
+  }
+
+  /** Takes the release from a member's report. */
+  receive(member: NodeId, release: Release): void {
+    this.#reported.set(member, release);
+    if (isNewer(release, this.release)) this.#startPoll();
+  }
+
+  /** Whether a member has reported this node's code, and so would not hand the leadership back. */
+  isRunBy(member: NodeId): boolean {
+    return isSameRelease(this.#reported.get(member), this.release);
+  }
+
+  runRound(): void {
+    const { raft, alarms } = this.#parts.group;
+    const now = this.#context.dependencies.clock.now();
+    this.#commitIndexes = { older: this.#commitIndexes.newer, newer: raft.status().commitIndex };
+    this.#tryMigration();
+    const isStuck = this.#isLeader && !this.#canServe;
+    this.#stuckSince = isStuck ? Math.min(this.#stuckSince, now) : Infinity;
+    if (isStuck) this.#startPoll();
+    const message = this.#describeObstacle(now);
+    if (message === null) alarms.clear("deployStuck");
+    else alarms.raise({ type: "deployStuck", message });
+  }
+
+  get #isLeader(): boolean {
+    return this.#parts.group.raft.leaderId === this.#context.config.id;
+  }
+
+  get #canServe(): boolean {
+    return this.#hooks.stateVersion === this.release.version;
+  }
+
+  /** Omits a migration's error, which may quote the state. */
+  #describeObstacle(now: number): string | null {
+    const { version } = this.release;
+    const { stateVersion } = this.#hooks;
+    if (this.#migrationError !== null)
+      return `The migration to version ${version} failed and changed nothing. See "Migration failed" in this node's log. Deploy a corrected migration, or roll back.`;
+    if (now - this.#stuckSince < stuckAfterMs) return null;
+    const remedy =
+      stateVersion > version
+        ? `A migration cannot be undone. Deploy version ${stateVersion} or later.`
+        : "Deploy the same new version on a majority of the voters.";
+    return `The state has version ${stateVersion}, the leader runs version ${version}, and no other voter can take over. ${remedy}`;
+  }
+
+  /** Finds a faulty migration on the first upgraded node, while older code still serves. */
+  #tryMigration(): void {
+    const now = this.#context.dependencies.clock.now();
+    if (this.#hooks.stateVersion >= this.release.version) {
+      this.#migrationError = null;
+      return;
+    }
+    if (now < this.#nextTrialAt || this.#parts.group.raft.leaderId === 0) return;
+    this.#nextTrialAt = now + trialIntervalMs;
+    try {
+      this.#hooks.tryMigration();
+      this.#migrationError = null;
+    } catch (error) {
+      this.#recordFailure(error as Error);
+    }
+  }
+
+  #recordFailure(error: Error): void {
+    const { clock, logger } = this.#context.dependencies;
+    if (error.message !== this.#migrationError?.message)
+      logger.error({ error, stack: objectOrEmpty(error.cause).stack }, "Migration failed");
+    this.#migrationError = error;
+    this.#nextTrialAt = clock.now() + trialIntervalMs;
+  }
+
+  #createReport(): VoterCode {
+    this.#tryMigration();
+    const hasFailed = this.#migrationError !== null;
+    // A missing migration fails the trial, so `migratesFrom` need not exclude any version.
+    return { ...this.release, id: this.#context.config.id, migratesFrom: 1, hasFailed };
+  }
+
+  #startPoll(): void {
+    const { clock } = this.#context.dependencies;
+    if (!this.#isLeader || clock.now() < this.#nextPollAt) return;
+    this.#nextPollAt = Infinity;
+    void this.#pollAndAct().then(() => {
+      this.#nextPollAt = clock.now() + minPollIntervalMs;
+    });
+  }
+
+  async #pollAndAct(): Promise<void> {
+    const { group, memberCalls } = this.#parts;
+    const { id, electionTimeoutMs } = this.#context.config;
+    const options = { timeoutMs: electionTimeoutMs };
+    // A new leader may not have applied a migration that its predecessor committed.
+    const isCurrent = group.raft.readIndex(options).then(
+      () => true,
+      () => false,
+    );
+    if (!(await isCurrent)) return;
+    const { voters } = group.raft.status().configuration;
+    const calls = voters.map(async (voter) =>
+      voter === id
+        ? this.#createReport()
+        : memberCalls.callNow(voter, releaseMethod, undefined, options),
+    );
+    const responses = await Promise.allSettled(calls);
+    if (!this.#isLeader) return;
+    const reports = responses.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+    const stored = { version: this.#hooks.stateVersion };
+    const leaders = chooseLeaders(stored, reports, voters.length).filter(
+      (one) => one.version === stored.version || !one.hasFailed,
+    );
+    if (this.#canServe) await this.#handOver(leaders.filter((one) => this.#deservesHandover(one)));
+    else if (leaders.some((one) => one.id === id)) await this.#migrate();
+    else await this.#handOver(leaders);
+  }
+
+  async #migrate(): Promise<void> {
+    const { raft, stateMachine } = this.#parts.group;
+    const { logger } = this.#context.dependencies;
+    if (!stateMachine.isWorking) return;
+    try {
+      await stateMachine.screen.proposeMigration(raft);
+      if (this.#canServe) logger.info({ version: this.release.version }, "Migration finished");
+    } catch (error) {
+      if (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED")) this.#recordFailure(error);
+      else logger.debug({ error }, "Migration was not committed; retrying");
+    }
+  }
+
+  #deservesHandover(code: Release): boolean {
+    const { to, nextAt } = this.#handovers;
+    const isDelayed = isSameRelease(code, to) && this.#context.dependencies.clock.now() < nextAt;
+    return isNewer(code, this.release) && !isDelayed;
+  }
+
+  async #handOver(leaders: readonly VoterCode[]): Promise<void> {
+    if (leaders.length === 0) return;
+    const find = (voter: NodeId) => leaders.find(({ id }) => id === voter);
+    await new Handover(this.#context, this.#parts, {
+      isEligible: (voter) => find(voter) !== undefined && this.#isReady(voter),
+      onTransfer: (target) => this.#recordHandover(find(target) as VoterCode),
+    }).run();
+  }
+
+  async #isReady(voter: NodeId): Promise<boolean> {
+    const { memberCalls } = this.#parts;
+    const options = { timeoutMs: this.#context.config.electionTimeoutMs };
+    if (this.#canServe) {
+      // Commands wait while the target of a transfer catches up, and an impaired leader would hand
+      // the leadership straight back.
+      const { appliedIndex, alarms } = await memberCalls.callNow(
+        voter,
+        statusMethod,
+        undefined,
+        options,
+      );
+      if (appliedIndex < this.#commitIndexes.older || isImpaired(alarms)) return false;
+    }
+    return memberCalls.callNow(voter, handoverMethod, undefined, options);
+  }
+
+  /** A release that crashes whenever it leads interrupts every caller, so each retry waits longer. */
+  #recordHandover(to: VoterCode): void {
+    const { clock, logger } = this.#context.dependencies;
+    const last = this.#handovers;
+    const isRepeated = isSameRelease(to, last.to) && clock.now() < last.nextAt + stableMs;
+    const count = isRepeated ? last.count + 1 : 1;
+    const delayMs = handoverDelaysMs[Math.min(count, handoverDelaysMs.length) - 1] as number;
+    this.#handovers = { to, count, nextAt: clock.now() + delayMs };
+    const fields = { target: to.id, version: to.version, release: to.number };
+    logger.info(fields, "Transferring leadership to another release");
+    if (count >= handoverDelaysMs.length && this.#canServe)
+      logger.error(fields, "Newer release keeps losing the leadership; fix it or roll it back");
+  }
+}

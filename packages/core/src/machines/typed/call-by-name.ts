@@ -1,0 +1,22 @@
+import type { CallOptions, Replicated } from "../../types/call-options.js";
+import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
+
+/**
+ * Calls a command or a query of a typed machine without its definition, as `octopii call` does.
+ * The call states no release, so it runs on the code of the node that serves it.
+ * @throws {CoreError} `UNKNOWN_NAME` if that code has no such handler, or any error of the call.
+ */
+export async function callByName(
+  target: Replicated,
+  name: string,
+  input: unknown,
+  options?: CallOptions,
+): Promise<unknown> {
+  const listing = await target.query(
+    encodeCall({ name: null, input: null, release: null }),
+    options,
+  );
+  const { queries } = decodeResult(listing) as HandlerNames;
+  const method = queries.includes(name) ? "query" : "propose";
+  return decodeResult(await target[method](encodeCall({ name, input, release: null }), options));
+}

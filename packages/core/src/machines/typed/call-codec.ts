@@ -1,0 +1,57 @@
+import { concatBytes, type Release } from "@octopii/common";
+import { type Codec, cborCodec } from "@octopii/rpc";
+import { CoreError, type CoreErrorCode } from "../../types/errors.js";
+import { Rejection } from "../../types/state-machine.js";
+
+const codec: Codec<unknown> = cborCodec();
+
+/** A command or a query, as its caller sends it. */
+export interface Call {
+  /** Null in the query that returns the {@link HandlerNames}. */
+  readonly name: string | null;
+  readonly input: unknown;
+  /** Null if the caller has no definition, and so accepts the code that serves. */
+  readonly release: Release | null;
+}
+
+export type HandlerNames = Record<"commands" | "queries", string[]>;
+
+/** The first byte of every call: CBOR's header of an array with four items. */
+export const callMark = 0x84;
+
+export const encodeCall = ({ name, input, release }: Call): Uint8Array =>
+  codec.encode([name, input, release?.version ?? null, release?.number ?? null]);
+
+/** @throws {Rejection} if `request` is not a call. */
+export function decodeCall(request: Uint8Array): Call {
+  try {
+    const [name, input, version, number] = codec.decode(request) as unknown[];
+    if (typeof name === "string" || name === null) {
+      if (version === null && number === null) return { name, input, release: null };
+      if (Number.isSafeInteger(version) && Number.isSafeInteger(number))
+        return { name, input, release: { version, number } as Release };
+    }
+  } catch {
+    // Invalid CBOR has the same cause and remedy as a call of the wrong shape.
+  }
+  throw new Rejection("The request cannot be decoded. Send it with the definition's client().");
+}
+
+/** Starts no CBOR item, and so no result. */
+const failureMark = 0xff;
+
+export const encodeResult = (result: unknown): Uint8Array => codec.encode(result);
+
+/**
+ * Encodes the error of a command in place of its result. The command ran on a state that may never
+ * be committed, so its error must pass through the log and the session table like any result.
+ */
+export const encodeFailure = (code: CoreErrorCode, message: string): Uint8Array =>
+  concatBytes([Uint8Array.of(failureMark), codec.encode([code, message])]);
+
+/** @throws {CoreError} if `response` is that of {@link encodeFailure}. */
+export function decodeResult(response: Uint8Array): unknown {
+  if (response[0] !== failureMark) return codec.decode(response);
+  const [code, message] = codec.decode(response.subarray(1)) as [CoreErrorCode, string];
+  throw new CoreError(code, message);
+}

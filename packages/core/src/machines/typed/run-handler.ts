@@ -1,0 +1,50 @@
+import { enableMapSet, Immer } from "immer";
+import { encodeResult } from "./call-codec.js";
+import { withCloneGuard } from "./clone-guard.js";
+
+export type Handler = (state: never, input: never) => unknown;
+
+let immer: Immer | undefined;
+
+/** Calls `modify` with a draft of `base`, and returns the frozen outcome. `base` never changes. */
+export function runOnDraft(
+  base: object,
+  modify: (draft: object) => unknown,
+): { readonly state: object; readonly result?: unknown } {
+  if (immer === undefined) {
+    enableMapSet();
+    // The application may have turned freezing off in immer's shared instance.
+    immer = new Immer();
+  }
+  // The result is part of the draft, so that immer resolves the drafts inside it.
+  const root: { state: object; result?: unknown } = { state: base };
+  return immer.produce(root, (draft) => {
+    draft.result = withCloneGuard(() => modify(draft.state));
+  });
+}
+
+/** Returns the state after a command, and its encoded result. */
+export function runCommand(
+  name: string,
+  handler: Handler,
+  base: object,
+  input: unknown,
+): { readonly state: object; readonly result: Uint8Array } {
+  const { state, result } = runOnDraft(base, (draft) => runHandler(name, handler, draft, input));
+  return { state, result: encodeResult(result) };
+}
+
+/** @throws {TypeError} if the handler returns a promise. */
+export function runHandler(
+  name: string,
+  handler: Handler,
+  state: object,
+  input?: unknown,
+): unknown {
+  const result = handler(state as never, input as never);
+  if (!(result instanceof Promise)) return result;
+  // The handler continues after its draft has been revoked, so its promise may reject. Ignore that,
+  // because an unhandled rejection would end the process.
+  result.catch(() => undefined);
+  throw new TypeError(`${name}() returned a promise. A handler must be synchronous.`);
+}
