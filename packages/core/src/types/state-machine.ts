@@ -218,7 +218,7 @@ const rejectionKey = Symbol.for("octopii.rejection");
  *   Remedy: Handle it as a result, with `isRejection`.
  */
 export class Rejection extends Error {
-  /** The application's name for the reason, such as `SOLD_OUT`. Default: `OCTOPII_CORE_REJECTED`. */
+  /** Identifies the reason, such as `SOLD_OUT`. Default: `OCTOPII_CORE_REJECTED`. */
   readonly code: string;
   /**
    * Plain data for the caller, of at most 15 KiB as CBOR, including the code. Other data is omitted

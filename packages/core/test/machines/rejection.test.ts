@@ -6,19 +6,20 @@ import {
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, isRejection, Rejection } from "../../src/index.js";
-import { bytes, text } from "../support/nodes.js";
+import { bytes } from "../support/nodes.js";
 
 /** Starts a cluster that rejects each request, with the request's text as the code. */
 async function start(data: unknown) {
   const seen: string[] = [];
   const reject = (request: Uint8Array): never => {
-    seen.push(text(request));
-    throw new Rejection("No.", { code: text(request), data });
+    const code = new TextDecoder().decode(request);
+    seen.push(code);
+    throw new Rejection("No.", { code, data });
   };
   const cluster = await startCluster(() => ({ apply: reject, query: reject }));
   const client = createClient(
     { addresses: members.map(({ address }) => address) },
-    getSystem(cluster.world.process("client", asClient())),
+    getSystem(cluster.world.process("client", { identity: asClient() })),
   );
   const callers = [cluster.leader(), cluster.follower(), client];
   const getError = (call: Promise<unknown>) => cluster.run(call.catch((error) => error));

@@ -42,7 +42,7 @@ it("serves a client with dev", async () => {
   const node = create({ directory: `${root}/data`, certificates, listenAddress: "127.0.0.1:0" });
   onTestFinished(() => node.close());
   await node.start();
-  const client = await connect({ addresses: [node.listenAddress], dev: true, certificates });
+  const client = await connect({ addresses: [node.status().address], dev: true, certificates });
   onTestFinished(() => client.close());
   await keyValueClient(client).put("a", Uint8Array.of(1));
   expect(await keyValueClient(client).get("a")).toEqual(Uint8Array.of(1));

@@ -1,4 +1,4 @@
-import { defineService, type InterceptedCall, serverStream } from "@octopii/rpc";
+import { defineService, serverStream } from "@octopii/rpc";
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createServiceLimit } from "../../src/rpc/create-service-limit.js";
@@ -41,7 +41,7 @@ it("leaves half of a node's handlers free, however many clients call its service
   const limit = createServiceLimit();
   const gate = createGate();
   const call = () =>
-    limit({ context: { peer: { nodeId: null } } } as InterceptedCall, () => gate.opened);
+    limit({ context: { peer: { nodeId: null } } } as never, () => gate.opened);
   const running = Array.from({ length: 16_384 }, call);
   await expect(call()).rejects.toMatchObject(refusal);
   gate.open();
