@@ -166,3 +166,24 @@ it("reports structuredClone() of a draft's Map", async () => {
   });
   await expect(tested).rejects.toThrow("Use cloneState()");
 });
+
+it("passes a rejection's code to write(), and compares its data between replicas", async () => {
+  const codes = new Set<unknown>();
+  const test = testStateMachine({
+    create() {
+      let count = 0;
+      return {
+        apply() {
+          if (count > 0) throw new Rejection("Full.", { code: "FULL", data: Math.random() });
+          count++;
+          return encode(count);
+        },
+        query: () => encode(count),
+      };
+    },
+    write: (target) => target.propose(encode(0)).catch(({ code }) => codes.add(code)),
+    read: (target) => target.query(encode(0)),
+  });
+  await expect(test).rejects.toThrow("equal replicas");
+  expect([...codes]).toEqual(["FULL"]);
+});

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from "node:assert";
 import { isIterable } from "@octopii/common";
-import { isRejection, type Replicated, type StateMachine } from "@octopii/core";
+import { isRejection, type Rejection, type Replicated, type StateMachine } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
 import { splitChunks } from "../service/guarded-machine.js";
 
@@ -23,8 +23,8 @@ export interface StateMachineTestOptions<Machine extends StateMachine = StateMac
 /** What the first replica did. `states[n]` is its state after `n` commands. */
 export interface Recording {
   readonly commands: Uint8Array[];
-  /** The bytes of each result, or the message of the rejection. */
-  readonly outcomes: (Uint8Array | string)[];
+  /** The bytes of each result, or the rejection. */
+  readonly outcomes: (Uint8Array | Pick<Rejection, "message" | "code" | "data">)[];
   readonly states: unknown[];
 }
 
@@ -89,7 +89,8 @@ export class TestReplica {
         outcomes.push(new Uint8Array(result));
       } catch (error) {
         if (!isRejection(error)) throw error;
-        outcomes.push(error.message);
+        const { message, code, data } = error;
+        outcomes.push({ message, code, data: structuredClone(data) });
       }
       deepStrictEqual(copy, command, "apply() modified its command, which the log still uses.");
     }

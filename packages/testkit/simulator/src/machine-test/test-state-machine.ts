@@ -38,7 +38,7 @@ export async function testStateMachine<Machine extends StateMachine>(
     commands: integer(20),
   });
   const { outcomes } = await new MachineTest(options).run();
-  const rejected = outcomes.filter((outcome) => typeof outcome === "string").length;
+  const rejected = outcomes.filter((outcome) => "message" in outcome).length;
   return { accepted: outcomes.length - rejected, rejected };
 }
 
@@ -91,11 +91,12 @@ class MachineTest {
     const propose = async (command: Uint8Array): Promise<Uint8Array> => {
       if (commands.push(new Uint8Array(command)) !== states.length)
         throw new Error("write() must await each command, and catch only rejections.");
-      const [outcome = ""] = await replica.apply(1);
+      const [outcome] = (await replica.apply(1)) as [Recording["outcomes"][number]];
       outcomes.push(outcome);
       states.push(await replica.read());
-      if (typeof outcome === "string") throw new Rejection(outcome);
-      return outcome.slice();
+      if (outcome instanceof Uint8Array) return outcome.slice();
+      const { message, ...options } = structuredClone(outcome);
+      throw new Rejection(message, options);
     };
     states.push(await replica.read());
     for (let left = this.#options.commands ?? 200; left > 0; left--)
@@ -106,7 +107,7 @@ class MachineTest {
       throw new Error("No command changed the result of read(), so nothing can be tested.");
     this.#check = "rejection";
     for (const [at, outcome] of outcomes.entries())
-      if (typeof outcome === "string") deepStrictEqual(states[at + 1], states[at]);
+      if ("message" in outcome) deepStrictEqual(states[at + 1], states[at]);
   }
 
   async #compare(replica: TestReplica): Promise<void> {
