@@ -8,6 +8,7 @@ import {
   keyValueStore,
   readEnvironment,
 } from "../../src/index.js";
+import type { EmbeddedNode } from "../../src/node/node.js";
 
 const members = [1, 2].map((id) => ({ id, address: `127.0.0.1:700${id}` }));
 const single = { cluster: "development", id: 1, members: members.slice(0, 1), dev: true };
@@ -42,7 +43,11 @@ it("serves a client with dev", async () => {
   const node = create({ directory: `${root}/data`, certificates, listenAddress: "127.0.0.1:0" });
   onTestFinished(() => node.close());
   await node.start();
-  const client = await connect({ addresses: [node.status().address], dev: true, certificates });
+  const client = await connect({
+    addresses: [(node as EmbeddedNode).listenAddress],
+    dev: true,
+    certificates,
+  });
   onTestFinished(() => client.close());
   await keyValueClient(client).put("a", Uint8Array.of(1));
   expect(await keyValueClient(client).get("a")).toEqual(Uint8Array.of(1));
