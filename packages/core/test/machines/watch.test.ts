@@ -292,3 +292,14 @@ it("runs commands between the queries of many watches, which all reach the last 
   await run(node.propose(Uint8Array.of(4)));
   await run(Promise.all([node.close(), ...watches.map(({ ended }) => ended)]));
 });
+
+it("ends a typed watch at return() while it waits for a change", async () => {
+  const { run, world, leader } = await startCluster(lists.create, { size: 1 });
+  const watch = lists.watch(leader(), "get", "a");
+  await run(watch.next());
+  const pending = watch.next();
+  await world.runFor(100);
+  void watch.return?.();
+  await run(lists.client(leader()).push(["a", 1]));
+  expect((await run(pending)).done).toBe(true);
+});

@@ -202,6 +202,26 @@ function createTestLeader(code: TypedCode): Replicated {
   };
 }
 
-async function* decodeResults<Result>(results: AsyncIterable<Uint8Array>): AsyncGenerator<Result> {
-  for await (const result of results) yield decodeResult(result) as Result;
+/** Unlike a generator, this passes `return()` to a watch that waits for a change. */
+function decodeResults<Result>(results: AsyncIterable<Uint8Array>): AsyncIterableIterator<Result> {
+  const source = results[Symbol.asyncIterator]();
+  return {
+    async next() {
+      const read = await source.next();
+      if (read.done) return read;
+      try {
+        return { done: false, value: decodeResult(read.value) as Result };
+      } catch (error) {
+        await source.return?.();
+        throw error;
+      }
+    },
+    async return() {
+      await source.return?.();
+      return { done: true, value: undefined };
+    },
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
 }
