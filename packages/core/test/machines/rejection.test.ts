@@ -5,7 +5,7 @@ import {
   members,
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
-import { createClient, isRejection, Rejection } from "../../src/index.js";
+import { createClient, defineStateMachine, isRejection, Rejection } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 
 /** Starts a cluster that rejects each request, with the request's text as the code. */
@@ -67,4 +67,30 @@ it("recognizes a rejection by its class, and optionally by its code", () => {
   expect(isRejection(new Rejection("No."), "OCTOPII_CORE_REJECTED")).toBe(true);
   expect(isRejection(Object.assign(new Error("No."), { code: "SOLD_OUT" }))).toBe(false);
   expect(() => new Rejection("No.", { code: 409 as never })).toThrow("code must be a string");
+});
+
+it("gives the caller of a typed command the code, and data that was part of the draft", async () => {
+  const seats = new Map([["a", { guests: ["ada"], tags: new Set(["aisle"]) }]]);
+  const theater = defineStateMachine({
+    name: "theater",
+    state: { seats },
+    commands: {
+      reserve(state, guest: string) {
+        state.seats.get("a")?.guests.push(guest);
+        throw new Rejection("No.", { code: "TAKEN", data: { seats: state.seats } });
+      },
+    },
+    queries: { list: (state) => state.seats },
+  });
+  const { run, leader, follower } = await startCluster(theater.create);
+  const data = { seats: new Map([["a", { guests: ["ada", "bob"], tags: new Set(["aisle"]) }]]) };
+  for (const client of [
+    theater.client(leader()),
+    theater.client(follower()),
+    theater.testClient(),
+  ]) {
+    const error = await run(client.reserve("bob").catch((thrown) => thrown));
+    expect([error.message, error.code, error.data]).toEqual(["No.", "TAKEN", data]);
+    expect(await run(client.list())).toEqual(seats);
+  }
 });

@@ -40,8 +40,7 @@ it("forwards a write while a service's streams are at their limit", async () => 
 it("leaves half of a node's handlers free, however many clients call its services", async () => {
   const limit = createServiceLimit();
   const gate = createGate();
-  const call = () =>
-    limit({ context: { peer: { nodeId: null } } } as never, () => gate.opened);
+  const call = () => limit({ context: { peer: { nodeId: null } } } as never, () => gate.opened);
   const running = Array.from({ length: 16_384 }, call);
   await expect(call()).rejects.toMatchObject(refusal);
   gate.open();

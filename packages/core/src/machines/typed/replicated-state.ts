@@ -1,3 +1,4 @@
+import { decodeRejection } from "../../protocol/encode-rejection.js";
 import { Rejection } from "../../types/state-machine.js";
 import { PendingEntries, type Step } from "./pending-entries.js";
 import { applyDelta } from "./state-delta.js";
@@ -55,7 +56,7 @@ export class ReplicatedState {
 
   #decode(entry: Uint8Array): Step {
     const effect = decodeEntry(entry);
-    if (!Array.isArray(effect)) throw new Rejection(effect.message);
+    if (!Array.isArray(effect)) throw decodeRejection(effect);
     const [changes, result, schema] = effect;
     const state = applyDelta(this.root.state, changes) as Root["state"];
     return { root: { state, schema: schema ?? this.root.schema }, result };

@@ -1,6 +1,8 @@
 import { enableMapSet, Immer } from "immer";
+import { isRejection, Rejection } from "../../types/state-machine.js";
 import { encodeResult } from "./call-codec.js";
 import { withCloneGuard } from "./clone-guard.js";
+import { cloneState } from "./state-codec.js";
 
 export type Handler = (state: never, input: never) => unknown;
 
@@ -30,7 +32,15 @@ export function runCommand(
   base: object,
   input: unknown,
 ): { readonly state: object; readonly result: Uint8Array } {
-  const { state, result } = runOnDraft(base, (draft) => runHandler(name, handler, draft, input));
+  const { state, result } = runOnDraft(base, (draft) => {
+    try {
+      return runHandler(name, handler, draft, input);
+    } catch (error) {
+      if (!isRejection(error) || error.data === undefined) throw error;
+      // The data may contain drafts, which immer revokes when this function throws.
+      throw new Rejection(error.message, { code: error.code, data: cloneState(error.data) });
+    }
+  });
   return { state, result: encodeResult(result) };
 }
 

@@ -1,5 +1,6 @@
 import { concatBytes, readU64, writeU64 } from "@octopii/common";
 import { freeze } from "immer";
+import type { EncodedRejection } from "../../protocol/encode-rejection.js";
 import { CoreError } from "../../types/errors.js";
 import { callMark } from "./call-codec.js";
 import { decodeState, type EncodedState, encodeState, stateCodec } from "./state-codec.js";
@@ -24,9 +25,7 @@ export interface Root {
 export const emptyRoot: Root = { state: null, schema: { version: 1, fields: new Map() } };
 
 /** What the leader logs for a command. `schema` is null if it is unchanged. */
-export type Effect =
-  | [changes: Delta, result: Uint8Array, schema: Schema | null]
-  | { readonly message: string };
+export type Effect = [changes: Delta, result: Uint8Array, schema: Schema | null] | EncodedRejection;
 
 /**
  * An entry or a snapshot is `0xfe, format u8, position u64`, and then CBOR. The position is the

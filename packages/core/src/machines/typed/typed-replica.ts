@@ -5,6 +5,7 @@ import {
   objectOrEmpty,
   type Release,
 } from "@octopii/common";
+import { encodeRejection } from "../../protocol/encode-rejection.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import { type ScreenHooks, type ScreenHost, screenKey } from "../../types/screened.js";
 import { isRejection, type Restorable } from "../../types/state-machine.js";
@@ -178,7 +179,7 @@ class TypedReplica implements ScreenHooks {
       return this.#draft(base, { state, schema: view.schema }, result);
     } catch (error) {
       if (isRejection(error))
-        return { entry: encodeEntry(this.#nextPosition, { message: error.message }) };
+        return { entry: encodeEntry(this.#nextPosition, encodeRejection(error)) };
       this.#logError(name, error);
       const reason = getErrorMessage(error).slice(0, maxMessageLength);
       const message = `The command ${name}() failed and changed nothing. The leader's log has its stack. Cause: ${reason}`;
