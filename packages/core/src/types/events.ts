@@ -193,7 +193,8 @@ export interface BackupAlarm {
 }
 
 /**
- * A store's jobs, indexes or deploy need an operator. Clears 10 seconds after the cause ends.
+ * A store's jobs or indexes, or the deploy of a store or a typed machine, need an operator. Clears
+ * within 10 seconds after the cause ends.
  * - `jobsFailing`: A job type has a dead letter, or fails repeatedly. Remedy: Fix the errors in
  *   `octopii jobs list`, then retry or delete the dead letters.
  * - `jobsOverdue`: No worker has claimed waiting jobs for a minute, or one has been due for 15

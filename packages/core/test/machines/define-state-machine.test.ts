@@ -233,6 +233,7 @@ it.each<[string, unknown]>([
   ["state.value.0.a is a date", [new Map([["a", new Date(0)]])]],
   ["a byte array", Uint8Array.of(1)],
   ["an object as a key", new Map([[{}, 1]])],
+  ["under the key undefined", new Map([[undefined, {}]])],
   ["an item of a Set", new Set([{}])],
   ["a cycle", cycle],
   ["holes", new Array(3)],

@@ -83,6 +83,8 @@ export function validateState(state: object, valid?: WeakMap<object, number>): n
   const visit = (value: unknown, key: unknown): number => {
     if (isObject(key)) fail("has an object as a key or as an item of a Set. Use an ID");
     if (!isObject(value)) return 0;
+    // immer takes such a key for no key, and would fail each later command that reads the object.
+    if (key === undefined) fail("has an object under the key undefined. Use null or a string");
     const knownLevels = valid?.get(value);
     if (path.length + (knownLevels ?? 1) > maxLevels)
       throw new TypeError(`The state is nested deeper than ${maxLevels} levels. Link by ID.`);
