@@ -81,7 +81,7 @@ export class CommandScreen {
     return signal === undefined ? limited : orAborted(limited, signal);
   }
 
-  /** Proposes the entry that migrates a typed state. It is refused in the same cases as a command. */
+  /** Proposes the entry that migrates a typed state. It is refused whenever a command is. */
   async proposeMigration(raft: RaftNode<ApplyResult>): Promise<void> {
     const key = Symbol();
     this.#expectExact(raft.status(), key);

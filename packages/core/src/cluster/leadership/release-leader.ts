@@ -231,7 +231,7 @@ export class ReleaseLeader implements Feature {
     return memberCalls.callNow(voter, handoverMethod, undefined, options);
   }
 
-  /** A release that crashes whenever it leads interrupts every caller, so each retry waits longer. */
+  /** A release that crashes as the leader interrupts every caller, so each retry waits longer. */
   #recordHandover(to: VoterCode): void {
     const { clock, logger } = this.#context.dependencies;
     const last = this.#handovers;

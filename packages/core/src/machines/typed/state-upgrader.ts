@@ -17,7 +17,7 @@ export interface UpgradedRoot extends Root {
 export class StateUpgrader {
   readonly #initial: UpgradedRoot;
   readonly #migrations: Readonly<Record<number, Handler>>;
-  /** The schemas that need no upgrade. A command keeps the schema object, so most calls end here. */
+  /** The schemas that need no upgrade. Commands keep the schema object of their state. */
   readonly #current = new WeakSet<Schema>();
   readonly #views = new WeakMap<Root, UpgradedRoot | { readonly error: unknown }>();
 
