@@ -118,8 +118,7 @@ export async function beginRestore(
 }
 
 function resolveInitialMember(options: NodeOptions): NodeConfig {
-  // No connection is opened, so pass `hasTransport` as true, which makes the credentials optional.
-  const config = resolveNodeOptions(options, true);
+  const config = resolveNodeOptions(options, null);
   if (config.join)
     throw configurationError([
       `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,

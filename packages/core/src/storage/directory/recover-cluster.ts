@@ -94,8 +94,7 @@ async function recoverNode(
   { dryRun }: { dryRun: boolean },
 ): Promise<RecoveryInfo> {
   checkStorageDependencies("Recovery", provided);
-  // No connection is opened, so pass `hasTransport` as true, which makes the credentials optional.
-  const config = resolveNodeOptions(options, true);
+  const config = resolveNodeOptions(options, null);
   const dependencies = resolveStorageDependencies(provided);
   const owner = createDirectoryOwner(await loadCertificates(config, dependencies.fileSystem));
   const { cluster, id, directory, logSegmentBytes } = config;
