@@ -80,8 +80,8 @@ export interface StateDamagedAlarm {
 /**
  * The comparison of the replicas found a difference.
  * - `stateDiverged`: Replicas applied the same commands, but their results or digests differ.
- *   Remedy: Make the state machine deterministic, and restart all nodes on one version. Replace
- *   those that still differ.
+ *   Remedy: Save the state that you want to keep, fix the cause, and replace the nodes that differ.
+ *   A deploy does not repair the data.
  */
 export interface StateDivergedAlarm {
   readonly type: "stateDiverged";

@@ -113,6 +113,25 @@ describe("replicas that diverge", () => {
     expect(await waitForAlarms(cluster)).toEqual([]);
   });
 
+  it("moves the leadership away from the minority, which then declines it", async () => {
+    let faultyId = 0;
+    const cluster = await start((id) => createCounter((one) => (id === faultyId ? "9" : one)));
+    const { world, leader } = cluster;
+    const faulty = leader();
+    faultyId = faulty.id;
+    await write(cluster, "1");
+    await waitForAlarms(cluster);
+    expect(leader().id).not.toBe(faultyId);
+    await world.runUntilSettled(leader().transferLeadership(faultyId));
+    await world.runFor(detectionMs);
+    expect(leader().id).not.toBe(faultyId);
+    // The closing leader has no other willing successor.
+    for (const node of cluster.nodes) node.setElectionEnabled(node === faulty);
+    const { term } = faulty.status();
+    await world.runUntilSettled(leader().close());
+    expect(faulty.status().term).toBe(term);
+  });
+
   it("reports rejections with different messages", async () => {
     const cluster = await start((id) =>
       createCounter(() => {

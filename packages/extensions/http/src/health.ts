@@ -52,21 +52,25 @@ function toReply(problems: readonly Problem[]): Reply {
 const unreadyAlarms: ReadonlySet<Alarm["type"]> = new Set([
   "logDiverged",
   "stateDamaged",
-  "stateDiverged",
   "digestFailed",
 ] as const);
 
 /** With less space, or without an inode, any write may stop the node. */
 const minUsableBytes = 1024 * 1024;
 
-/** Keeps only {@link unreadyAlarms}, and `diskLow` once the disk cannot take deletes. */
+/**
+ * Keeps only {@link unreadyAlarms}, `diskLow` once the disk cannot take deletes, and
+ * `stateDiverged` unless this node is known to agree with a majority of the voters.
+ */
 function getStatus(node: Node): NodeStatus {
   const status = node.status();
   const { disk } = status;
   const isFull = disk?.freeInodes === 0 || (disk?.freeBytes ?? minUsableBytes) < minUsableBytes;
-  const alarms = status.alarms.filter(({ type }) =>
-    type === "diskLow" ? isFull : unreadyAlarms.has(type),
-  );
+  const alarms = status.alarms.filter((alarm) => {
+    if (alarm.type === "stateDiverged")
+      return alarm.minorityNodes.length === 0 || alarm.minorityNodes.includes(status.id);
+    return alarm.type === "diskLow" ? isFull : unreadyAlarms.has(alarm.type);
+  });
   return { ...status, alarms };
 }
 

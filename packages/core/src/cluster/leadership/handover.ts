@@ -21,8 +21,13 @@ const maxPreferenceMs = 20;
 /** A member with one of these alarms declines the leadership. */
 const disqualifyingAlarms: readonly Alarm["type"][] = ["stateDamaged", "snapshotSlow"];
 
-/** Whether this node is able to apply commands now. */
-export function canApply({ stateMachine, alarms }: RaftGroup): boolean {
+/**
+ * Whether this node is able to apply commands now, with the same results as the majority. Callers
+ * receive the leader's results, and the leader of a typed state machine logs changes that it has
+ * computed from its own state. An outvoted leader would therefore spread that state.
+ */
+export function canApply({ stateMachine, alarms, isOutvoted }: RaftGroup): boolean {
+  if (isOutvoted) return false;
   return stateMachine.halt === null && !disqualifyingAlarms.some((type) => alarms.get(type));
 }
 

@@ -18,7 +18,8 @@ interface Parts extends HandoverParts {
 
 /**
  * Moves the leadership away from a node that cannot apply commands, take a snapshot or read its
- * log. Without a fitter voter the node keeps leading, so that an operator can still skip an entry.
+ * log, or whose state differs from the majority's. Without a fitter voter the node keeps leading,
+ * so that an operator can still skip an entry.
  */
 export class UnfitLeaderRelief implements Feature {
   readonly #context: HandoverSettings;

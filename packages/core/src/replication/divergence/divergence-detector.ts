@@ -175,6 +175,6 @@ function createAlarm(
           `A majority of voters disagrees with ${nameNodes(minorityNodes)}.`,
           nameNodes(minorityNodes),
         ];
-  const message = `${what} on node ${id} differ from ${nameNodes(differingNodes)}, starting ${where}. ${verdict} Make the state machine deterministic and run the same version on every node. If the alarm remains, restart ${target} with an empty data directory, one node at a time. The other voters must form a quorum meanwhile.`;
+  const message = `${what} on node ${id} differ from ${nameNodes(differingNodes)}, starting ${where}. ${verdict} A deploy does not repair the data, even if it clears this alarm. Save the state that you want to keep, fix the cause, and replace ${target}, as "OctopiiReplicaDiverged" in the operations guide describes.`;
   return { type: "stateDiverged", message, fromIndex, toIndex, differingNodes, minorityNodes };
 }
