@@ -4,6 +4,8 @@ export interface BackupInfo {
   readonly cluster: string;
   /** The name of its state machine; null if it has none. */
   readonly stateMachine: string | null;
+  /** Set if it is from `defineStateMachine`, whose log is replayed without the application. */
+  readonly isTyped?: true;
   /** When the backup was requested, in milliseconds since 1970. */
   readonly createdAt: number;
   /** The last log index that the backup includes. */

@@ -33,12 +33,15 @@ import type { BackupDestination, BackupSource } from "./types.js";
 export interface ReplayOptions {
   /**
    * Creates the state machine that replays the log. It must apply commands as the cluster's did.
+   * If this function throws, the replay rejects with the same error.
    * @param name - The name of the state machine that was backed up; null if it has none.
    * @param snapshotBytes - The size of the snapshot that it will load first.
+   * @param isTyped - Whether the backup is of a `defineStateMachine`.
    */
   createStateMachine(
     name: string | null,
     snapshotBytes: number,
+    isTyped: boolean,
   ): StateMachine | Promise<StateMachine>;
   /**
    * Leaves out the writes after this time, in milliseconds since 1970. Except in a store, those of
@@ -297,6 +300,7 @@ async function replayFromAny(
       return { hasReached, problems: warnings };
     } catch (error) {
       signal?.throwIfAborted();
+      if (replay.hasFactoryFailed) throw error;
       const { failure } = replay;
       if (failure) throw isCoreError(failure) ? failure : unreadableError(source, failure);
       if (isCoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH")) throw error;

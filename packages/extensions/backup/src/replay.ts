@@ -42,6 +42,7 @@ interface ReplayDependencies {
   createStateMachine(
     name: string | null,
     snapshotBytes: number,
+    isTyped: boolean,
   ): EmbeddedStateMachine | Promise<EmbeddedStateMachine>;
   readonly stateDirectory: string;
   readonly download: Download;
@@ -58,6 +59,8 @@ export class Replay {
   moment: BackupMoment | null = null;
   /** A failed request or local write, which says nothing about the backup. It ends the replay. */
   failure: unknown;
+  /** Whether `createStateMachine` threw, which says nothing about the backup either. */
+  hasFactoryFailed = false;
   /** The revision of the snapshot that {@link run} loaded. */
   startRevision = 0;
   readonly #chain: Chain;
@@ -177,7 +180,14 @@ export class Replay {
         const at = log.findIndex(({ index }) => index >= from);
         return at < 0 ? [] : (await readLog(at, from)).slice(0, to - from + 1);
       },
-      createMachine: (name) => this.#dependencies.createStateMachine(name, base.bytes),
+      createMachine: async (name, isTyped) => {
+        try {
+          return await this.#dependencies.createStateMachine(name, base.bytes, isTyped);
+        } catch (error) {
+          this.hasFactoryFailed = true;
+          throw error;
+        }
+      },
       openMachine: async (machine) => {
         await machine.persistence?.open(this.#dependencies.stateDirectory);
         this.#machine = machine;

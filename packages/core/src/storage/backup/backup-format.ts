@@ -33,7 +33,7 @@ const maxDateMs = 8.64e15;
 const maxIndexOrTerm = 2 ** 52;
 
 /** The first chunk of a backup. */
-export type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "createdAt">;
+export type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "isTyped" | "createdAt">;
 
 /** A backup that is being produced. The consumer must read `chunks` to the end or close it. */
 export interface EncodedBackup {
@@ -118,17 +118,18 @@ function decodeManifest(chunk: Uint8Array): Manifest {
   const version = readU32(chunk, magic.length);
   if (version !== formatVersion)
     throw new Error(`it has format ${version}, but this release reads format ${formatVersion}`);
-  const { cluster, stateMachine, createdAt } = objectOrEmpty(
+  const { cluster, stateMachine, isTyped, createdAt } = objectOrEmpty(
     JSON.parse(decoder.decode(chunk.subarray(manifestOffset))),
   );
   const isValid =
     typeof cluster === "string" &&
     !/\p{C}/u.test(cluster) &&
     (stateMachine === null || typeof stateMachine === "string") &&
+    (isTyped === undefined || (isTyped === true && stateMachine !== null)) &&
     typeof createdAt === "number" &&
     integer(0, maxDateMs).accepts(createdAt);
   if (!isValid) throw new Error("its manifest is invalid");
-  return { cluster, stateMachine, createdAt };
+  return { cluster, stateMachine, createdAt, ...(isTyped && { isTyped }) };
 }
 
 /** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */

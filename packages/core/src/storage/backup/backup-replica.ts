@@ -31,7 +31,10 @@ export interface ReplicaSource {
   /** Reads at least one entry of `[from, to]`. An operator's skip applies earlier entries again. */
   readEntries(from: number, to: number): Promise<readonly Entry[]>;
   /** Called once, with the name in the file, which is null if the state machine had none. */
-  createMachine(name: string | null): EmbeddedStateMachine | Promise<EmbeddedStateMachine>;
+  createMachine(
+    name: string | null,
+    isTyped: boolean,
+  ): EmbeddedStateMachine | Promise<EmbeddedStateMachine>;
   /** Called before the first use of that state machine, if it has the right name. */
   openMachine(machine: EmbeddedStateMachine): Promise<void>;
 }
@@ -63,7 +66,7 @@ export class BackupReplica {
     const { manifest, metadata, chunks } = await open();
     const name = manifest.stateMachine;
     if (this.#machine === undefined) {
-      const machine = await source.createMachine(name);
+      const machine = await source.createMachine(name, manifest.isTyped === true);
       if ((machine.name ?? null) !== name || machine.restore === undefined) {
         const remedy = "Use the state machine that wrote it, with snapshot() and restore()";
         throw stateMachineMismatchError(

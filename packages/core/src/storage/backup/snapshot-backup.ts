@@ -5,12 +5,18 @@ import type { Settings } from "../../options/settings.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
 import type { BackupMoment } from "../../types/backup.js";
+import { screenKey } from "../../types/screened.js";
 import {
   expectSpaceForSnapshot,
   type SpaceParts,
   type SpaceSettings,
 } from "../space/expect-space.js";
-import { type EncodedBackup, encodeBackup, encodeManifest } from "./backup-format.js";
+import {
+  type EncodedBackup,
+  encodeBackup,
+  encodeManifest,
+  type Manifest,
+} from "./backup-format.js";
 
 export type SnapshotSettings = SpaceSettings & Settings<"clock">;
 export interface SnapshotParts extends SpaceParts {
@@ -50,23 +56,22 @@ export async function takeSnapshot(
  * @throws {RaftError} `SNAPSHOT_MISSING` if a newer one replaces it before the first chunk is read.
  */
 export async function openSnapshotBackup(
-  { config, dependencies }: SnapshotSettings,
+  context: SnapshotSettings,
   { snapshots }: SnapshotParts,
   { index, time }: Pick<BackupMoment, "index" | "time">,
   group = 0,
 ): Promise<EncodedBackup> {
-  const stateMachine = dependencies.stateMachine.name ?? null;
   const listed = await snapshots.list(group);
   const fileBytes = await snapshots.getFileBytes(group, index);
   const metadata = listed.find((one) => one.index === index);
   if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
-  const manifest = { cluster: config.cluster, stateMachine, createdAt: time };
+  const manifest = createManifest(context, time);
   return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(group, index) });
 }
 
 /** Encodes the oldest state that the node's log continues as a backup. */
 export async function openOldestSnapshot(
-  { config, dependencies }: SnapshotSettings,
+  context: SnapshotSettings,
   { group, snapshots }: SnapshotParts,
   time: number,
 ): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }> {
@@ -78,10 +83,15 @@ export async function openOldestSnapshot(
     .filter(({ index }) => index >= compactedIndex)
     .sort((a, b) => a.index - b.index);
   if (base === undefined) throw new Error("its snapshot has just been replaced");
-  const stateMachine = dependencies.stateMachine.name ?? null;
-  const manifest = encodeManifest({ cluster: config.cluster, stateMachine, createdAt: time });
+  const manifest = encodeManifest(createManifest(context, time));
   const state = base === empty ? getEmptyState() : snapshots.read(0, base.index);
   return { index: base.index, chunks: encodeSnapshotFile(base, manifest, state) };
+}
+
+function createManifest({ config, dependencies }: SnapshotSettings, createdAt: number): Manifest {
+  const { stateMachine } = dependencies;
+  const manifest = { cluster: config.cluster, stateMachine: stateMachine.name ?? null, createdAt };
+  return screenKey in stateMachine ? { ...manifest, isTyped: true } : manifest;
 }
 
 /** A snapshot file needs a chunk of state, although the replay reads none at index 0. */

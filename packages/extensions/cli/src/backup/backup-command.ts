@@ -17,6 +17,7 @@ import {
   toBackupSource,
   withBackupFile,
 } from "./backup-source.js";
+import { isHandWritten } from "./create-replay-machine.js";
 import { addOwnershipCommands } from "./ownership-commands.js";
 
 const help = `
@@ -42,7 +43,8 @@ Exit codes: 0 success; 1 unreadable or empty; 2 invalid input.`;
 
 const verifyHelp = `
 A continuous backup is restored to a file in TMPDIR. A store that does not fit
-in memory needs the package @octopii/store-lmdb.
+in memory needs the package @octopii/store-lmdb. For a hand-written state
+machine, the objects are checked, but its commands are not applied.
 
 Examples:
   octopii backup verify today.backup
@@ -68,18 +70,36 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
     .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
     .addHelpText("after", verifyHelp)
     .action((location: string, moment: MomentOptions) =>
-      withBackupFile(location, moment, io, async (path, replayed) => {
-        const info = { ...replayed, ...(await verifyBackup(path)) };
-        if (replayed?.problems.length)
-          throw new CliError(
-            "OCTOPII_CLI_FAILED",
-            `${location} can be restored, but only with the warnings above.`,
-          );
-        const text = `${describeAge(info, moment)}\n${location} is an intact ${describeBackup(info)}.`;
-        io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);
-      }),
+      verify(location, moment, command.opts().json, io),
     );
   addOwnershipCommands(command, io);
+}
+
+function verify(location: string, moment: MomentOptions, json: boolean, io: Io): Promise<void> {
+  return withBackupFile(location, { ...moment, purpose: "verify" }, io, async (path, replayed) => {
+    const info = { ...replayed, ...(await verifyBackup(path)) };
+    if (replayed?.problems.length)
+      throw new CliError(
+        "OCTOPII_CLI_FAILED",
+        `${location} can be restored, but only with the warnings above.`,
+      );
+    const unchecked = describeUnchecked(info, replayed !== undefined);
+    // The replay has discarded a hand-written machine's state, so its size is unknown.
+    const bytes = replayed && unchecked ? null : info.bytes;
+    const lines = [
+      describeAge(info, moment),
+      `${location} is an intact ${describeBackup({ ...info, bytes })}.`,
+    ];
+    if (unchecked) lines.push(`Not checked: ${unchecked}`);
+    io.stdout.write(`${json ? JSON.stringify({ ...info, bytes, unchecked }) : lines.join("\n")}\n`);
+  });
+}
+
+function describeUnchecked(info: BackupInfo, isContinuous: boolean): string | undefined {
+  if (!isHandWritten(info)) return undefined;
+  return isContinuous
+    ? "whether the hand-written state machine can load the snapshot and apply the log. To check that, call replayBackup() of @octopii/backup."
+    : "whether the hand-written state machine can load the snapshot. To check that, restore it and start a node.";
 }
 
 /** An intact backup may have stopped long ago. An idle cluster still advances `completeAt`. */
@@ -139,6 +159,12 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
 }
 
 /** Describes a backup for use inside a sentence: "backup of cluster NAME from TIME (…)". */
-export function describeBackup({ cluster, createdAt, index, bytes }: BackupInfo): string {
-  return `backup of cluster ${cluster} from ${showTime(createdAt)} (entry ${index}, ${formatSize(bytes)})`;
+export function describeBackup({
+  cluster,
+  createdAt,
+  index,
+  bytes,
+}: Omit<BackupInfo, "bytes"> & { readonly bytes: number | null }): string {
+  const size = bytes === null ? "" : `, ${formatSize(bytes)}`;
+  return `backup of cluster ${cluster} from ${showTime(createdAt)} (entry ${index}${size})`;
 }

@@ -16,7 +16,7 @@ import { type Io, usageError } from "../command/command.js";
 import { withTemporaryDirectory } from "../data/replace-file.js";
 import { showTime } from "../data/row-table.js";
 import { type ProgressLine, withProgress } from "../lane/progress.js";
-import { createReplayMachine } from "./create-replay-machine.js";
+import { createReplayMachine, type ReplayPurpose } from "./create-replay-machine.js";
 
 /** The options of {@link addMomentOptions}. */
 export interface MomentOptions {
@@ -27,6 +27,8 @@ export interface MomentOptions {
 
 /** What {@link withBackupFile} reads. */
 interface ReadOptions extends MomentOptions {
+  /** Default: `readRows`. */
+  readonly purpose?: ReplayPurpose;
   readonly start?: ReplayOptions["start"];
   /** Receives the state machine of a store before the replay. */
   readonly observe?: (machine: StateMachine) => void;
@@ -110,8 +112,9 @@ export async function withBackupFile<Result>(
     const path = join(directory, "backup");
     const stateDirectory = join(directory, "state");
     const { at: time, atRevision: revision, history, start, observe } = moment;
-    const createStateMachine = (name: string | null, snapshotBytes: number) =>
-      createReplayMachine({ name, snapshotBytes, observe }, io);
+    const purpose = moment.purpose ?? "readRows";
+    const createStateMachine = (name: string | null, snapshotBytes: number, isTyped: boolean) =>
+      createReplayMachine({ purpose, name, isTyped, snapshotBytes, observe }, io);
     const options = {
       createStateMachine,
       time,

@@ -1,16 +1,27 @@
 import { totalmem } from "node:os";
 import { getErrorMessage } from "@octopii/common";
-import { keyValueStore, type StateMachine } from "@octopii/core";
+import {
+  type BackupInfo,
+  defineStateMachine,
+  keyValueStore,
+  type StateMachine,
+} from "@octopii/core";
 import type { Engine } from "@octopii/store";
 import { createStoreMachine } from "@octopii/store/admin";
-import { type Io, usageError } from "../command/command.js";
+import type { Io } from "../command/command.js";
+import { inputError } from "../errors.js";
 
 /** Other processes, such as a node, may be using most of a large machine's memory. */
 const maxSnapshotBytesInMemory = 256 * 1024 * 1024;
 /** The rows take several times the size of their snapshot, and the log after it adds more. */
 const memoryPerSnapshotByte = 16;
 
+/** Why a backup is replayed. Only a store has rows to read. */
+export type ReplayPurpose = "restore" | "verify" | "readRows";
+
 interface ReplayedState {
+  readonly purpose: ReplayPurpose;
+  readonly isTyped: boolean;
   readonly name: string | null;
   readonly snapshotBytes: number;
   readonly observe: ((machine: StateMachine) => void) | undefined;
@@ -18,21 +29,51 @@ interface ReplayedState {
 
 /** Creates the state machine that replays a backup. A large store keeps its rows on disk. */
 export async function createReplayMachine(
-  { name, snapshotBytes, observe }: ReplayedState,
+  { purpose, name, isTyped, snapshotBytes, observe }: ReplayedState,
   io: Io,
 ): Promise<StateMachine> {
-  if (name?.startsWith("store/")) {
+  if (!isTyped && name?.startsWith("store/")) {
     const engine = isLarge(snapshotBytes) ? await loadLmdbEngine(io) : undefined;
     const machine = createStoreMachine(name.slice("store/".length), engine);
     observe?.(machine);
     return machine;
   }
-  if (observe !== undefined) throw usageError("Only a store has a history of rows");
-  const machine = keyValueStore();
-  if (machine.name === name) return machine;
-  throw usageError(
-    "This backup is of a custom state machine, so only its code can replay the log. Call replayBackup() of @octopii/backup, and pass the file that it writes",
+  if (purpose === "readRows")
+    throw inputError(
+      `This command needs a store, but the log is of ${name === null ? "an unnamed state machine" : `the state machine "${name}"`}.`,
+    );
+  // The log of a typed machine holds changes, so applying it needs none of the handlers.
+  if (isTyped && name !== null)
+    return defineStateMachine({ name, state: {}, commands: {}, queries: {} }).create();
+  if (!isHandWritten({ stateMachine: name })) return keyValueStore();
+  if (purpose === "verify") return createDiscardingMachine(name);
+  throw inputError(
+    "This backup is of a hand-written state machine, so only its code can replay the log. Call replayBackup() of @octopii/backup, and restore the file that it writes.",
   );
+}
+
+/** Whether only the application's code can interpret the state and the commands in a backup. */
+export function isHandWritten({
+  stateMachine,
+  isTyped,
+}: Pick<BackupInfo, "stateMachine" | "isTyped">): boolean {
+  return !isTyped && !stateMachine?.startsWith("store/") && stateMachine !== keyValueStore().name;
+}
+
+/** Makes a replay read and check each object. The resulting file has no state to restore. */
+function createDiscardingMachine(name: string | null): StateMachine {
+  const empty = new Uint8Array(0);
+  return {
+    ...(name !== null && { name }),
+    apply: () => empty,
+    query: () => empty,
+    snapshot: () => [],
+    async restore(chunks) {
+      for await (const _chunk of chunks) {
+        // Reading a chunk verifies its checksum.
+      }
+    },
+  };
 }
 
 function isLarge(snapshotBytes: number): boolean {

@@ -37,7 +37,8 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
       const node = readStoppedNodeConfig(options.config);
       await beginRestore(node);
-      const info = await withBackupFile(file, options, io, async (path, replayed) => ({
+      const moment = { ...options, purpose: "restore" } as const;
+      const info = await withBackupFile(file, moment, io, async (path, replayed) => ({
         ...replayed,
         ...(await restoreBackup(path, node)),
       }));
