@@ -428,6 +428,7 @@ function createSessionOpener(opening: Promise<Client>, name: string | undefined)
  */
 function toAttemptError(cause: unknown): unknown {
   if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) return toCallerError(cause);
-  const message = "The node does not run a store. Check the addresses.";
+  const message =
+    "This call needs a store, but the cluster does not run a store. Use the client of its own state machine.";
   return new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message, { cause });
 }
