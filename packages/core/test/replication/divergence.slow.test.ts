@@ -7,6 +7,7 @@ import {
 } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Alarm,
+  defineStateMachine,
   type Node,
   type NodeOptions,
   Rejection,
@@ -130,6 +131,22 @@ describe("replicas that diverge", () => {
     const { term } = faulty.status();
     await world.runUntilSettled(leader().close());
     expect(faulty.status().term).toBe(term);
+  });
+
+  it("runs no typed command on an outvoted leader that has yet to hand over", async () => {
+    const define = (id: number) =>
+      defineStateMachine({ name: "ids", state: {}, commands: { getId: () => id }, queries: {} });
+    const cluster = await start((id) => ({
+      ...define(id).create(),
+      digest: () => String(id === 3),
+    }));
+    const { world, leader } = cluster;
+    const getId = () => world.runUntilSettled(define(0).client(leader()).getId());
+    await getId();
+    await waitForAlarms(cluster);
+    await world.runUntilSettled(leader().transferLeadership(3));
+    expect(leader().id).toBe(3);
+    expect(await getId()).not.toBe(3);
   });
 
   it("reports rejections with different messages", async () => {

@@ -59,6 +59,21 @@ describe("/livez and /readyz", () => {
       { alarms: [{ type: "logDiverged", index: 1, message: "Why." }] },
       /^503 alarm: logDiverged: Why/,
     ],
+    [
+      {
+        alarms: [
+          {
+            type: "stateDiverged",
+            message: "No majority.",
+            fromIndex: 1,
+            toIndex: 1,
+            differingNodes: [2, 3],
+            minorityNodes: [],
+          },
+        ],
+      },
+      /^503 alarm: stateDiverged: No majority/,
+    ],
   ])("report %o", async (change, expected) => {
     const [{ node, get }] = await createHosts().start();
     vi.spyOn(node, "status").mockReturnValue({ ...node.status(), ...change });
