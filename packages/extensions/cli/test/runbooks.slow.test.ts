@@ -1,0 +1,238 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { replayBackup } from "@octopii/backup";
+import { createNode, recoverCluster, restoreBackup, type StateMachine } from "@octopii/core";
+import { createHttpHandler } from "@octopii/http";
+import { describe, expect, it, vi } from "vitest";
+import { octopii } from "./support/in-process.js";
+import {
+  type Counter,
+  handWrittenCounter,
+  operate,
+  patience,
+  Service,
+  typedCounter,
+} from "./support/service.js";
+
+// The procedures of docs/operations.md and docs/guides/backups.md, for applications on core.
+
+vi.setConfig({ testTimeout: 180_000 });
+const all = [1, 2, 3];
+const counters = [
+  ["typed", typedCounter],
+  ["hand-written", handWrittenCounter],
+] as const;
+
+describe.each(counters)("the members of a %s machine", (_kind, counter) => {
+  it("grow from one to three, are replaced, and recover from a lost quorum", async () => {
+    const service = await Service.create(counter, [1]);
+    await service.start([1]);
+    await service.add(5);
+    await service.list(...all);
+    await service.start([1]);
+    const joining = { join: service.addresses.get(1) as string };
+    for (const id of [2, 3]) {
+      await service.start([id], joining);
+      await operate("members", "promote", String(id));
+    }
+    await service.list(...all, 4);
+    await service.launch(4, { join: true });
+    await operate(
+      "members",
+      "replace",
+      "3",
+      "4",
+      service.addresses.get(4) as string,
+      "--timeout",
+      "60",
+    );
+    expect(await service.read(4)).toBe(5);
+    await service.loseDisks(2, 3, 4);
+    await service.stop(1);
+    await service.list(1, 5);
+    service.select(1);
+    expect(await operate("recover")).toContain("Nothing was changed");
+    await operate("recover", "--yes");
+    await service.start([1], { autoPromote: true });
+    await service.start([5], joining);
+    await expect
+      .poll(
+        () =>
+          service
+            .getNode(1)
+            .status()
+            .members.map((one) => one.membership),
+        patience,
+      )
+      .toEqual(["voter", "voter"]);
+    expect(await service.add(1)).toBe(6);
+  });
+
+  it("rotate the secret in rolling restarts, and are restored from a file", async () => {
+    const service = await Service.create(counter, all);
+    await service.start(all);
+    const secret = (name: string): string => service.locate(`${name}.secret`);
+    await operate("certs", "secret", "--cluster", "shop", "--out", secret("new"));
+    for (const [from, trust, out] of [
+      ["shop", "new", "step-1"],
+      ["new", "shop", "step-2"],
+    ] as const)
+      await operate(
+        "certs",
+        "secret",
+        "--from",
+        secret(from),
+        "--trust",
+        secret(trust),
+        "--out",
+        secret(out),
+      );
+    for (const step of ["step-1", "step-2", "new"]) {
+      vi.stubEnv("OCTOPII_SECRET_FILE", secret(step));
+      for (const id of all) await service.start([id]);
+      await service.add(1);
+    }
+    await operate("certs", "revoke", "--serial", "0123456789abcdef0123456789abcdef");
+    const file = service.locate("today.backup");
+    await operate("backup", file);
+    const verified = await operate("backup", "verify", file);
+    expect(verified.includes("Not checked")).toBe(counter === handWrittenCounter);
+    await service.add(100);
+    await service.restore(all, file);
+    expect(await service.add(1)).toBe(4);
+    expect(await operate("certs", "revoked")).toMatch(/123456789abcdef/i);
+  });
+
+  it("stay ready beside a diverged one, which is then replaced", async () => {
+    const service = await Service.create(counter, all);
+    const diverged = { ...counter.create(), digest: () => "wrong" };
+    await Promise.all([
+      service.start([1, 2], { trailingEntries: 0 }),
+      service.launch(3, {}, diverged),
+    ]);
+    await service.add(5);
+    const probe = async (id: number): Promise<number> =>
+      (await createHttpHandler(service.getNode(id)).fetch(new Request("http://localhost/readyz")))
+        .status;
+    await expect
+      .poll(() => all.flatMap((id) => service.getNode(id).status().alarms), patience)
+      .toMatchObject(all.map(() => ({ minorityNodes: [3] })));
+    await expect.poll(() => Promise.all(all.map(probe)), patience).toEqual([200, 200, 503]);
+    await operate("backup", service.locate("today.backup"));
+    await operate("snapshot");
+    await service.loseDisks(3);
+    await service.start([3]);
+    expect(await service.read(3)).toBe(5);
+    await expect.poll(() => octopii("status"), patience).toMatchObject({ code: 0 });
+  });
+});
+
+/** Leaves a stopped node whose total was 5 at `revision`, and is 7 at the end of its log. */
+async function backUpContinuously(counter: Counter) {
+  const service = await Service.create(counter, [1]);
+  const destination = service.locate("backups");
+  mkdirSync(destination);
+  vi.stubEnv("OCTOPII_BACKUP", destination);
+  await service.start([1]);
+  await expect.poll(() => service.getNode(1).status().lastBackupAt, patience).not.toBeNull();
+  await service.add(5);
+  const revision = service.getNode(1).status().lastIndex;
+  await service.add(2);
+  await service.stop(1);
+  return { service, destination, revision };
+}
+
+describe.each(counters)("a single node of a %s machine", (_kind, counter) => {
+  it("verifies, restores, claims and turns off its continuous backup", async () => {
+    const { service, destination, revision } = await backUpContinuously(counter);
+    expect(await operate("backup", "list", destination)).toContain("of cluster shop");
+    const verified = await operate("backup", "verify", destination);
+    expect(/Not checked: .*replayBackup\(\)/.test(verified)).toBe(counter === handWrittenCounter);
+    for (const folder of ["parts", "log"]) {
+      const names = readdirSync(destination, { recursive: true, encoding: "utf8" });
+      const path = join(
+        destination,
+        names
+          .filter((name) => name.includes(folder))
+          .sort()
+          .at(-1) as string,
+      );
+      const intact = readFileSync(path);
+      writeFileSync(path, intact.with(-1, ~(intact.at(-1) as number)));
+      expect(await octopii("backup", "verify", destination)).toMatchObject({ code: 1 });
+      writeFileSync(path, intact);
+    }
+    if (counter === typedCounter)
+      await service.restore([1], destination, "--at-revision", String(revision));
+    else {
+      expect(await octopii("restore", destination)).toMatchObject({
+        code: 2,
+        stderr: expect.stringMatching(/replayBackup\(\).* the file that it writes\.\n$/),
+      });
+      const file = service.locate("replayed.backup");
+      await replayBackup({ destination }, file, { createStateMachine: counter.create, revision });
+      await service.restore([1], file);
+    }
+    await operate("backup", "claim");
+    expect(await service.add(1)).toBe(6);
+    await operate("backup", "verify", destination);
+    vi.stubEnv("OCTOPII_BACKUP", undefined);
+    await service.start([1]);
+    await operate("backup", "off");
+    await expect.poll(() => octopii("status"), patience).toMatchObject({ code: 0 });
+  });
+
+  it("is restored and recovered with the option dev", async () => {
+    const service = await Service.create(counter, [1]);
+    await service.start([1]);
+    await service.add(5);
+    await operate("backup", service.locate("file"));
+    await service.stop(1);
+    const options = {
+      id: 1,
+      cluster: "development",
+      dev: true,
+      certificates: service.locate("certificates"),
+      directory: service.locate("dev"),
+      members: [{ id: 1, address: service.addresses.get(1) as string }],
+    };
+    const read = async (): Promise<number> => {
+      await using node = createNode(options, { stateMachine: counter.create() });
+      await node.start();
+      return await counter.client(node).total();
+    };
+    await restoreBackup(service.locate("file"), options);
+    expect(await read()).toBe(5);
+    await recoverCluster(options);
+    expect(await read()).toBe(5);
+  });
+
+  it("resumes after a halt", async () => {
+    const service = await Service.create(counter, [1]);
+    const faulty: StateMachine = { ...counter.create(), apply: () => JSON.parse("{") };
+    await service.launch(1, {}, faulty);
+    await expect(counter.client(service.getNode(1)).add(5)).rejects.toThrow();
+    const skip = await octopii("skip", String(service.getNode(1).status().halted?.index));
+    // A typed machine's later changes would assume the skipped one, so only a deploy resumes it.
+    expect(skip.code).toBe(counter === typedCounter ? 1 : 0);
+    await service.start([1]);
+    expect(await service.read(1)).toBe(counter === typedCounter ? 5 : 0);
+  });
+
+  it("is refused by the commands that need a store", async () => {
+    const service = await Service.create(counter, [1]);
+    await service.start([1]);
+    for (const command of [
+      "data",
+      "data history a",
+      "data scan a --at-revision 1",
+      "kv get a",
+      "jobs list",
+      "timers list",
+    ])
+      expect.soft(await octopii(...command.split(" ")), command).toMatchObject({
+        code: 2,
+        stderr: expect.stringMatching(/^(?!.*address).*needs a store/),
+      });
+  });
+});
