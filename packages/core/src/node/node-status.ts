@@ -1,4 +1,5 @@
 import { listMembers, type RaftStatus } from "@octopii/raft";
+import { screenKey } from "../types/screened.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
@@ -20,6 +21,7 @@ export function getStatus(
     cluster,
     address,
     stateMachine: dependencies.stateMachine.name ?? null,
+    ...(screenKey in dependencies.stateMachine && { isTyped: true }),
     role: isStopped ? "stopped" : (raft?.role ?? "stopped"),
     term: raft?.currentTerm ?? 0,
     votedFor: raft?.votedFor ?? 0,

@@ -74,6 +74,8 @@ export interface NodeStatus {
   readonly address: string;
   /** The name of this node's state machine; null if it has none. */
   readonly stateMachine: string | null;
+  /** Set if that state machine is from `defineStateMachine`. */
+  readonly isTyped?: true;
   readonly role: NodeRole;
   readonly term: number;
   /** The candidate that this node voted for in the current term; 0 for none. */

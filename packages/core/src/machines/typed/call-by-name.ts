@@ -1,6 +1,15 @@
 import type { CallOptions, Replicated } from "../../types/call-options.js";
 import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
 
+/** Returns the names of a typed machine's commands and queries, on the node that serves the call. */
+export async function listHandlers(
+  target: Replicated,
+  options?: CallOptions,
+): Promise<{ readonly commands: readonly string[]; readonly queries: readonly string[] }> {
+  const request = encodeCall({ name: null, input: null, release: null });
+  return decodeResult(await target.query(request, options)) as HandlerNames;
+}
+
 /**
  * Calls a command or a query of a typed machine without its definition, as `octopii call` does.
  * The call states no release, so it runs on the code of the node that serves it.
@@ -12,11 +21,7 @@ export async function callByName(
   input: unknown,
   options?: CallOptions,
 ): Promise<unknown> {
-  const listing = await target.query(
-    encodeCall({ name: null, input: null, release: null }),
-    options,
-  );
-  const { queries } = decodeResult(listing) as HandlerNames;
+  const { queries } = await listHandlers(target, options);
   const method = queries.includes(name) ? "query" : "propose";
   return decodeResult(await target[method](encodeCall({ name, input, release: null }), options));
 }

@@ -1,8 +1,15 @@
-import { isStoreRejection } from "@octopii/store";
-import type { StoreDescription } from "@octopii/store/admin";
+import { isRejection } from "@octopii/core";
+import { callByName, listHandlers } from "@octopii/core/embedding";
+import { isStoreError, isStoreRejection } from "@octopii/store";
 import { type Command, Option } from "commander";
-import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
-import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
+import {
+  addClusterOptions,
+  type ClusterCall,
+  withAdmin,
+  withCluster,
+} from "../client/cluster-command.js";
+import { fetchLeaderStatus } from "../client/leader-status.js";
+import { defaultTimeoutMs, type Limits, runChange, runQuery } from "../client/requests.js";
 import { parsePath } from "../command/argument-parsers.js";
 import type { CommandContext } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
@@ -21,7 +28,7 @@ Examples:
 The input and the result are JSON, with the tags of "octopii data --help". With
 --json, stdout has {"result":…}, or {"rejection":CODE,"data":…}. A command is
 applied at most once. To repeat one whose outcome is unknown, give every attempt
-the same --idempotency-key.
+the same --idempotency-key, which needs a store.
 
 Exit codes: 0 success; 1 rejected, the handler failed, no quorum, or unknown
 outcome; 2 invalid input.`;
@@ -32,10 +39,22 @@ interface CallOptions {
   readonly idempotencyKey?: string;
 }
 
+/** The commands and queries of a store or a typed state machine. */
+interface Handlers {
+  /** Names their owner at the start of a sentence. */
+  readonly owner: string;
+  /** The CLI command that shows whether a change was applied. */
+  readonly check: string;
+  readonly commands: readonly string[];
+  readonly queries: readonly string[];
+  command(name: string, input: unknown, limits: Limits): Promise<unknown>;
+  query(name: string, input: unknown, limits: Limits): Promise<unknown>;
+}
+
 export function addCallCommand(program: Command, { io }: CommandContext): void {
   const kind = new Option("--kind <kind>", "fail unless the name is of this kind");
   const command = addClusterOptions(program.command("call [name] [input]"), defaultTimeoutMs)
-    .description("Run a command or a query of any store")
+    .description("Run a command or a query of a store or typed machine")
     .option("--file <file>", 'read the input from a file ("-" for stdin)', parsePath)
     .addOption(kind.choices(["command", "query"]))
     .option("--idempotency-key <key>", "return the first result of this key for 24 hours")
@@ -43,15 +62,66 @@ export function addCallCommand(program: Command, { io }: CommandContext): void {
   command.action(
     async (name: string | undefined, text: string | undefined, options: CallOptions) => {
       const input = await readValue(text, options.file, io, "input");
-      await withAdmin(command, io, (call) =>
-        name === undefined ? listHandlers(call) : callHandler(name, input, options, call),
+      const run = async (call: ClusterCall<Handlers>): Promise<void> =>
+        name === undefined ? printHandlers(call) : callHandler(name, input, options, call);
+      const isStore = await withAdmin(command, io, async (call) => {
+        const client = await findStoreHandlers(call, options);
+        if (client !== null) await run({ ...call, client });
+        return client !== null;
+      });
+      if (isStore) return;
+      await withCluster(command, io, async (call) =>
+        run({ ...call, client: await findTypedHandlers(call, options) }),
       );
     },
   );
 }
 
-async function listHandlers(call: AdminCall): Promise<void> {
-  const { commands, queries } = await describeStore(call);
+/** Returns null if the cluster runs no store. */
+async function findStoreHandlers(
+  call: AdminCall,
+  { idempotencyKey }: CallOptions,
+): Promise<Handlers | null> {
+  const store = await describeStore(call).catch((error: unknown) => {
+    if (isStoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH")) return null;
+    throw error;
+  });
+  if (store === null) return null;
+  const { client } = call;
+  return {
+    owner: `The store ${store.name}`,
+    check: "octopii data",
+    commands: store.commands,
+    queries: store.queries,
+    command: (name, input, limits) => client.command(name, input, { ...limits, idempotencyKey }),
+    query: (name, input, limits) => client.query(name, input, limits),
+  };
+}
+
+async function findTypedHandlers(call: ClusterCall, options: CallOptions): Promise<Handlers> {
+  const { client, config, timeoutMs } = call;
+  // A hand-written machine could misread the bytes of a typed call, or halt at them.
+  const { isTyped, stateMachine } = await fetchLeaderStatus(client, config, timeoutMs);
+  if (!isTyped || stateMachine === null)
+    throw inputError(
+      "This command needs a store or a defineStateMachine(), but the cluster runs a hand-written state machine. Use that machine's own client.",
+    );
+  if (options.idempotencyKey !== undefined)
+    throw inputError(
+      `--idempotency-key needs a store, but the cluster runs the state machine ${stateMachine}. Omit the option.`,
+    );
+  const { commands, queries } = await runQuery(
+    (limits) => listHandlers(client, { ...limits, stateMachine }),
+    call,
+  );
+  const send: Handlers["command"] = (name, input, limits) =>
+    callByName(client, name, input, { ...limits, stateMachine });
+  const owner = `The state machine ${stateMachine}`;
+  return { owner, check: "octopii call QUERY", commands, queries, command: send, query: send };
+}
+
+function printHandlers(call: ClusterCall<Handlers>): void {
+  const { commands, queries } = call.client;
   const lines = call.json
     ? [showValue({ commands, queries })]
     : [...commands.map((name) => `command  ${name}`), ...queries.map((name) => `query    ${name}`)];
@@ -61,40 +131,41 @@ async function listHandlers(call: AdminCall): Promise<void> {
 async function callHandler(
   name: string,
   input: unknown,
-  { kind, idempotencyKey }: CallOptions,
-  call: AdminCall,
+  { kind }: CallOptions,
+  call: ClusterCall<Handlers>,
 ): Promise<void> {
   const { client, timeoutMs, json, io } = call;
-  const isQuery = selectKind(name, kind, await describeStore(call)) === "query";
+  const isQuery = selectKind(name, kind, client) === "query";
   try {
     const result = await (isQuery
       ? runQuery((limits) => client.query(name, input, limits), call)
-      : runChange((limits) => client.command(name, input, { ...limits, idempotencyKey }), {
+      : runChange((limits) => client.command(name, input, limits), {
           what: `${name} has run`,
-          check: "octopii data",
+          check: client.check,
           timeoutMs,
         }));
     if (json) io.stdout.write(`${showValue(result === undefined ? {} : { result })}\n`);
     else if (result === undefined) io.stderr.write(`${name} returned nothing.\n`);
     else io.stdout.write(`${showValue(result, 2)}\n`);
   } catch (error) {
-    if (!isStoreRejection(error)) throw error;
+    if (!isStoreRejection(error) && !isRejection(error)) throw error;
     const { code, data } = error as { code: string; data: unknown };
     if (json)
       io.stdout.write(`${showValue({ rejection: code, ...(data !== undefined && { data }) })}\n`);
     const details = data === undefined ? "" : ` ${showValue(data)}`;
-    const message = `${name} rejected the call with ${code}${details}. Nothing was changed.`;
+    const reason = isRejection(error) ? ` (${error.message})` : "";
+    const message = `${name} rejected the call with ${code}${details}${reason}. Nothing was changed.`;
     throw new CliError("OCTOPII_CLI_FAILED", message);
   }
 }
 
-function selectKind(name: string, kind: CallOptions["kind"], store: StoreDescription): string {
-  const commands = kind === "query" ? [] : store.commands;
-  const queries = kind === "command" ? [] : store.queries;
+function selectKind(name: string, kind: CallOptions["kind"], handlers: Handlers): string {
+  const commands = kind === "query" ? [] : handlers.commands;
+  const queries = kind === "command" ? [] : handlers.queries;
   const isCommand = commands.includes(name);
   if (isCommand !== queries.includes(name)) return isCommand ? "command" : "query";
   const message = isCommand
     ? `${name} is both a command and a query. Select one with --kind.`
-    : `The store ${store.name} has no ${kind ?? "command or query"} ${name}${suggest(name, [...commands, ...queries])}. Run "octopii call" to list them.`;
+    : `${handlers.owner} has no ${kind ?? "command or query"} ${name}${suggest(name, [...commands, ...queries])}. Run "octopii call" to list them.`;
   throw inputError(message);
 }
