@@ -187,9 +187,10 @@ export class ReleaseLeader implements Feature {
   }
 
   async #migrate(): Promise<void> {
-    const { raft, stateMachine } = this.#parts.group;
+    const { raft, stateMachine, isOutvoted } = this.#parts.group;
     const { logger } = this.#context.dependencies;
-    if (!stateMachine.isWorking) return;
+    // A migration also logs changes that were computed from this node's state.
+    if (!stateMachine.isWorking || isOutvoted) return;
     try {
       await stateMachine.screen.proposeMigration(raft);
       if (this.#canServe) logger.info({ version: this.release.version }, "Migration finished");
