@@ -1,7 +1,7 @@
 import type { CallOptions, Replicated } from "../../types/call-options.js";
 import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
 
-/** Returns the names of a typed machine's commands and queries, on the node that serves the call. */
+/** Returns the names of a typed machine's commands and queries, on the serving node. */
 export async function listHandlers(
   target: Replicated,
   options?: CallOptions,
