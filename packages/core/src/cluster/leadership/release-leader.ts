@@ -181,9 +181,10 @@ export class ReleaseLeader implements Feature {
     const leaders = chooseLeaders(stored, reports, voters.length).filter(
       (one) => one.version === stored.version || !one.hasFailed,
     );
-    if (this.#canServe) await this.#handOver(leaders.filter((one) => this.#deservesHandover(one)));
-    else if (leaders.some((one) => one.id === id)) await this.#migrate();
-    else await this.#handOver(leaders);
+    const mayLead = this.#canServe || leaders.some((one) => one.id === id);
+    // A higher release may have corrected the migration, so the handover comes first.
+    await this.#handOver(mayLead ? leaders.filter((one) => this.#deservesHandover(one)) : leaders);
+    if (mayLead && this.#isLeader && !this.#canServe) await this.#migrate();
   }
 
   async #migrate(): Promise<void> {
