@@ -1,14 +1,15 @@
-import { andThen, orAborted } from "@octopii/common";
+import { andThen, copyBytes, orAborted } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server";
 import type { RpcContext } from "@octopii/rpc";
 import type { Timekeeper } from "../cluster/time/timekeeper.js";
+import { queryMethod } from "../protocol/methods.js";
 import type { AttemptLimits } from "../protocol/retry.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import { readIndexForClient } from "../replication/read-index.js";
 import type { ReplicatedStateMachine } from "../replication/replicated-state-machine.js";
 import type { Consistency } from "../types/call-options.js";
-import { CoreError } from "../types/errors.js";
+import { CoreError, isCoreError } from "../types/errors.js";
 import type { Forwarder } from "./forwarder.js";
 
 interface Parts {
@@ -39,6 +40,27 @@ export async function catchUpForQuery(
     await readIndexForClient(raft, left);
   }
   await timekeeper.waitUntilCurrent();
+}
+
+/**
+ * Passes a client's query to the leader if this node's release may not run it. The client may know
+ * no other address, and the leader has the newest code that can use the state.
+ * @throws `error` if it has another cause, or if no other node leads.
+ */
+async function forwardRefusedQuery(
+  { forwarder }: Parts,
+  error: unknown,
+  request: Uint8Array,
+  limits: AttemptLimits,
+  context: RpcContext,
+): Promise<Uint8Array> {
+  if (!isCoreError(error) || !error.details.needsOtherCode) throw error;
+  const runHere = () => Promise.reject(error);
+  const call = { method: queryMethod, request, runHere, context };
+  const response = await forwarder.run({ ...call, onLeaderChange: "abandon" }, limits);
+  context.reserveMemory(response.length);
+  // The leader's response is a view of a transport buffer.
+  return copyBytes(response);
 }
 
 /** @throws {CoreError} `UNAVAILABLE` while the node waits to be bootstrapped or repaired. */
@@ -82,6 +104,21 @@ export class QueryRunner {
    * @throws {CoreError} `TIMEOUT` if an asynchronous state machine exceeds the call's deadline.
    */
   query(
+    node: Parts,
+    request: Uint8Array,
+    call: { readonly limits: AttemptLimits },
+    remote: RpcContext | undefined,
+  ): Response {
+    const { stateMachine } = node.group;
+    if (remote === undefined || stateMachine.screen.hooks === undefined)
+      return this.#queryHere(stateMachine, request, call, remote);
+    const queryHere = async () => this.#queryHere(stateMachine, request, call, remote);
+    return queryHere().catch((error: unknown) =>
+      forwardRefusedQuery(node, error, request, call.limits, remote),
+    );
+  }
+
+  #queryHere(
     machine: ReplicatedStateMachine,
     request: Uint8Array,
     call: { readonly limits: AttemptLimits },

@@ -3,7 +3,7 @@ import { CoreError } from "../../types/errors.js";
 
 /** Returns the error that makes a caller retry, here or on another node, until its deadline. */
 export const deployWaitError = (message: string): CoreError =>
-  new CoreError("OCTOPII_UNAVAILABLE", message);
+  new CoreError("OCTOPII_UNAVAILABLE", message, { details: { needsOtherCode: true } });
 
 const describe = ({ version, number }: Release): string => `version ${version}, release ${number}`;
 

@@ -1,0 +1,79 @@
+import { describe, expect, it } from "vitest";
+import {
+  asClient,
+  getAddress,
+  getSystem,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, defineStateMachine, Rejection } from "../../src/index.js";
+
+const defineTill = (version: number, release: number, centsPerDollar = 100) =>
+  defineStateMachine({
+    name: "till",
+    state: { total: 0 },
+    version,
+    release,
+    migrations:
+      version === 1
+        ? {}
+        : {
+            2: (state) => {
+              state.total *= centsPerDollar;
+            },
+          },
+    commands: { add: (state) => ++state.total },
+    queries: {
+      read: ({ total }) => ({ total, release }),
+      refuse() {
+        throw new Rejection("The till is closed.");
+      },
+    },
+  });
+
+const first = defineTill(1, 0);
+
+async function startTill(): Promise<TestCluster> {
+  const cluster = await startCluster(first.create);
+  await cluster.run(first.client(cluster.leader()).add());
+  return cluster;
+}
+
+function connectTo({ world }: TestCluster, id: number) {
+  const process = world.process("client", { identity: asClient("read-only") });
+  return createClient({ addresses: [getAddress(id)] }, getSystem(process));
+}
+
+describe.each(["linearizable", "stale"] as const)("a %s query to one address", (consistency) => {
+  it("reaches a newer release through an older node", async () => {
+    const cluster = await startTill();
+    const canary = defineTill(1, 1);
+    const till = canary.client(connectTo(cluster, cluster.leader().id));
+    await cluster.restart(cluster.follower().id, canary.create);
+    expect(await cluster.run(till.read(undefined, { consistency }))).toEqual({
+      total: 1,
+      release: 1,
+    });
+    await expect(cluster.run(till.refuse(undefined, { consistency }))).rejects.toThrow(Rejection);
+  });
+
+  it("reaches the state's version through a node that waits to migrate", async () => {
+    const cluster = await startTill();
+    const { id } = await cluster.restart(cluster.follower().id, defineTill(2, 1).create);
+    const till = first.client(connectTo(cluster, id));
+    expect(await cluster.run(till.read(undefined, { consistency }))).toEqual({
+      total: 1,
+      release: 0,
+    });
+  });
+});
+
+it.each([1, 2, 3])("runs the migration of the highest release, on node %i", async (highest) => {
+  const cluster = await startTill();
+  const faulty = defineTill(2, 0, 10);
+  const corrected = defineTill(2, 1);
+  cluster.crash(1, 2, 3);
+  for (const id of [1, 2, 3])
+    await cluster.startNode(id, { application: (id === highest ? corrected : faulty).create });
+  expect(await cluster.run(corrected.client(cluster.node(highest)).add())).toBe(101);
+});
