@@ -25,4 +25,5 @@ export type {
 } from "./types/backup-extension.js";
 export { configurationError } from "./types/errors.js";
 export type { NodeTuning, TransportOptions } from "./types/node-options.js";
+export { getScreenHooks, type ScreenHooks, type ScreenHost, screenKey } from "./types/screened.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";

@@ -8,13 +8,7 @@ const clockShiftMs = ((400 * 24 + 13) * 60 + 31) * 60_000;
 const changes: Record<Difference, () => () => void> = {
   clock() {
     const real = Date;
-    const now = (): number => real.now() + clockShiftMs;
-    const shifted = new Proxy(real, {
-      apply: () => new real(now()).toString(),
-      construct: (_, args, target) => Reflect.construct(real, args.length ? args : [now()], target),
-      get: (_, key) => (key === "now" ? now : Reflect.get(real, key)),
-    });
-    return replace(globalThis, { Date: shifted });
+    return replaceDate(() => real.now() + clockShiftMs);
   },
   "time zone"() {
     const { TZ } = process.env;
@@ -28,8 +22,8 @@ const changes: Record<Difference, () => () => void> = {
     };
   },
   process() {
-    const undoProcess = replace(process, { pid: process.pid + 1, env: {} });
-    const undoHost = replace(os, { hostname: () => "another-host" });
+    const undoProcess = replaceExports(process, { pid: process.pid + 1, env: {} });
+    const undoHost = replaceExports(os, { hostname: () => "another-host" });
     return () => {
       undoHost();
       undoProcess();
@@ -54,16 +48,40 @@ export function withDifference<T>(difference: Difference, work: () => Promise<T>
   return done;
 }
 
-/** Replaces properties, also for named imports, and returns a function that restores them. */
-function replace(target: object, values: object): () => void {
-  const before = Object.keys(values).map((key) => [
+/** Makes `Date` read the time from `now`, and returns a function that restores it. */
+export function replaceDate(now: () => number): () => void {
+  const real = Date;
+  const shifted = new Proxy(real, {
+    apply: () => new real(now()).toString(),
+    construct: (_, args, target) => Reflect.construct(real, args.length ? args : [now()], target),
+    get: (_, key) => (key === "now" ? now : Reflect.get(real, key)),
+  });
+  return replace(globalThis, { Date: shifted });
+}
+
+/** Replaces own or inherited properties, and returns a function that restores them. */
+export function replace(target: object, values: object): () => void {
+  const before = Object.keys(values).map((key) => ({
     key,
-    Object.getOwnPropertyDescriptor(target, key),
-  ]);
-  const define = (properties: PropertyDescriptorMap): void => {
-    Object.defineProperties(target, properties);
+    own: Object.getOwnPropertyDescriptor(target, key),
+  }));
+  Object.defineProperties(
+    target,
+    Object.getOwnPropertyDescriptors(values) as PropertyDescriptorMap,
+  );
+  return () => {
+    for (const { key, own } of before)
+      if (own === undefined) Reflect.deleteProperty(target, key);
+      else Object.defineProperty(target, key, own);
+  };
+}
+
+/** Like {@link replace} for a built-in module. It also affects named imports. */
+export function replaceExports(target: object, values: object): () => void {
+  const undo = replace(target, values);
+  syncBuiltinESMExports();
+  return () => {
+    undo();
     syncBuiltinESMExports();
   };
-  define(Object.getOwnPropertyDescriptors(values) as PropertyDescriptorMap);
-  return () => define(Object.fromEntries(before));
 }

@@ -1,8 +1,15 @@
 import { deepStrictEqual } from "node:assert";
-import { isIterable } from "@octopii/common";
+import { defaultMaxEntryBytes, isIterable } from "@octopii/common";
 import { isRejection, type Rejection, type Replicated, type StateMachine } from "@octopii/core";
-import type { SeededRandom } from "@octopii/testing";
+import { getScreenHooks } from "@octopii/core/embedding";
+import { createRandom, type SeededRandom } from "@octopii/testing";
+import { withEnvironment } from "../io/handler-environment.js";
 import { splitChunks } from "../service/guarded-machine.js";
+import { createFailureLogger } from "../service/typed-guard.js";
+
+/** The clock of a typed machine's handlers starts here, and advances with each accepted command. */
+const startTime = Date.UTC(2030, 0, 1);
+const commandIntervalMs = 1_000;
 
 /** Options of `testStateMachine`. */
 export interface StateMachineTestOptions<Machine extends StateMachine = StateMachine> {
@@ -34,6 +41,8 @@ export class TestReplica {
   readonly directory: string;
   /** The number of commands in the state. */
   index = 0;
+  /** The errors of a typed machine's commands, other than rejections. */
+  readonly failures: unknown[] = [];
   readonly #options: StateMachineTestOptions;
   readonly #recording: Recording;
 
@@ -54,6 +63,31 @@ export class TestReplica {
     const checkpoint = await this.machine.persistence?.open(`${this.directory}/state`);
     if (checkpoint?.length) this.index = Number(new TextDecoder().decode(checkpoint));
     else await this.machine.reset?.();
+    const hooks = getScreenHooks(this.machine);
+    if (hooks === undefined) return;
+    const logger = createFailureLogger((_command, error) => this.failures.push(error));
+    hooks.attach({ maxEntryBytes: defaultMaxEntryBytes, clock: { now: () => 0 }, logger });
+    await this.machine.apply(hooks.screenMigration(true), { index: 0, term: 1 });
+  }
+
+  /** Returns what a leader logs for `command`. For a typed machine, that is its changes. */
+  createEntry(command: Uint8Array): Uint8Array {
+    const hooks = getScreenHooks(this.machine);
+    return new Uint8Array(
+      this.#runHandler(() => hooks?.screen(command, true) ?? command, this.index),
+    );
+  }
+
+  /**
+   * Gives typed replicas with equal states the same time and random numbers. A rejection does not
+   * advance the time, because `read()` must return the same before and after it.
+   */
+  #runHandler<T>(work: () => T, stream = -1): T {
+    if (getScreenHooks(this.machine) === undefined) return work();
+    const random = createRandom(`${this.#options.seed ?? 1}/${stream}`);
+    const outcomes = this.#recording.outcomes.slice(0, this.index);
+    const accepted = outcomes.filter((outcome) => outcome instanceof Uint8Array).length;
+    return withEnvironment({ wallTime: startTime + accepted * commandIntervalMs, random }, work);
   }
 
   async persist(checkpoint: string = String(this.index)): Promise<void> {
@@ -61,7 +95,7 @@ export class TestReplica {
   }
 
   readonly query: Replicated["query"] = async (request) =>
-    this.machine.query(new Uint8Array(request));
+    this.#runHandler(() => this.machine.query(new Uint8Array(request)));
 
   async read(): Promise<unknown> {
     const propose = () => Promise.reject(new Error("read() must not propose commands."));

@@ -25,6 +25,9 @@ import { type Recording, type StateMachineTestOptions, TestReplica } from "./tes
  * - `snapshot during writes`: later commands do not change a `SnapshotView`.
  * - `crash`: the files from before, during and after `persist` match their checkpoint. Without
  *   `persistence`, a restart gives the initial state. A missing fsync is not detected.
+ *
+ * For a typed machine, only the first replica runs the commands, with a clock and random numbers
+ * that the seed determines. A command that throws anything but a `Rejection` fails the test.
  * @returns How many commands were accepted and rejected.
  * @throws {Error} that names the failed check and the seed, and shows the difference.
  */
@@ -89,7 +92,7 @@ class MachineTest {
   async #record(replica: TestReplica): Promise<void> {
     const { commands, outcomes, states } = this.#recording;
     const propose = async (command: Uint8Array): Promise<Uint8Array> => {
-      if (commands.push(new Uint8Array(command)) !== states.length)
+      if (commands.push(replica.createEntry(command)) !== states.length)
         throw new Error("write() must await each command, and catch only rejections.");
       const [outcome] = (await replica.apply(1)) as [Recording["outcomes"][number]];
       outcomes.push(outcome);
@@ -101,8 +104,9 @@ class MachineTest {
     states.push(await replica.read());
     for (let left = this.#options.commands ?? 200; left > 0; left--)
       await this.#options.write({ propose, query: replica.query }, this.#random).catch((error) => {
-        if (!isRejection(error)) throw error;
+        if (!isRejection(error)) throw replica.failures[0] ?? error;
       });
+    if (replica.failures.length > 0) throw replica.failures[0];
     if (states.every((state) => isDeepStrictEqual(state, states[0])))
       throw new Error("No command changed the result of read(), so nothing can be tested.");
     this.#check = "rejection";

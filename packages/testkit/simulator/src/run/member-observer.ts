@@ -2,7 +2,7 @@ import { describeCause } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
 import type { Deployment } from "../cluster/deployment.js";
 import type { Fleet } from "../cluster/fleet.js";
-import type { MemberObserver } from "../cluster/simulated-member.js";
+import type { MemberObserver, SimulatedMember } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
 import { SingleCluster } from "../oracles/single-cluster.js";
 import { SnapshotContents } from "../oracles/snapshot-contents.js";
@@ -33,11 +33,18 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
   const digests = new StateDigests();
   const snapshots = new SnapshotContents();
   const cluster = new SingleCluster();
+  const terms = new Map<number, number>();
+  const random = deps.world.random.fork("handlers");
+  const getEnvironment = (id: number) => {
+    const { process } = deps.fleet.find(id) as SimulatedMember;
+    return { wallTime: process.clock.wallTime(), random, term: terms.get(id) ?? 0 };
+  };
   const withDigest = (id: number, use: (state: string) => void): void => {
     const machine = deps.fleet.find(id)?.stateMachine;
     if (service.digest !== undefined && machine !== undefined) use(service.digest(machine));
   };
   const checkEvent = (id: number, event: NodeEvent): void => {
+    if (event.type === "role") terms.set(id, event.term);
     if (event.type === "role" && event.role !== "follower")
       cluster.campaigned(id, deps.fleet.find(id)?.node?.clusterId ?? 0);
     oracle.observe(id, event);
@@ -57,11 +64,11 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
   };
   return {
     ...(tracer && { onMessage: tracer.message }),
-    guarded: (id, machine) => deps.guard?.machine(id, machine) ?? machine,
+    guarded: (id, machine) => deps.guard?.machine(id, machine, () => getEnvironment(id)) ?? machine,
     applied: (id, command, context) =>
       runCheck(record, () => {
-        const { index } = context;
-        ledger.applied(id, command, index);
+        const { index, term } = context;
+        ledger.applied(id, deps.guard?.typed.findCall(command, term) ?? command, index);
         withDigest(id, (state) => digests.applied(id, index, state));
         const machine = deps.fleet.find(id)?.stateMachine;
         if (machine !== undefined) service.checkState?.(machine, context);

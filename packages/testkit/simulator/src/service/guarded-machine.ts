@@ -1,11 +1,16 @@
 import { andThen, isIterable, isThenable } from "@octopii/common";
-import { isRejection, type SnapshotSource, type StateMachine } from "@octopii/core";
-import type { EmbeddedStateMachine } from "@octopii/core/embedding";
+import {
+  type ApplyContext,
+  isRejection,
+  type SnapshotSource,
+  type StateMachine,
+} from "@octopii/core";
+import { type EmbeddedStateMachine, getScreenHooks, screenKey } from "@octopii/core/embedding";
 import { quoteBytes } from "../oracles/command-ledger.js";
 
 /** Observes the calls to one state machine. */
 export interface MachineObserver {
-  applied(index: number, command: string, result: string, wasRejected: boolean): void;
+  applied(context: ApplyContext, command: Uint8Array, result: string, wasRejected: boolean): void;
   threw(method: string, error: unknown): void;
   /**
    * Reports whether an async call is doing its own work, as opposed to finished or waiting for the
@@ -37,7 +42,11 @@ function wrapMethods(
     const method: ((...args: never[]) => unknown) | undefined = machine[name];
     return [name, method && ((...args: never[]) => wrap(name, () => method.apply(machine, args)))];
   });
-  return { name: machine.name, ...Object.fromEntries(entries) };
+  return {
+    name: machine.name,
+    [screenKey]: getScreenHooks(machine),
+    ...Object.fromEntries(entries),
+  };
 }
 
 /**
@@ -68,7 +77,7 @@ export function guardStateMachine(machine: StateMachine, observer: MachineObserv
   return {
     ...wrapMethods(machine, (name, call) => guard.call(name, call)),
     apply: (command, context) =>
-      guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
+      guard.apply(context, new Uint8Array(command), () => machine.apply(command, context)),
     query: (request, context) =>
       guard.call("query", () => andThen(machine.query(request, context), asBytes)),
     ...(batch && {
@@ -130,13 +139,13 @@ class Guard {
     if (!isResponse) this.#observer.threw(method, error);
   }
 
-  apply(index: number, command: string, work: () => Response): Response {
+  apply(context: ApplyContext, command: Uint8Array, work: () => Response): Response {
     return watchCall(
       () => this.call("apply", () => andThen(work(), asBytes)),
-      (result) => this.#observer.applied(index, command, quoteBytes(result), false),
+      (result) => this.#observer.applied(context, command, quoteBytes(result), false),
       (error) => {
         if (isRejection(error))
-          this.#observer.applied(index, command, `a rejection (${error.message})`, true);
+          this.#observer.applied(context, command, `a rejection (${error.message})`, true);
       },
     );
   }

@@ -1,8 +1,14 @@
-import { isRejection, type Replicated, type StateMachine } from "@octopii/core";
+import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
+import { getScreenHooks } from "@octopii/core/embedding";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
 import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
 import { guardStateMachine } from "./guarded-machine.js";
+import { createFailureLogger, type GetEnvironment, TypedGuard } from "./typed-guard.js";
+
+/** Whether a typed machine has refused a caller of another release. */
+const needsOtherCode = (error: unknown): boolean =>
+  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH");
 
 /**
  * Checks a user's service by comparing the clients' proposals and responses with the calls to the
@@ -11,6 +17,7 @@ import { guardStateMachine } from "./guarded-machine.js";
 export class ServiceGuard {
   /** Whether any state machine has accepted a command, whatever its client received. */
   hasAccepted = false;
+  readonly typed: TypedGuard = new TypedGuard();
   readonly #commands = new CommandLedger();
   /** The names of state machine calls that are in flight and not waiting for their node. */
   readonly #busy = new Map<object, string>();
@@ -23,19 +30,27 @@ export class ServiceGuard {
     this.#acknowledged = acknowledged;
   }
 
-  machine(id: number, machine: StateMachine): StateMachine {
-    return guardStateMachine(machine, {
-      applied: (index, command, result, wasRejected) => {
+  /** @param getEnvironment - called each time a typed machine runs a handler. */
+  machine(id: number, machine: StateMachine, getEnvironment: GetEnvironment): StateMachine {
+    const fail = (method: string, error: unknown): void =>
+      this.#record(
+        new OracleViolation("state machine", `${method} failed on node ${id}: ${getStack(error)}`),
+      );
+    const hooks = getScreenHooks(machine);
+    const typed =
+      hooks && this.typed.wrap(machine, hooks, getEnvironment, createFailureLogger(fail));
+    return guardStateMachine(typed ?? machine, {
+      applied: ({ index, term }, entry, result, wasRejected) => {
+        const command = typed === undefined ? entry : this.typed.findCall(entry, term);
+        if (command === undefined) return;
         this.hasAccepted ||= !wasRejected;
-        runCheck(this.#record, () => this.#commands.applied(id, index, command, result));
+        runCheck(this.#record, () =>
+          this.#commands.applied(id, index, quoteBytes(command), result),
+        );
       },
-      threw: (method, error) =>
-        this.#record(
-          new OracleViolation(
-            "state machine",
-            `${method} failed on node ${id}: ${getStack(error)}`,
-          ),
-        ),
+      threw: (method, error) => {
+        if (typed === undefined || !needsOtherCode(error)) fail(method, error);
+      },
       busy: (call, isBusy) =>
         void (isBusy
           ? this.#busy.set(call, `${call.method} on node ${id}`)

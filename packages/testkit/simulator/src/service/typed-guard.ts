@@ -1,0 +1,68 @@
+import { noopLogger, objectOrEmpty } from "@octopii/common";
+import type { StateMachine } from "@octopii/core";
+import { type ScreenHooks, screenKey } from "@octopii/core/embedding";
+import type { Logger } from "@octopii/interfaces";
+import { type HandlerEnvironment, withEnvironment } from "../io/handler-environment.js";
+import { quoteBytes } from "../oracles/command-ledger.js";
+import { withApply } from "./guarded-machine.js";
+
+/** Returns the environment and the current term of a machine's node. */
+export type GetEnvironment = () => HandlerEnvironment & { readonly term: number };
+
+/**
+ * Returns a logger for `ScreenHooks.attach` that reports each failed command. Only the log has the
+ * original error, and the caller may ignore its own or never receive it.
+ */
+export const createFailureLogger = (report: (command: string, error: unknown) => void): Logger => ({
+  ...noopLogger,
+  error(fields: unknown) {
+    const { command, error } = objectOrEmpty(fields);
+    report(`${String(command)}()`, error);
+  },
+});
+
+/**
+ * Makes the handlers of a run's typed machines reproducible, and traces entries back to calls.
+ *
+ * Two leaders can turn different calls into equal entries, of which only one is committed. The
+ * oracles must know which, so calls are recorded by term. Within a term, an entry's position is
+ * reused only if the earlier entry was dropped, so the last call is the right one.
+ */
+export class TypedGuard {
+  readonly #calls = new Map<string, Uint8Array>();
+
+  /** Returns the call that produced `entry`, or undefined if none did, as for a migration. */
+  findCall(entry: Uint8Array, term: number): Uint8Array | undefined {
+    return this.#calls.get(`${term}/${quoteBytes(entry)}`);
+  }
+
+  wrap(
+    machine: StateMachine,
+    hooks: ScreenHooks,
+    getEnvironment: GetEnvironment,
+    logger: Logger,
+  ): StateMachine & { [screenKey]: ScreenHooks } {
+    const run = <T>(work: () => T): T => withEnvironment(getEnvironment(), work);
+    return {
+      ...withApply(machine, (entry, context) => machine.apply(entry, context)),
+      query: (request, context) => run(() => machine.query(request, context)),
+      [screenKey]: {
+        release: hooks.release,
+        get stateVersion() {
+          return hooks.stateVersion;
+        },
+        attach: (host) => hooks.attach({ ...host, logger }),
+        screen: (call, isIdle) => {
+          const entry = run(() => hooks.screen(call, isIdle));
+          this.#calls.set(`${getEnvironment().term}/${quoteBytes(entry)}`, new Uint8Array(call));
+          return entry;
+        },
+        screenMigration: (isIdle) => run(() => hooks.screenMigration(isIdle)),
+        tryMigration: () => run(() => hooks.tryMigration()),
+        isOrphan: (entry) => hooks.isOrphan(entry),
+        checkFormat: (entry) => hooks.checkFormat(entry),
+        captureDigest: () => hooks.captureDigest(),
+      },
+    };
+  }
+}

@@ -1,0 +1,70 @@
+import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { defineStateMachine, Rejection, type Replicated } from "@octopii/core";
+import { describe, expect, it } from "vitest";
+import { simulate, testStateMachine } from "../src/index.js";
+
+const { create, client } = defineStateMachine({
+  name: "tickets",
+  version: 2,
+  state: { tickets: [] as string[] },
+  commands: {
+    issue({ tickets }, number: number) {
+      if (number % 5 === 0) throw new Rejection("sold out");
+      const times = [Date.now(), new Date().toISOString(), performance.now()];
+      const ids = [randomUUID(), crypto.randomUUID(), randomBytes(4).toString("hex")];
+      const numbers = [Math.random(), randomInt(1e9), crypto.getRandomValues(new Uint32Array(1))];
+      tickets.push([times, ids, numbers].join());
+      return tickets.at(-1);
+    },
+    crash() {
+      throw new TypeError("planted bug");
+    },
+  },
+  queries: { list: ({ tickets }) => ({ tickets, now: Date.now() }) },
+});
+
+type Write = (target: Replicated, number: number) => Promise<unknown>;
+
+const runners: Record<string, (seed: number, write: Write) => Promise<unknown>> = {
+  async simulate(seed, call) {
+    const { failure } = await simulate({
+      seed,
+      nodes: 3,
+      operations: 30,
+      stateMachine: create,
+      workload: { next: ({ number }) => number, call },
+    });
+    if (failure !== null) throw new Error(failure.message);
+  },
+  testStateMachine: (seed, write) =>
+    testStateMachine({
+      seed,
+      commands: 20,
+      create,
+      write: (target, random) => write(target, random.below(100)),
+      read: (target) => client(target).list(),
+    }),
+};
+
+describe.each(Object.entries(runners))("%s of a typed machine", { timeout: 60_000 }, (_, run) => {
+  it("derives clocks and randomness from the seed, and restores the globals", async () => {
+    const listGlobals = () => [Date, Math.random, performance.now, randomUUID, crypto.randomUUID];
+    const before = listGlobals();
+    const issue = async (seed: number): Promise<unknown[]> => {
+      const tickets: unknown[] = [];
+      await run(seed, async (target, number) => tickets.push(await client(target).issue(number)));
+      return tickets;
+    };
+    const tickets = await issue(1);
+    expect(new Set(tickets).size).toBe(tickets.length);
+    expect(await issue(1)).toEqual(tickets);
+    expect(await issue(2)).not.toEqual(tickets);
+    expect(listGlobals()).toEqual(before);
+  });
+
+  it("reports a failed command whose caller ignores the error", async () => {
+    const write: Write = (target, number) =>
+      number % 2 === 0 ? client(target).issue(number) : client(target).crash().catch(String);
+    await expect(run(1, write)).rejects.toThrow("planted bug");
+  });
+});
