@@ -1,8 +1,15 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { replayBackup } from "@octopii/backup";
-import { createNode, recoverCluster, restoreBackup, type StateMachine } from "@octopii/core";
+import {
+  createNode,
+  defineStateMachine,
+  recoverCluster,
+  restoreBackup,
+  type StateMachine,
+} from "@octopii/core";
 import { createHttpHandler } from "@octopii/http";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { describe, expect, it, vi } from "vitest";
 import { octopii } from "./support/in-process.js";
 import {
@@ -182,6 +189,36 @@ describe.each(counters)("a single node of a %s machine", (_kind, counter) => {
     await expect.poll(() => octopii("status"), patience).toMatchObject({ code: 0 });
   });
 
+  it("needs the private key for an encrypted backup", async () => {
+    const privateKey = await generateIdentity();
+    vi.stubEnv("OCTOPII_BACKUP_PUBLIC_KEY", await identityToRecipient(privateKey));
+    const { service, destination } = await backUpContinuously(counter);
+    expect((await octopii("backup", "verify", destination)).stderr).toMatch(/private.?key/i);
+    vi.stubEnv("OCTOPII_BACKUP_PRIVATE_KEY", privateKey);
+    await operate("backup", "verify", destination);
+    const source = counter === typedCounter ? destination : service.locate("replayed.backup");
+    if (source !== destination)
+      await replayBackup({ destination, privateKey }, source, {
+        createStateMachine: counter.create,
+      });
+    await service.restore([1], source);
+    expect(await service.read(1)).toBe(7);
+  });
+
+  it("serves only reads until its disk has space again", async () => {
+    const service = await Service.create(counter, [1]);
+    await service.start([1]);
+    await service.add(5);
+    await service.start([1], { minFreeBytes: 2 ** 52 });
+    await expect
+      .poll(() => service.getNode(1).status().alarms, patience)
+      .toMatchObject([{ type: "diskLow" }]);
+    await expect(service.add(1)).rejects.toMatchObject({ code: "OCTOPII_NO_SPACE" });
+    expect(await service.read(1)).toBe(5);
+    await service.start([1]);
+    expect(await service.add(1)).toBe(6);
+  });
+
   it("is restored and recovered with the option dev", async () => {
     const service = await Service.create(counter, [1]);
     await service.start([1]);
@@ -235,4 +272,62 @@ describe.each(counters)("a single node of a %s machine", (_kind, counter) => {
         stderr: expect.stringMatching(/^(?!.*address).*needs a store/),
       });
   });
+});
+
+describe("a quota", () => {
+  it("stops the writes of a hand-written machine until it is raised", async () => {
+    const create = () => ({ ...handWrittenCounter.create(), getDataBytes: () => 2 ** 21 });
+    const service = await Service.create({ ...handWrittenCounter, create }, [1]);
+    await service.start([1], { maxDataBytes: 2 ** 20 });
+    await expect(service.add(1)).rejects.toMatchObject({ code: "OCTOPII_NO_SPACE" });
+    await service.start([1], { maxDataBytes: 2 ** 22 });
+    expect(await service.add(1)).toBe(1);
+  });
+
+  it("is refused for a typed machine", async () => {
+    const service = await Service.create(typedCounter, [1]);
+    await expect(service.launch(1, { maxDataBytes: 2 ** 20 })).rejects.toThrow("maxDataBytes");
+  });
+});
+
+/** Counts in cents, so a migration that is repeated or left out changes the total. */
+const migratedCounter: Counter = defineStateMachine({
+  name: "counter",
+  version: 2,
+  migrations: { 2: ({ total }) => ({ total: total * 100 }) },
+  state: { total: 0 },
+  commands: {
+    add(state, amount: number) {
+      state.total += amount;
+      return state.total;
+    },
+  },
+  queries: { total: (state) => state.total },
+});
+
+it("restores a typed machine without its code, on either side of a migration", async () => {
+  const deployed = { ...typedCounter };
+  const { service, destination, revision } = await backUpContinuously(deployed);
+  Object.assign(deployed, migratedCounter);
+  await service.start([1]);
+  expect(await service.add(1)).toBe(701);
+  const file = service.locate("migrated.backup");
+  await operate("backup", file);
+  expect(await operate("call", "add", "1")).toBe("702\n");
+  await service.stop(1);
+  for (const [total, ...args] of [
+    [500, destination, "--at-revision", String(revision)],
+    [701, file],
+    [702, destination],
+  ] as const) {
+    expect(await operate("backup", "verify", ...args)).not.toContain("Not checked");
+    await service.restore([1], ...args);
+    expect(await service.add(1)).toBe(total + 1);
+  }
+  // A claim starts a history whose first snapshot is already at version 2.
+  await operate("backup", "claim");
+  await service.add(1);
+  await service.stop(1);
+  await service.restore([1], destination);
+  expect(await service.add(1)).toBe(705);
 });
