@@ -10,9 +10,11 @@ it("lists and calls the handlers of a typed machine", async () => {
   expect(await operate("call")).toBe("command  add\nquery    total\n");
   expect(await operate("call", "add", "5")).toBe("5\n");
   expect(await octopii("call", "--json", "add", "--", "-1")).toEqual({
-    ...failure(1, "The amount is negative."),
+    code: 1,
+    stderr: expect.stringMatching(/^.*with NEGATIVE \(The amount is negative\.\).*\n$/),
     stdout: '{"rejection":"NEGATIVE"}\n',
   });
+  expect(await octopii("call", "add", "2000000")).toMatchObject(failure(1, "rejected the call"));
   expect(await octopii("call", "add", "true")).toMatchObject(failure(1, "no number"));
   expect(await octopii("call", "add", "1", "--kind", "query")).toMatchObject(
     failure(2, "has no query add"),

@@ -1,5 +1,5 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
-import { CoreError, isCoreError } from "@octopii/core";
+import { CoreError, isCoreError, isRejection } from "@octopii/core";
 import { RetryState } from "@octopii/core/client";
 import { isStoreError, StoreError } from "@octopii/store";
 import { CliError } from "../errors.js";
@@ -153,6 +153,8 @@ export async function runChange<Value>(
 
 /** Whether the error means that the cluster did not respond. */
 export function isTimeoutOrUnavailable(error: unknown): boolean {
+  // The application chooses a rejection's code, so that code says nothing about the cluster.
+  if (isRejection(error)) return false;
   const code = getErrorCode(error);
   return code === "OCTOPII_TIMEOUT" || code === "OCTOPII_UNAVAILABLE";
 }

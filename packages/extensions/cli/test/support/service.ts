@@ -29,6 +29,7 @@ export const typedCounter: Counter = defineStateMachine({
   commands: {
     add(state, amount: number) {
       if (amount < 0) throw new Rejection("The amount is negative.", { code: "NEGATIVE" });
+      if (amount > 1e6) throw new Rejection("It takes too long.", { code: "OCTOPII_TIMEOUT" });
       if (typeof amount !== "number") throw new TypeError("The amount is no number.");
       state.total += amount;
       return state.total;
