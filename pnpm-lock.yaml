@@ -541,6 +541,49 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
 
+  examples/core:
+    dependencies:
+      '@hono/node-server':
+        specifier: 'catalog:'
+        version: 2.1.13(hono@4.13.28)
+      '@octopii/backup':
+        specifier: workspace:^
+        version: link:../../packages/extensions/backup
+      '@octopii/cli':
+        specifier: workspace:^
+        version: link:../../packages/extensions/cli
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../../packages/core
+      '@octopii/http':
+        specifier: workspace:^
+        version: link:../../packages/extensions/http
+      hono:
+        specifier: 'catalog:'
+        version: 4.13.28
+      tsx:
+        specifier: 'catalog:'
+        version: 4.23.15
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      '@octopii/simulator':
+        specifier: workspace:^
+        version: link:../../packages/testkit/simulator
+      '@octopii/testing':
+        specifier: workspace:^
+        version: link:../../packages/testkit/testing
+      '@types/node':
+        specifier: 'catalog:'
+        version: 20.19.43
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.1)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(tsx@4.23.15)(yaml@2.9.1))
+
   examples/cron:
     dependencies:
       '@octopii/coordination':

@@ -5,30 +5,34 @@ import { type Manifest, readJson } from "../shared/workspace.js";
 import { declineInstallScripts, type Project } from "./install-packages.js";
 import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packages.js";
 
-/** The folders of `examples` that `create-app` can copy. */
+const projectFiles = [".dockerignore", ".gitignore", "Dockerfile", "compose.yaml", "tsconfig.json"];
+const serviceFiles = [...projectFiles, "create-service.sh", "src/release.ts", "vitest.config.ts"];
+
+/**
+ * The folders of `examples` that `create-app` can copy. `files` come from the template's own
+ * folder, and `starterFiles` from the starter's.
+ */
 export const templates = {
   starter: {
-    files: ["src", "create-service.sh", "vitest.config.ts"],
+    files: ["src"],
+    starterFiles: serviceFiles,
+    installScripts: ["esbuild"],
+    descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
+  },
+  core: {
+    files: ["src"],
+    starterFiles: serviceFiles,
     installScripts: ["esbuild"],
     descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
   },
   nextjs: {
-    files: ["app", "lib", "scripts", "instrumentation.ts", "next.config.ts"],
+    files: [...projectFiles, "app", "lib", "scripts", "instrumentation.ts", "next.config.ts"],
+    starterFiles: [],
     installScripts: ["esbuild"],
     descriptions: { dev: "serves the application", test: "tests its store" },
   },
 };
 export type Template = keyof typeof templates;
-
-const commonFiles = [
-  ".dockerignore",
-  ".gitignore",
-  "Dockerfile",
-  "README.md",
-  "compose.yaml",
-  "test",
-  "tsconfig.json",
-];
 
 /**
  * Copies a template to an empty or missing directory.
@@ -39,7 +43,7 @@ export function copyStarter(
   name: Template = "starter",
 ): Selection {
   const template = join(repositoryRoot, "examples", name);
-  const { files, installScripts } = templates[name];
+  const { files, starterFiles, installScripts } = templates[name];
   const existing = existsSync(directory) ? readdirSync(directory) : [];
   const obstacle = existing.find((name) => name !== ".git");
   if (obstacle !== undefined)
@@ -47,8 +51,10 @@ export function copyStarter(
       `${directory} is not empty: it contains ${obstacle}. Choose another directory, or add ` +
         "the packages to that project with install-into.",
     );
-  for (const file of [...commonFiles, ...files])
+  for (const file of ["README.md", "test", ...files])
     cpSync(join(template, file), join(directory, file), { recursive: true });
+  for (const file of starterFiles)
+    cpSync(join(repositoryRoot, "examples/starter", file), join(directory, file));
   const source = readJson<Manifest>(join(template, "package.json"));
   const manifest = {
     name: basename(directory)

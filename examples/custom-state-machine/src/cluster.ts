@@ -1,13 +1,15 @@
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createNode, type Node, type StateMachine } from "@octopii/core";
 
-const cluster = "theatre";
+const cluster = "bank";
+// The first command also waits for the bootstrap and an election. The default timeout is 10 s.
+const requestTimeoutMs = 45_000;
 
 /** Starts three nodes in this process, connected by QUIC, with their data under `directory`. */
 export async function startCluster(
   directory: string,
   basePort: number,
-  makeStateMachine: () => StateMachine,
+  makeStateMachine: (id: number) => StateMachine,
 ): Promise<Node[]> {
   const authority = await createAuthority({ cluster });
   const members = [1, 2, 3].map((id) => ({ id, address: `127.0.0.1:${basePort + id}` }));
@@ -21,8 +23,8 @@ export async function startCluster(
     const credentials = { ...issued, authorities: authority.certificate };
     nodes.push(
       createNode(
-        { cluster, id, directory: `${directory}/${id}`, members, credentials },
-        { stateMachine: makeStateMachine() },
+        { cluster, id, directory: `${directory}/${id}`, members, credentials, requestTimeoutMs },
+        { stateMachine: makeStateMachine(id) },
       ),
     );
   }

@@ -3,18 +3,22 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isRejection, type Node } from "@octopii/core";
 import { startCluster } from "./cluster.js";
-import { tickets } from "./tickets.js";
+import { createBank, createBankClient } from "./sqlite-bank.js";
 
-const directory = await mkdtemp(join(tmpdir(), "octopii-tickets-"));
-const nodes = await startCluster(directory, Number(process.env.BASE_PORT ?? 7100), tickets.create);
-// The first command also waits for the bootstrap and an election. The default timeout is 10 s.
-const options = { timeoutMs: 45_000 };
+const directory = await mkdtemp(join(tmpdir(), "octopii-bank-"));
+const replicas: ReturnType<typeof createBank>[] = [];
+const nodes = await startCluster(directory, Number(process.env.BASE_PORT ?? 7100), (id) => {
+  const replica = createBank(join(directory, `database-${id}`));
+  replicas.push(replica);
+  return replica;
+});
 
-for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) {
-  const node = nodes[i % 3] as Node;
+await createBankClient(nodes[0] as Node).run("open", { name: "Ada" });
+for (const [i, amount] of [10, -20, -3].entries()) {
+  const node = nodes[i] as Node;
   try {
-    const seat = await tickets.client(node).buy(buyer, options);
-    console.log(`node ${node.id} sold seat ${seat} to ${buyer}`);
+    await createBankClient(node).run("add", { name: "Ada", amount });
+    console.log(`node ${node.id} added ${amount}`);
   } catch (error) {
     // A rejection is a normal result: every replica reaches it, and later commands still apply.
     if (!isRejection(error)) throw error;
@@ -22,9 +26,10 @@ for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) 
   }
 }
 for (const node of nodes) {
-  const buyers = await tickets.client(node).listBuyers();
-  console.log(`node ${node.id} holds ${JSON.stringify(buyers)}`);
+  const accounts = await createBankClient(node).read("list");
+  console.log(`node ${node.id} holds ${JSON.stringify(accounts)}`);
 }
 
 await Promise.all(nodes.map((node) => node.close()));
+for (const replica of replicas) replica.close();
 await rm(directory, { recursive: true });

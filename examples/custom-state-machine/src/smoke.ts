@@ -11,13 +11,11 @@ const { stdout } = await promisify(execFile)(
 );
 process.stdout.write(stdout);
 const expected = [
-  "node 1 sold seat 1 to Ada",
-  "node 2 sold seat 2 to Grace",
-  "node 3 rejected: Ada has a seat already.",
-  "node 1 sold seat 3 to Barbara",
-  "node 2 rejected: Sold out: Linus gets no seat.",
-  ...[1, 2, 3].map((id) => `node ${id} holds ["Ada","Grace","Barbara"]`),
+  "node 1 added 10",
+  "node 2 rejected: A constraint failed.",
+  "node 3 added -3",
+  ...[1, 2, 3].map((id) => `node ${id} holds [{"name":"Ada","balance":7}]`),
 ];
 if (stdout.trim() !== expected.join("\n"))
   throw new Error(`Expected this output:\n${expected.join("\n")}`);
-console.log("three replicas sold the same seats to the same people");
+console.log("three replicas hold the same balance");

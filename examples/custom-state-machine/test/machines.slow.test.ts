@@ -6,20 +6,10 @@ import { createClient, createTransport, Rejection } from "@octopii/core";
 import { testStateMachine } from "@octopii/simulator";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRealCluster, kill } from "../../../tools/suite/real-cluster.js";
-import { tickets } from "../src/tickets.js";
 
 const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
 const reason = "the SQLite example needs Node.js 22.16 or newer";
 const names = ["Ada", "Barbara", "Grace", "Linus"];
-
-it("keeps the state machine contract in the ticket office", async () => {
-  const { accepted } = await testStateMachine({
-    create: tickets.create,
-    write: (target, random) => tickets.client(target).buy(random.pick(names)),
-    read: (target) => tickets.client(target).listBuyers(),
-  });
-  expect(accepted).toBe(3);
-});
 
 it("keeps the state machine contract in SQLite", async ({ skip }) => {
   skip(lacksSqlite, reason);

@@ -7,7 +7,9 @@ import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
-it("runs as its README describes", async () => {
+it("runs as its README describes", async ({ skip }) => {
+  const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
+  skip(lacksSqlite, "the SQLite example needs Node.js 22.16 or newer");
   const [basePort] = await reservePorts(4);
   const env = { ...process.env, BASE_PORT: String(basePort) };
   const { stdout } = await promisify(execFile)(
@@ -15,7 +17,7 @@ it("runs as its README describes", async () => {
     ["--import", import.meta.resolve("tsx"), path("../src/smoke.ts")],
     { env },
   );
-  expect(stdout).toContain("three replicas sold the same seats to the same people");
+  expect(stdout).toContain("three replicas hold the same balance");
   // The README must show the actual output.
   const [, shown = ""] =
     /```text\n([\s\S]*?)```/.exec(readFileSync(path("../README.md"), "utf8")) ?? [];

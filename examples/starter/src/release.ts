@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
 /**
- * Returns the store's `release`, which orders the code during a deploy: `SOURCE_DATE_EPOCH` if it
+ * Returns the `release`, which orders the code during a deploy: `SOURCE_DATE_EPOCH` if it
  * is set, and otherwise the time of the checked-out commit in seconds.
  */
 export function readRelease(): number {

@@ -1,0 +1,177 @@
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { expect, it, onTestFinished } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { createRealCluster, kill } from "../../suite/real-cluster.js";
+import { reservePorts } from "../../suite/reserve-ports.js";
+import { copyStarter } from "../copy-starter.js";
+
+const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
+const ids = [1, 2, 3];
+const patiently = { timeout: 120_000 };
+
+/** The second release refuses names that the first accepted, and stores an object per device. */
+const edits = [
+  [
+    "version: 1,",
+    `version: 2, migrations: { 2(state) {
+      for (const { devices } of state.byKey.values())
+        for (const [name, activatedAt] of devices) devices.set(name, { activatedAt });
+    } },`,
+  ],
+  [
+    "if (!devices.has(device)",
+    'if (device.startsWith("old")) throw new Rejection("Bad name.", { code: "BAD_NAME" }); $&',
+  ],
+  ["devices.get(device)", "$&?.activatedAt"],
+  ["devices.set(device, activatedAt)", "devices.set(device, { activatedAt })"],
+  ["([name, activatedAt])", "([name, { activatedAt }])"],
+] as const;
+
+async function createProject() {
+  const { root, members } = await createRealCluster();
+  const cwd = join(root, "project");
+  copyStarter({ directory: cwd, manager: "npm" }, "core");
+  symlinkSync(join(repositoryRoot, "examples/core/node_modules"), join(cwd, "node_modules"));
+  const ports = await reservePorts(4);
+  const send = (id: number, method: string, path: string, headers = {}, body?: string) =>
+    fetch(`http://127.0.0.1:${ports[id]}${path}`, { method, headers, body: body ?? null }).then(
+      async (response) => ({ status: response.status, text: await response.text() }),
+      () => ({ status: 503, text: "unreachable" }),
+    );
+  /** Retries on the next node, as a load balancer does. */
+  const call: typeof send = async (id, ...request) => {
+    const deadline = performance.now() + patiently.timeout;
+    for (let next = id; ; next = (next % 3) + 1) {
+      const response = await send(next, ...request);
+      if (response.status !== 503 || performance.now() > deadline) return response;
+      await sleep(50);
+    }
+  };
+  const issue = (token: string) =>
+    call(1, "PUT", "/admin/licences/acme", { Authorization: `Bearer ${token}` }, '{"seats":1000}');
+  return { cwd, members, ports, send, call, issue };
+}
+
+it("runs three local nodes, and has the starter's deployment files", async () => {
+  const { cwd, ports, send, issue } = await createProject();
+  const read = (...path: string[]) => readFileSync(join(...path), "utf8");
+  for (const file of ["Dockerfile", "compose.yaml", "create-service.sh", "src/release.ts"])
+    expect(read(cwd, file)).toBe(read(repositoryRoot, "examples/starter", file));
+  expect(read(cwd, ".gitignore").split("\n")).toEqual(expect.arrayContaining([".env*", "*.env"]));
+
+  const args = JSON.parse(read(cwd, "package.json")).scripts.dev.split(" ").slice(1);
+  const env = { ...process.env, NODE_ENV: undefined };
+  const dev = spawn(process.execPath, [cli, ...args, `--port=${ports[0]}`, "--http=0"], {
+    cwd,
+    env,
+  });
+  const closed = once(dev, "close");
+  dev.stdout.resume();
+  try {
+    const headers = { "Licence-Key": JSON.parse((await issue("dev")).text).key };
+    for (const id of [0, ...ids])
+      await expect
+        .poll(() => send(id, "GET", "/licence", headers), patiently)
+        .toMatchObject({ status: 200 });
+  } finally {
+    dev.kill();
+    await closed;
+  }
+}, 240_000);
+
+it("keeps every acknowledged write through a deploy, a migration and a restore", async () => {
+  const { cwd, members, ports, send, call, issue } = await createProject();
+  const runCli = (command: string, env = process.env) =>
+    promisify(execFile)(process.execPath, [cli, ...command.split(" ")], { cwd, env });
+  await runCli("certs secret --cluster app --out app.secret");
+  const getEnvironment = (id: number) => ({
+    ...process.env,
+    NODE_ENV: "production",
+    ADMIN_TOKEN: "secret",
+    PORT: String(ports[id]),
+    OPS_ADDRESS: id === 1 ? String(ports[0]) : "",
+    OCTOPII_ID: String(id),
+    OCTOPII_CLUSTER: "app",
+    OCTOPII_MEMBERS: members.map((member) => `${member.id}=${member.address}`).join(),
+    OCTOPII_DIRECTORY: join(cwd, "data", String(id)),
+    OCTOPII_SECRET_FILE: "app.secret",
+  });
+  const children = new Map<number, ChildProcess>();
+  const start = async (id: number, release: number) => {
+    const env = { ...getEnvironment(id), SOURCE_DATE_EPOCH: String(release) };
+    const args = ["--import", "tsx", "src/server.ts"];
+    const stdio = process.env.SHOW_NODE_LOGS ? "inherit" : "ignore";
+    const child = spawn(process.execPath, args, { cwd, env, stdio });
+    onTestFinished(() => kill(child));
+    children.set(id, child);
+    await expect
+      .poll(() => send(id, "GET", "/ops/readyz"), patiently)
+      .toEqual({ status: 200, text: "" });
+  };
+  await Promise.all(ids.map((id) => start(id, 1)));
+  for (const path of ["/ops/", "/ops/metrics"]) {
+    expect((await send(1, "GET", path)).status).toBe(404);
+    expect((await send(0, "GET", path)).status).toBe(200);
+  }
+  expect((await issue("dev")).status).toBe(401);
+
+  const headers = { "Licence-Key": JSON.parse((await issue("secret")).text).key };
+  const acknowledged: object[] = [];
+  const activate = async (id: number, name: string) => {
+    const response = await call(id, "PUT", `/devices/${name}`, headers);
+    expect.soft(response.status, response.text).toBe(200);
+    acknowledged.push({ name, ...JSON.parse(response.text) });
+  };
+  const expectAllWrites = async () => {
+    for (const id of ids) {
+      const read = async () =>
+        new Set(JSON.parse((await send(id, "GET", "/licence", headers)).text).devices);
+      await expect.poll(read).toEqual(new Set(acknowledged));
+      const refused = await call(id, "PUT", "/devices/old-4", headers);
+      expect(refused).toEqual({ status: 409, text: '{"code":"BAD_NAME"}' });
+    }
+  };
+  for (const id of ids) await activate(id, `old-${id}`);
+
+  const path = join(cwd, "src/licences.ts");
+  for (const [before, after] of edits) {
+    const source = readFileSync(path, "utf8");
+    expect(source).toContain(before);
+    writeFileSync(path, source.replace(before, after));
+  }
+  for (const id of ids) {
+    let isRestarting = true;
+    // The pauses grow, so that a slow restart stays under load and does not use up the seats.
+    const writers = ids.map(async (writer) => {
+      for (let count = 0; isRestarting && count < 100; count++) {
+        await activate(writer, `device-${id}-${writer}-${count}`);
+        await sleep(count * 5);
+      }
+    });
+    const child = children.get(id) as ChildProcess;
+    child.kill();
+    try {
+      expect(await once(child, "exit")).toEqual([0, null]);
+      await start(id, 2);
+      await activate(id, `after-${id}`);
+    } finally {
+      isRestarting = false;
+      await Promise.all(writers);
+    }
+  }
+  await expectAllWrites();
+
+  await runCli("backup today.backup", getEnvironment(1));
+  await Promise.all([...children.values()].map(kill));
+  rmSync(join(cwd, "data"), { recursive: true });
+  await runCli("backup verify today.backup");
+  await Promise.all(ids.map((id) => runCli("restore today.backup", getEnvironment(id))));
+  await Promise.all(ids.map((id) => start(id, 2)));
+  await activate(1, "restored");
+  await expectAllWrites();
+}, 480_000);
