@@ -20,6 +20,7 @@ import {
   storeDirectory,
 } from "./formats/store-directories.js";
 import { transportFrames } from "./formats/transport-frames.js";
+import { typedMachine } from "./formats/typed-machine.js";
 import { wal, walDeletedTopics } from "./formats/wal.js";
 
 /** All formats, by the name of their fixture directory. */
@@ -41,6 +42,7 @@ export const formats: Readonly<Record<string, Format>> = {
   "store-client": storeClient,
   "store-directory": storeDirectory,
   "transport-frames": transportFrames,
+  "typed-machine": typedMachine,
   wal,
   "wal-deleted-topics": walDeletedTopics,
 };

@@ -2,6 +2,7 @@
 
 import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader.js";
 import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.js";
+import { releaseMethod } from "../../../packages/core/src/cluster/leadership/release-leader.js";
 import {
   revokedCode,
   revokedWhileOpenCode,
@@ -188,6 +189,10 @@ export const memberMessages: Format = defineSamples({
   [barrierMethod.name]: createSample(Uint8Array.of(0), barrierMethod.request),
   [idleMethod.name]: createSample(true, idleMethod.response),
   [handoverMethod.name]: createSample(true, handoverMethod.response),
+  [releaseMethod.name]: createSample(
+    { ...release, id: 1, migratesFrom: 1, hasFailed: true },
+    releaseMethod.response,
+  ),
   [diskLowMethod.name]: createSample(true, diskLowMethod.message),
   [memberReportMethod.name]: createSample(
     {
@@ -200,6 +205,7 @@ export const memberMessages: Format = defineSamples({
       },
       hashes: { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
       settleMs: 3,
+      release,
     },
     memberReportMethod.message,
   ),
