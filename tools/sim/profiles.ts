@@ -25,9 +25,10 @@ import { createRandom } from "../../packages/testkit/testing/src/index.js";
 interface ServiceProfile extends Profile {
   /** One line for `--help`. */
   readonly summary: string;
-  /** `keyValue` is the key-value state machine of core. The others are stores. */
+  /** `keyValue` and `typed` are state machines of core. The others are stores. */
   readonly service:
     | "keyValue"
+    | "typed"
     | "bank"
     | "locks"
     | "crashes"
@@ -372,6 +373,16 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
         {},
         {},
       ]),
+  },
+  "deploys-typed": {
+    ...deployProfile,
+    name: "deploys-typed",
+    summary: "a typed machine: canaries, rollbacks, migrations that may fail",
+    service: "typed",
+    faults: faultKinds.filter((kind) => deployProfile.faults.includes(kind)),
+    // Only a run with fixed voters shows that no minority migrates.
+    vary: (seed) =>
+      createRandom(`${seed}/variant`).chance(2, 3) ? { changes: nonMembershipChanges } : {},
   },
   "no-faults": {
     ...everything,

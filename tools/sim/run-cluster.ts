@@ -18,6 +18,7 @@ import { lockService } from "./workloads/lock-service.js";
 import { overloadService } from "./workloads/overload-service.js";
 import { standaloneServerHost } from "./workloads/standalone-server.js";
 import { tableService } from "./workloads/table-service.js";
+import { typedService } from "./workloads/typed/typed-service.js";
 import { withBackup } from "./workloads/with-backup.js";
 
 /** One seed in this many has a backup, which makes a run longer. */
@@ -36,6 +37,7 @@ const services = {
   crashes: crashService,
   overload: overloadService,
   tables: tableService,
+  typed: typedService,
   deploys: deployService,
 };
 

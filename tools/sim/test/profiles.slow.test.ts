@@ -41,6 +41,7 @@ it.each([
       "worker killed",
     ],
   ],
+  ["deploys-typed", ["typed: migrated", "typed: migration failed"]],
   ["deploys", ["deploy: canaryRollback", "deploy: migration", "deploy: job"]],
   [
     "store-overload",

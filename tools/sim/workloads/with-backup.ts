@@ -174,7 +174,7 @@ class BackupTask implements SideTask {
     const createStateMachine = (name: string | null): StateMachine => {
       const { source, digest } = this.#service;
       if (typeof source === "function") {
-        const machine = source(host.scheduler);
+        const machine = source(host.scheduler, 0);
         getDigest = () => digest?.(machine) ?? "";
         return machine;
       }

@@ -61,7 +61,7 @@ export interface ServiceHost {
 }
 
 /** A state machine factory for core's nodes, or a service that creates its own nodes. */
-export type NodeSource = ((scheduler: Scheduler) => StateMachine) | ServiceHost;
+export type NodeSource = ((scheduler: Scheduler, id: number) => StateMachine) | ServiceHost;
 
 /** Whether `target` belongs to a {@link ServiceHost}. */
 export const isEndpoint = (target: Replicated | Endpoint): target is Endpoint => "track" in target;

@@ -452,7 +452,7 @@ export class SimulatedMember {
       );
       return { node: service.cluster, service };
     }
-    const stateMachine = observe(this.#source(dependencies.scheduler));
+    const stateMachine = observe(this.#source(dependencies.scheduler, this.id));
     const node = createNode(options, { ...dependencies, stateMachine, continuousBackup });
     return { node, service: node };
   }

@@ -6,9 +6,11 @@ import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
 import { guardStateMachine } from "./guarded-machine.js";
 import { createFailureLogger, type GetEnvironment, TypedGuard } from "./typed-guard.js";
 
-/** Whether a typed machine has refused a caller of another release. */
+/** Whether a typed machine has refused a caller of another release, or cannot migrate for it. */
 const needsOtherCode = (error: unknown): boolean =>
-  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH");
+  isCoreError(error, "OCTOPII_UNAVAILABLE") ||
+  isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH") ||
+  (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED") && error.message.startsWith("The migration"));
 
 /**
  * Checks a user's service by comparing the clients' proposals and responses with the calls to the

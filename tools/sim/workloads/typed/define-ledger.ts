@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import {
+  defineStateMachine,
+  Rejection,
+  type StateMachineDefinition,
+} from "../../../../packages/core/src/index.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+
+/** One release of the ledger. */
+export interface Build {
+  readonly release: number;
+  readonly version: number;
+  /** Whether its last migration throws, after it has changed its draft. */
+  readonly isFaulty: boolean;
+}
+
+export interface Ledger {
+  /** The version in whose unit `total` counts. */
+  version: number;
+  /** The number of receipts, times ten to the power of `version`. */
+  total: number;
+  receipts: Map<number, string>;
+  /** The last keys of `receipts`. */
+  recent: number[];
+}
+
+export type LedgerDefinition = StateMachineDefinition<
+  { write(state: Ledger, input: { caller: Build; number: number }): string },
+  { count(state: Ledger, caller: Build): number }
+>;
+
+const maxRecent = 4;
+
+/** Fails if changes were applied to another state than their own, or a migration did not run once. */
+export function checkLedger({ version, total, receipts, recent }: Ledger): void {
+  assert.equal(total, receipts.size * 10 ** version, "the total does not match the receipts");
+  assert.deepEqual(recent, [...receipts.keys()].slice(-maxRecent));
+}
+
+/** Defines a release. The simulator reports a failed assertion in a handler as a violation. */
+export function defineLedger({ release, version, isFaulty }: Build): LedgerDefinition {
+  const checkCall = (state: { readonly version: number }, caller: Build): void => {
+    assert.equal(caller.version, version, "a call ran on another version than its caller's");
+    assert.equal(state.version, version, "a call ran on the state of another version");
+    assert(caller.release <= release, "a call ran on older code than its caller's");
+  };
+  const migrations: Record<number, (state: Ledger) => void> = {};
+  for (let next = 2; next <= version; next++)
+    migrations[next] = (state) => {
+      state.total *= 10;
+      state.version = next;
+      if (!isFaulty || next < version) return;
+      sometimes("typed: migration failed");
+      throw new Error("This migration is faulty.");
+    };
+  const initial: Ledger = { version, total: 0, receipts: new Map(), recent: [] };
+  return defineStateMachine({
+    name: "ledger",
+    release,
+    version,
+    migrations,
+    state: { ...initial, [`addedBy${release}`]: release } as Ledger,
+    commands: {
+      write(state, { caller, number }: { caller: Build; number: number }) {
+        checkCall(state, caller);
+        state.total += 10 ** version;
+        // Each release refuses some writes that the others have accepted.
+        if (number % 8 === release) throw new Rejection("This release refuses the number.");
+        const receipt = `${Date.now()}/${Math.random() < 0.1 ? randomUUID() : release}`;
+        state.receipts.set(number, receipt);
+        state.recent.push(number);
+        if (state.recent.length > maxRecent) state.recent.shift();
+        return receipt;
+      },
+    },
+    queries: {
+      count(state, caller: Build) {
+        checkCall(state, caller);
+        return state.receipts.size;
+      },
+    },
+  });
+}

@@ -1,0 +1,135 @@
+import type { Restorable, StateMachine } from "../../../../packages/core/src/index.js";
+import { decodeSnapshot } from "../../../../packages/core/src/machines/typed/stored-format.js";
+import {
+  listStages,
+  listStrategies,
+  Rollout,
+  type Stage,
+} from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import { isMembershipChange } from "../../../../packages/testkit/simulator/src/plan/kinds.js";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
+import type {
+  SimulatedService,
+  Workload,
+} from "../../../../packages/testkit/simulator/src/service/service.js";
+import { createRandom, type SeededRandom } from "../../../../packages/testkit/testing/src/index.js";
+import { type Build, checkLedger, defineLedger, type Ledger } from "./define-ledger.js";
+
+interface Operation {
+  /** Null for a read. */
+  readonly number: number | null;
+  /** The caller has the code of this node, whichever node it calls. */
+  readonly codeOf: number;
+}
+
+const firstBuild: Build = { release: 0, version: 1, isFaulty: false };
+
+/**
+ * Draws one to three deploys. A rollback may follow a finished migration, which locks the old code
+ * out, so a run that has tried a new version always ends on a correct build of it.
+ */
+function drawStages(random: SeededRandom): Stage<Build>[] {
+  const stages: Stage<Build>[] = [];
+  let [running, newest] = [firstBuild, firstBuild];
+  for (let left = random.between(1, 3); left > 0; left--) {
+    const hasMigration = random.chance(1, 2);
+    newest = {
+      release: newest.release + 1,
+      version: newest.version + (hasMigration ? 1 : 0),
+      isFaulty: hasMigration && random.chance(1, 3),
+    };
+    stages.push(...listStages(running, newest, random.pick(listStrategies(false))));
+    running = (stages.at(-1) as Stage<Build>).code;
+  }
+  if (running.isFaulty || running.version < newest.version)
+    stages.push({
+      code: { ...newest, release: newest.release + 1, isFaulty: false },
+      nodes: "all",
+    });
+  return stages;
+}
+
+/** Reads the replicated state from a snapshot, because a query needs code of the same version. */
+function readLedger(machine: StateMachine): Ledger | null {
+  const { chunks } = (machine as Restorable).snapshot() as unknown as { chunks: [Uint8Array] };
+  return decodeSnapshot(chunks[0]).root.state as Ledger | null;
+}
+
+/** @param receipts - Receives the result of each acknowledged write. */
+function createWorkload(
+  rollout: Rollout<Build>,
+  nodes: number,
+  receipts: Map<number, string>,
+): Workload<Operation, null> {
+  return {
+    next: ({ random, number }) => ({
+      number: random.chance(1, 4) ? null : number,
+      codeOf: random.between(1, nodes),
+    }),
+    finalReads: () => [{ number: null, codeOf: 1 }],
+    async call(cluster, { number, codeOf }, consistency) {
+      const caller = rollout.getCode(codeOf);
+      const ledger = defineLedger(caller).client(cluster);
+      const acknowledged = receipts.size;
+      if (number !== null) receipts.set(number, await ledger.write({ caller, number }));
+      else if ((await ledger.count(caller, { consistency })) < acknowledged)
+        throw new OracleViolation(
+          "acknowledged write",
+          `a read missed some of ${acknowledged} writes`,
+        );
+      return null;
+    },
+  };
+}
+
+/** Creates the service of the profile `deploys-typed`: a typed machine whose code keeps changing. */
+export function typedService(plan: ClusterPlan, seed: number): SimulatedService<Operation, null> {
+  const rollout = new Rollout(firstBuild, drawStages(createRandom(`${seed}/deploys`)));
+  const hasFixedVoters = !plan.changes.some(isMembershipChange);
+  const receipts = new Map<number, string>();
+  /** The nodes that have ever run each version. */
+  const nodesByVersion = new Map<number, Set<number>>();
+  return {
+    rollout,
+    isGuarded: true,
+    workload: createWorkload(rollout, plan.nodes, receipts),
+    source(_scheduler, id) {
+      const build = rollout.getCode(id);
+      // The replica that restores a backup has the ID 0, and is not a voter.
+      if (id !== 0)
+        nodesByVersion.set(build.version, new Set(nodesByVersion.get(build.version)).add(id));
+      return defineLedger(build).create();
+    },
+    digest: (machine) =>
+      JSON.stringify(readLedger(machine), (_, value) =>
+        value instanceof Map ? [...value] : value,
+      ),
+    checkState(machine) {
+      const ledger = readLedger(machine);
+      if (ledger === null) return;
+      try {
+        checkLedger(ledger);
+      } catch (error) {
+        throw new OracleViolation("invariant", String(error));
+      }
+      const count = nodesByVersion.get(ledger.version)?.size ?? 0;
+      if (hasFixedVoters && ledger.version > 1 && count <= plan.nodes / 2)
+        throw new OracleViolation(
+          "minority migration",
+          `the state has version ${ledger.version}, which only ${count} of ${plan.nodes} voters have run`,
+        );
+    },
+    checkFinalState(machine) {
+      const ledger = readLedger(machine) as Ledger;
+      if (ledger.version > 1) sometimes("typed: migrated");
+      for (const [number, receipt] of receipts)
+        if (ledger.receipts.get(number) !== receipt)
+          throw new OracleViolation(
+            "acknowledged write",
+            `write ${number} has lost its receipt ${receipt}`,
+          );
+    },
+  };
+}
