@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.js";
 import { backupMutants } from "./backup.js";
 import { coreMutants } from "./core.js";
 import { coreRecoveryMutants } from "./core-recovery.js";
+import { coreTypedMutants } from "./core-typed.js";
 import { raftElectionsMutants } from "./raft-elections.js";
 import { raftExtensionsMutants } from "./raft-extensions.js";
 import { raftLogMutants } from "./raft-log.js";
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...walrusMutants,
   ...coreMutants,
   ...coreRecoveryMutants,
+  ...coreTypedMutants,
   ...rpcMutants,
   ...shippingLaneMutants,
   ...storeMutants,

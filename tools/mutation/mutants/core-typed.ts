@@ -1,0 +1,56 @@
+import type { Mutant } from "../mutant.js";
+
+/** Bugs in how typed machines log changes and survive deploys. */
+export const coreTypedMutants: readonly Mutant[] = [
+  {
+    name: "run a typed call on older code than its caller's",
+    file: "packages/core/src/machines/typed/check-caller.ts",
+    patches: [{ find: " && !isNewer(needed, own)", replace: "" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "run a typed call on a later version than its caller's",
+    file: "packages/core/src/machines/typed/check-caller.ts",
+    patches: [{ find: "needed.version === own.version && ", replace: "" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "run a typed call of a version that was migrated away",
+    file: "packages/core/src/machines/typed/check-caller.ts",
+    patches: [{ find: "caller !== null && caller.version < stateVersion", replace: "false" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "migrate a typed state on a minority",
+    file: "packages/core/src/cluster/leadership/release-leader.ts",
+    patches: [{ find: "reports, voters.length)", replace: "reports, 1)" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "skip the migrations of a typed state",
+    file: "packages/core/src/machines/typed/state-upgrader.ts",
+    patches: [{ find: "next <= version", replace: "next < version" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "run a typed command without the pending changes",
+    file: "packages/core/src/machines/typed/typed-replica.ts",
+    patches: [{ find: "pending.root ?? root", replace: "root" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "drop the changes of a typed entry on followers",
+    file: "packages/core/src/machines/typed/replicated-state.ts",
+    patches: [{ find: "applyDelta(this.root.state, changes)", replace: "this.root.state" }],
+    profile: "deploys-typed",
+  },
+  {
+    name: "apply a typed entry at any position",
+    file: "packages/core/src/machines/typed/replicated-state.ts",
+    patches: [
+      { find: "position !== null && position !== this.position", replace: "false" },
+      { find: "readPosition(entry) !== this.position", replace: "readPosition(entry) === null" },
+    ],
+    profile: "deploys-typed",
+  },
+];
