@@ -51,6 +51,6 @@ export const coreTypedMutants: readonly Mutant[] = [
       { find: "position !== null && position !== this.position", replace: "false" },
       { find: "readPosition(entry) !== this.position", replace: "readPosition(entry) === null" },
     ],
-    profile: "deploys-typed",
+    tests: ["machines/command-screen"],
   },
 ];
