@@ -37,7 +37,7 @@ const before: Root = {
   },
   schema: { version: 1, fields: new Map([["owner", new Map([["name", new Map()]])]]) },
 };
-/** Has keys that are removed, added, renamed and reordered, and items that are moved and changed. */
+/** Has removed, added, renamed and reordered keys, and moved and changed items. */
 const after: Root = {
   state: {
     users: new Map([
@@ -52,7 +52,7 @@ const after: Root = {
   schema: { version: 2, fields: new Map([["tags", new Map()]]) },
 };
 
-/** An entry whose bytes must not change, and that `check` applies to a replica in the state `base`. */
+/** An entry whose bytes must not change. `check` applies it to a replica in the state `base`. */
 function createEntry(
   base: Root,
   effect: Effect,

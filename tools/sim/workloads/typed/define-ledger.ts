@@ -32,7 +32,7 @@ export type LedgerDefinition = StateMachineDefinition<
 
 const maxRecent = 4;
 
-/** Fails if changes were applied to another state than their own, or a migration did not run once. */
+/** Fails if changes were applied to the wrong state, or a migration did not run once. */
 export function checkLedger({ version, total, receipts, recent }: Ledger): void {
   assert.equal(total, receipts.size * 10 ** version, "the total does not match the receipts");
   assert.deepEqual(recent, [...receipts.keys()].slice(-maxRecent));

@@ -84,7 +84,7 @@ function createWorkload(
   };
 }
 
-/** Creates the service of the profile `deploys-typed`: a typed machine whose code keeps changing. */
+/** Creates the service of the profile `deploys-typed`: a typed machine whose code changes. */
 export function typedService(plan: ClusterPlan, seed: number): SimulatedService<Operation, null> {
   const rollout = new Rollout(firstBuild, drawStages(createRandom(`${seed}/deploys`)));
   const hasFixedVoters = !plan.changes.some(isMembershipChange);

@@ -1,5 +1,5 @@
 import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getScreenHooks } from "@octopii/core/embedding";
+import { getScreenHooks, type ScreenHooks } from "@octopii/core/embedding";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
 import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
@@ -7,10 +7,10 @@ import { guardStateMachine } from "./guarded-machine.js";
 import { createFailureLogger, type GetEnvironment, TypedGuard } from "./typed-guard.js";
 
 /** Whether a typed machine has refused a caller of another release, or cannot migrate for it. */
-const needsOtherCode = (error: unknown): boolean =>
+const needsOtherCode = (error: unknown, { stateVersion, release }: ScreenHooks): boolean =>
   isCoreError(error, "OCTOPII_UNAVAILABLE") ||
   isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH") ||
-  (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED") && error.message.startsWith("The migration"));
+  (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED") && stateVersion < release.version);
 
 /**
  * Checks a user's service by comparing the clients' proposals and responses with the calls to the
@@ -51,7 +51,7 @@ export class ServiceGuard {
         );
       },
       threw: (method, error) => {
-        if (typed === undefined || !needsOtherCode(error)) fail(method, error);
+        if (hooks === undefined || !needsOtherCode(error, hooks)) fail(method, error);
       },
       busy: (call, isBusy) =>
         void (isBusy
