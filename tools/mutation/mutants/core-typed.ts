@@ -35,13 +35,13 @@ export const coreTypedMutants: readonly Mutant[] = [
   {
     name: "run a typed command without the pending changes",
     file: "packages/core/src/machines/typed/typed-replica.ts",
-    patches: [{ find: "pending.root ?? root", replace: "root" }],
+    patches: [{ find: "pending.root ?? this.#state.root", replace: "this.#state.root" }],
     profile: "deploys-typed",
   },
   {
     name: "drop the changes of a typed entry on followers",
     file: "packages/core/src/machines/typed/replicated-state.ts",
-    patches: [{ find: "applyDelta(this.root.state, changes)", replace: "this.root.state" }],
+    patches: [{ find: "this.#deferred.push(changes);", replace: "" }],
     profile: "deploys-typed",
   },
   {

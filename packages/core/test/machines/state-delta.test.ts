@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { hashState } from "../../src/machines/typed/hash-state.js";
 import { runOnDraft } from "../../src/machines/typed/run-handler.js";
 import { cloneState, stateCodec, validateState } from "../../src/machines/typed/state-codec.js";
-import { applyDelta, type Delta, findDelta } from "../../src/machines/typed/state-delta.js";
+import { applyDeltas, type Delta, findDelta } from "../../src/machines/typed/state-delta.js";
 
 /** Lists what `toEqual` ignores: the order of keys, and a missing prototype. */
 function describeExactly(value: unknown): unknown {
@@ -20,11 +20,11 @@ function describeExactly(value: unknown): unknown {
 function replicate(before: object, after: object, follower: object) {
   const bytes = stateCodec.encode([findDelta(before, after)]);
   const [delta] = stateCodec.decode(bytes) as [Delta];
-  const state = applyDelta(follower, delta) as object;
+  const state = applyDeltas(follower, [delta]) as object;
   expect(describeExactly(state)).toEqual(describeExactly(after));
   expect(hashState(state)).toBe(hashState(after));
   validateState(state, new WeakMap());
-  return { state, bytes: bytes.length };
+  return { state, delta, bytes: bytes.length };
 }
 
 const names = ["a", "b", "", "0", "2", "10", "-1", "01", "4294967294", "4294967295", "toString"];
@@ -115,12 +115,17 @@ it("gives a follower the leader's state after any commands, with the order of it
   const property = fc.property(createValues(names), commands, (value, all) => {
     let leader: object = freeze({ value }, true);
     let follower = freeze(cloneState(leader), true);
+    const initial = follower;
+    const deltas: Delta[] = [];
     for (const edits of all) {
       const { state } = runOnDraft(leader, (draft) => {
         for (const one of edits) applyEdit(draft, one);
       });
-      follower = replicate(leader, state, follower).state;
+      const step = replicate(leader, state, follower);
+      follower = step.state;
       leader = state;
+      deltas.push(step.delta);
+      expect(describeExactly(applyDeltas(initial, deltas))).toEqual(describeExactly(leader));
     }
   });
   fc.assert(property, { numRuns: 1_000 });
@@ -131,7 +136,9 @@ it("turns any state into any other", () => {
     freeze([value], true),
   );
   const property = fc.property(state, state, (before, after) => {
-    replicate(before, after, before);
+    const there = replicate(before, after, before).delta;
+    const back = replicate(after, before, after).delta;
+    expect(describeExactly(applyDeltas(before, [there, back]))).toEqual(describeExactly(before));
   });
   fc.assert(property, { numRuns: 1_000 });
 });

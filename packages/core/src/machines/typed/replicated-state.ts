@@ -1,7 +1,7 @@
 import { decodeRejection } from "../../protocol/encode-rejection.js";
 import { Rejection } from "../../types/state-machine.js";
-import { PendingEntries, type Step } from "./pending-entries.js";
-import { applyDelta } from "./state-delta.js";
+import { PendingEntries } from "./pending-entries.js";
+import { applyDeltas, type Delta } from "./state-delta.js";
 import {
   checkEntryFormat,
   decodeEntry,
@@ -12,6 +12,10 @@ import {
   readPosition,
 } from "./stored-format.js";
 
+/** These bound the memory of the deferred changes, and the work that they leave to a read. */
+const maxDeferredEntries = 64;
+const maxDeferredEntryBytes = 16 * 1024;
+
 /**
  * The state of a typed machine as a function of its log. It has no access to the definition, so no
  * handler, migration or initial value can affect it (invariant: a deploy cannot change the past).
@@ -21,10 +25,23 @@ import {
  * match, and every replica refuses the entry as an orphan.
  */
 export class ReplicatedState {
-  root: Root = emptyRoot;
   /** The number of entries applied, and so the position of the next one. */
   position = 0;
   readonly pending: PendingEntries = new PendingEntries();
+
+  /** Its schema is current, but its state lacks `#deferred`. */
+  #root: Root = emptyRoot;
+  /** A change copies its collection. The changes wait for the next read, to share that copy. */
+  #deferred: Delta[] = [];
+
+  get root(): Root {
+    this.#applyDeferred();
+    return this.#root;
+  }
+
+  get version(): number {
+    return this.#root.schema.version;
+  }
 
   isOrphan(entry: Uint8Array): boolean {
     const position = readPosition(entry);
@@ -38,9 +55,10 @@ export class ReplicatedState {
         "No leader has run this command on the current state. Pass the result of create() to the node without a wrapper. In a unit test, use testClient().",
       );
     this.position++;
-    const { root, result } = this.pending.take(entry) ?? this.#decode(entry);
-    this.root = root;
-    return result;
+    const step = this.pending.take(entry);
+    if (step === undefined) return this.#applyEncoded(entry);
+    this.#setRoot(step.root);
+    return step.result;
   }
 
   snapshot(): Uint8Array {
@@ -49,16 +67,30 @@ export class ReplicatedState {
 
   restore(snapshot: Uint8Array): void {
     const { root, position } = decodeSnapshot(snapshot);
-    this.root = root;
+    this.#setRoot(root);
     this.position = position;
     this.pending.clear();
   }
 
-  #decode(entry: Uint8Array): Step {
+  #applyEncoded(entry: Uint8Array): Uint8Array {
     const effect = decodeEntry(entry);
     if (!Array.isArray(effect)) throw decodeRejection(effect);
     const [changes, result, schema] = effect;
-    const state = applyDelta(this.root.state, changes) as Root["state"];
-    return { root: { state, schema: schema ?? this.root.schema }, result };
+    if (schema !== null) this.#root = { ...this.#root, schema };
+    this.#deferred.push(changes);
+    if (this.#deferred.length >= maxDeferredEntries || entry.length > maxDeferredEntryBytes)
+      this.#applyDeferred();
+    return result;
+  }
+
+  #applyDeferred(): void {
+    if (this.#deferred.length === 0) return;
+    const state = applyDeltas(this.#root.state, this.#deferred) as Root["state"];
+    this.#setRoot({ state, schema: this.#root.schema });
+  }
+
+  #setRoot(root: Root): void {
+    this.#root = root;
+    this.#deferred = [];
   }
 }

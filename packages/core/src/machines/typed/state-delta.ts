@@ -20,8 +20,11 @@ export type Delta =
   | undefined
   | [kind: typeof kinds.same]
   | [kind: typeof kinds.replace, ...value: EncodedState]
-  | [kind: typeof kinds.keys, removed: unknown[], ...changes: KeyChange[]]
-  | [kind: typeof kinds.items, ...runs: Run[]];
+  | KeysDelta
+  | ItemsDelta;
+
+type KeysDelta = [kind: typeof kinds.keys, removed: unknown[], ...changes: KeyChange[]];
+type ItemsDelta = [kind: typeof kinds.items, ...runs: Run[]];
 
 /** Sets a key of an object, a Map or a Set. `delta` applies to the old value of `from` or `key`. */
 type KeyChange = [key: unknown, delta: Delta] | [key: unknown, delta: Delta, from: unknown];
@@ -43,23 +46,28 @@ export function findDelta(before: unknown, after: unknown): Delta {
   return findKeysDelta(before, after);
 }
 
-/** Returns a deeply frozen value that shares its unchanged parts with `before`. */
-export function applyDelta(before: unknown, delta: Delta): unknown {
-  if (!Array.isArray(delta)) return delta;
-  switch (delta[0]) {
-    case kinds.same:
-      return before;
-    case kinds.replace:
-      return freeze(decodeState([delta[1], delta[2]]), true);
-    case kinds.keys: {
-      const [, removed, ...changes] = delta;
-      return freeze(applyKeyChanges(before as object, removed, changes));
+/**
+ * Applies deltas in order. Returns a deeply frozen value that shares its unchanged parts with
+ * `before`. Copying a collection is the main cost, so the changes of its keys share one copy.
+ */
+export function applyDeltas(before: unknown, deltas: readonly Delta[]): unknown {
+  let value = before;
+  let batch: KeysDelta[] = [];
+  for (const delta of deltas) {
+    if (!Array.isArray(delta)) value = delta;
+    else if (delta[0] === kinds.replace) value = freeze(decodeState([delta[1], delta[2]]), true);
+    else if (delta[0] === kinds.items) value = freeze(applyRuns(value as unknown[], delta));
+    else {
+      if (delta[0] === kinds.keys) batch.push(delta);
+      continue;
     }
-    case kinds.items: {
-      const [, ...runs] = delta;
-      return freeze(applyRuns(before as unknown[], runs));
-    }
+    // The value has been replaced, so the earlier changes of its keys no longer matter.
+    batch = [];
   }
+  if (batch.length === 0) return value;
+  return freeze(
+    types.isSet(value) ? applyToSet(value, batch) : applyToKeys(value as object, batch),
+  );
 }
 
 /**
@@ -96,20 +104,36 @@ function findKeysDelta(before: object, after: object): Delta {
   return [kinds.keys, removed, ...changes];
 }
 
-function applyKeyChanges(before: object, removed: unknown[], changes: KeyChange[]): object {
-  if (types.isSet(before)) {
-    const items = new Set(before);
+function applyToSet(before: ReadonlySet<unknown>, batch: KeysDelta[]): object {
+  const items = new Set(before);
+  for (const [, removed, ...changes] of batch) {
     for (const key of removed) items.delete(key);
     for (const [key] of changes) items.add(key);
-    return items;
   }
+  return items;
+}
+
+function applyToKeys(before: object, batch: KeysDelta[]): object {
   const entries = new Map(listEntries(before));
-  for (const key of removed) entries.delete(key);
-  for (const change of changes) {
-    const [key, delta] = change;
-    const from = change.length === 3 ? change[2] : key;
-    entries.set(key, applyDelta(getValue(before, from), delta));
+  /** The deltas that each value in `entries` still lacks. They too are applied together. */
+  const deferred = new Map<unknown, Delta[]>();
+  for (const [, removed, ...changes] of batch) {
+    // A change may refer to a key that the same delta removes or sets, so read before writing.
+    const writes = changes.map((change) => {
+      const [key, delta] = change;
+      const from = change.length === 3 ? change[2] : key;
+      return { key, value: entries.get(from), deltas: [...(deferred.get(from) ?? []), delta] };
+    });
+    for (const key of removed) {
+      entries.delete(key);
+      deferred.delete(key);
+    }
+    for (const { key, value, deltas } of writes) {
+      entries.set(key, value);
+      deferred.set(key, deltas);
+    }
   }
+  for (const [key, deltas] of deferred) entries.set(key, applyDeltas(entries.get(key), deltas));
   if (types.isMap(before)) return entries;
   return Object.setPrototypeOf(Object.fromEntries(entries), Object.getPrototypeOf(before));
 }
@@ -188,11 +212,11 @@ function takeOriginal(before: unknown[], vanished: number[], item: unknown): num
   return best;
 }
 
-function applyRuns(before: unknown[], runs: Run[]): unknown[] {
+function applyRuns(before: unknown[], [, ...runs]: ItemsDelta): unknown[] {
   const after: unknown[] = [];
   for (const run of runs) {
     const [from, count] = run;
-    if (run.length === 3) after.push(applyDelta(before[from], run[2]));
+    if (run.length === 3) after.push(applyDeltas(before[from], [run[2]]));
     else for (let at = from; at < from + count; at++) after.push(before[at]);
   }
   return after;

@@ -84,7 +84,7 @@ class TypedReplica implements ScreenHooks {
   }
 
   get stateVersion(): number {
-    return this.#state.root.schema.version;
+    return this.#state.version;
   }
 
   attach(host: ScreenHost): void {
@@ -140,9 +140,9 @@ class TypedReplica implements ScreenHooks {
 
   /** Returns the state after the pending entries. */
   #getBase(isIdle: boolean): Root {
-    const { pending, root } = this.#state;
+    const { pending } = this.#state;
     if (isIdle) pending.clear();
-    return pending.root ?? root;
+    return pending.root ?? this.#state.root;
   }
 
   get #nextPosition(): number {

@@ -63,13 +63,11 @@ export class DigestSamples {
 
   /** Calls `digest()`. The state must be the one after `count` commands. */
   sample(count: number, index: Index): void {
-    if (this.#machine.digest === undefined) {
-      if (this.#hooks !== undefined)
-        this.#captured.push([count, index, this.#hooks.captureDigest()]);
-      return;
-    }
     try {
-      this.#add([count, index, hashDigest(this.#machine.digest())]);
+      if (this.#machine.digest !== undefined)
+        this.#add([count, index, hashDigest(this.#machine.digest())]);
+      else if (this.#hooks !== undefined)
+        this.#captured.push([count, index, this.#hooks.captureDigest()]);
       this.failure = null;
     } catch (error) {
       // Replicas sample at different times, so a throw must not affect the command.
