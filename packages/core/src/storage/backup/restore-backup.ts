@@ -79,7 +79,7 @@ export async function* readBackupState(
  */
 export async function restoreBackup(
   path: string,
-  options: NodeOptions,
+  options: Partial<NodeOptions>,
   provided: StorageDependencies = {},
 ): Promise<BackupInfo> {
   checkArgument("restoreBackup()", "path", path, aPath);
@@ -106,7 +106,7 @@ export async function restoreBackup(
  * @throws {RaftServerError} `DIRECTORY_UNUSABLE`.
  */
 export async function beginRestore(
-  options: NodeOptions,
+  options: Partial<NodeOptions>,
   provided: StorageDependencies = {},
 ): Promise<void> {
   checkStorageDependencies("beginRestore()", provided);
@@ -117,8 +117,8 @@ export async function beginRestore(
   );
 }
 
-function resolveInitialMember(options: NodeOptions): NodeConfig {
-  const config = resolveNodeOptions(options, null);
+function resolveInitialMember(options: Partial<NodeOptions>): NodeConfig {
+  const config = resolveNodeOptions(options as NodeOptions, null);
   if (config.join)
     throw configurationError([
       `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,

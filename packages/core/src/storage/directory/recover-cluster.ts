@@ -29,7 +29,7 @@ export type StorageDependencies = Pick<
  * @throws as {@link recoverCluster}.
  */
 export function inspectNode(
-  options: NodeOptions,
+  options: Partial<NodeOptions>,
   provided: StorageDependencies = {},
 ): Promise<RecoveryInfo> {
   return recoverNode(options, provided, { dryRun: true });
@@ -63,7 +63,7 @@ export function inspectNode(
  * @throws {WalrusError} if the log is locked by a running node.
  */
 export function recoverCluster(
-  options: NodeOptions,
+  options: Partial<NodeOptions>,
   provided: StorageDependencies = {},
 ): Promise<RecoveryInfo> {
   return recoverNode(options, provided, { dryRun: false });
@@ -89,12 +89,12 @@ export function resolveStorageDependencies(
 }
 
 async function recoverNode(
-  options: NodeOptions,
+  options: Partial<NodeOptions>,
   provided: StorageDependencies,
   { dryRun }: { dryRun: boolean },
 ): Promise<RecoveryInfo> {
   checkStorageDependencies("Recovery", provided);
-  const config = resolveNodeOptions(options, null);
+  const config = resolveNodeOptions(options as NodeOptions, null);
   const dependencies = resolveStorageDependencies(provided);
   const owner = createDirectoryOwner(await loadCertificates(config, dependencies.fileSystem));
   const { cluster, id, directory, logSegmentBytes } = config;
