@@ -339,7 +339,8 @@ const rules = [
     to: {
       path: "^(packages/internal|packages/extensions/dashboard|tools|bench|examples)/",
       // Its test gets ports from these helpers, because parallel tests must not share any.
-      pathNot: ["^examples/$1/", "^tools/suite/(reserve-ports|real-cluster)\\.ts$"],
+      // `create-app` copies the starter's release.ts into the templates that import it.
+      pathNot: ["^examples/$1/", "^examples/starter/src/release\\.ts$", "^tools/suite/(reserve-ports|real-cluster)\\.ts$"],
     },
   },
   {

@@ -571,9 +571,6 @@ importers:
       '@octopii/simulator':
         specifier: workspace:^
         version: link:../../packages/testkit/simulator
-      '@octopii/testing':
-        specifier: workspace:^
-        version: link:../../packages/testkit/testing
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

@@ -148,7 +148,7 @@ export class Service {
   }
 
   async stop(...ids: number[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.#nodes.get(id)?.close()));
+    await Promise.all(ids.map(async (id) => this.#nodes.get(id)?.close()));
   }
 
   async loseDisks(...ids: number[]): Promise<void> {

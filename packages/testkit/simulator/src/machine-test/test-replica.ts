@@ -8,7 +8,7 @@ import { splitChunks } from "../service/guarded-machine.js";
 import { createFailureLogger } from "../service/typed-guard.js";
 
 /** The clock of a typed machine's handlers starts here, and advances with each accepted command. */
-const startTime = Date.UTC(2030, 0, 1);
+const startTime = 1_893_456_000_000; // 2030-01-01
 const commandIntervalMs = 1_000;
 
 /** Options of `testStateMachine`. */

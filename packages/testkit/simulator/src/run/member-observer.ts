@@ -95,14 +95,16 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
         withDigest(id, (state) => digests.restored(id, appliedIndex, state));
       }),
     startFailed: (id, error) => handleFailure(deps, id, error, "start"),
-    closeFailed: (id, error) => {
-      const member = deps.fleet.find(id);
-      if (member === undefined || !isExpectedError(member, error))
-        violate("close", `node ${id} failed to close: ${describeCause(error)}`);
-      else deps.nemesis.scheduleRestart(member);
-    },
+    closeFailed: (id, error) => handleFailedClose(deps, id, error),
     offered: (id, offer) => deps.shipments.receive(id, offer),
   };
+}
+
+function handleFailedClose(deps: ObserverDependencies, id: number, error: unknown): void {
+  const member = deps.fleet.find(id);
+  if (member === undefined || !isExpectedError(member, error))
+    deps.violate("close", `node ${id} failed to close: ${describeCause(error)}`);
+  else deps.nemesis.scheduleRestart(member);
 }
 
 /**
