@@ -6,9 +6,7 @@
 
 export type { OpenLog } from "./directory/storage-context.js";
 export { isRaftServerError, RaftServerError, type RaftServerErrorCode } from "./errors.js";
-export type { MemberLayer, RaftMember, ReplicaStorage } from "./member/member.js";
 export type { RaftServerOptions } from "./member/member-options.js";
-export { openMember } from "./member/open-member.js";
 export type { Membership } from "./membership/membership.js";
 export type { MemberAddress } from "./network/peers/peers.js";
 export {

@@ -1,4 +1,4 @@
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Settings } from "../options/settings.js";
 import type { Alarms } from "../replication/alarms.js";
 import type { Alarm } from "../types/events.js";

@@ -9,7 +9,7 @@ import {
   withStream,
 } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import {
   type FetchOptions,
   isLaneError,

@@ -1,5 +1,5 @@
 import type { Transport } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Rpc } from "@octopii/rpc";
 import type { ClusterCreation } from "../cluster/membership/cluster-creation.js";
 import type { NodeEventEmitter } from "../monitoring/node-event-emitter.js";

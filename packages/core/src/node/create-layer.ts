@@ -1,6 +1,6 @@
 import { claimStateMachine, isLoopback, parseAddress } from "@octopii/common";
 import type { Transport } from "@octopii/interfaces";
-import type { MemberLayer, ReplicaStorage } from "@octopii/raft-server";
+import type { MemberLayer, ReplicaStorage } from "@octopii/raft-server/internal";
 import type { Rpc } from "@octopii/rpc";
 import type { ClusterCreation } from "../cluster/membership/cluster-creation.js";
 import { ConnectionLimit } from "../network/transport/connection-limit.js";

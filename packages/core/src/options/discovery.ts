@@ -1,6 +1,6 @@
 import { integer, OptionValidator, parseAddress, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { MemberLayer } from "@octopii/raft-server";
+import type { MemberLayer } from "@octopii/raft-server/internal";
 import { systemHostName } from "@octopii/system";
 import { CoreError } from "../types/errors.js";
 import type {

@@ -1,6 +1,6 @@
 import { onAbort } from "@octopii/common";
 import type { Clock, Connection, Scheduler } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { CallOptions, CallTarget, Method, RpcClient, StreamMethod } from "@octopii/rpc";
 import { barrierMethod } from "./methods.js";
 import { maxCallTimeoutMs } from "./retry.js";

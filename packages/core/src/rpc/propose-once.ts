@@ -1,4 +1,4 @@
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { RpcContext } from "@octopii/rpc";
 import type { Settings } from "../options/settings.js";
 import { decodeEnvelope, encodeOpenInCluster, isOpen } from "../protocol/envelope.js";

@@ -1,6 +1,6 @@
 import { andThen, copyBytes, orAborted } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { RpcContext } from "@octopii/rpc";
 import type { Timekeeper } from "../cluster/time/timekeeper.js";
 import { queryMethod } from "../protocol/methods.js";

@@ -34,9 +34,9 @@ export interface RaftRecoveryOptions extends StorageOptions {
   /** Reports what would be kept, and changes nothing. Default: false. */
   readonly dryRun?: boolean;
   /**
-   * For a node that was built with `openMember()`, the `MemberLayer.owner` that it starts with: its
-   * trusted authorities, its state machine's name and its check of the directory. The recovery then
-   * refuses another owner's directory as a start would. Default: none.
+   * Set by `@octopii/core`: the node's trusted authorities, its state machine's name and its check
+   * of the directory. The recovery then refuses another owner's directory as a start would. Omit it
+   * for a server of `startRaftServer()`.
    */
   readonly owner?: DirectoryOwner;
 }

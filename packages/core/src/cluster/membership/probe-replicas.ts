@@ -1,6 +1,6 @@
 import { formatAddress, getErrorMessage, orAborted, parseAddress } from "@octopii/common";
 import type { PeerIdentity, ResolvedHost } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Client } from "../../client/client.js";
 import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
 import type { Settings } from "../../options/settings.js";

@@ -1,5 +1,5 @@
 import { raftDefaults } from "@octopii/raft";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import { readIdentity } from "@octopii/raft-server/internal";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { ConnectedPeers } from "../../network/node-lane.js";

@@ -1,4 +1,5 @@
-import { type MemberLayer, RaftServerError } from "@octopii/raft-server";
+import { RaftServerError } from "@octopii/raft-server";
+import type { MemberLayer } from "@octopii/raft-server/internal";
 import { getAuthorityFingerprints } from "../../network/certificates/credentials.js";
 import { type NodeConfig, singleNodeCluster } from "../../types/node-options.js";
 import { stateMachineMismatchError } from "../../types/state-machine.js";

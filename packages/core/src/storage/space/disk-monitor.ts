@@ -1,6 +1,6 @@
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import { cborCodec, defineOneWay, type OneWayMethod, type Rpc } from "@octopii/rpc";
 import type { Settings } from "../../options/settings.js";
 import { decodeEnvelope } from "../../protocol/envelope.js";

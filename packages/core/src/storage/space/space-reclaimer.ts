@@ -1,5 +1,5 @@
 import type { RaftNode } from "@octopii/raft";
-import type { RaftMember } from "@octopii/raft-server";
+import type { RaftMember } from "@octopii/raft-server/internal";
 import type { DiskUsage } from "../../types/status.js";
 import { reservedBytes } from "./expect-space.js";
 
