@@ -22,6 +22,7 @@ export interface FleetDependencies {
   readonly source: NodeSource;
   readonly observer: MemberObserver;
   readonly getOptions: GetOptions;
+  readonly oracle: Pick<RaftOracle, "committedIndex">;
 }
 
 /** The parts of a run that faults, clients and checks share. */
@@ -69,8 +70,12 @@ export class Fleet {
     return member;
   }
 
-  /** Whether every initial member has been admitted. Until then the cluster needs all of them. */
+  /**
+   * Whether every initial member has been admitted, and the first entry is committed. Until then
+   * the cluster needs all of them.
+   */
   get isBootstrapped(): boolean {
+    if (this.#deps.oracle.committedIndex === 0) return false;
     this.#isBootstrapped ||= this.members
       .slice(0, this.#deps.plan.nodes)
       .every(({ hasHistory }) => hasHistory);

@@ -112,7 +112,7 @@ class ClusterRun {
       );
     const getOptions: GetOptions = (process) => sideTask?.getOptions(process) ?? {};
     const observer = createMemberObserver(this);
-    this.fleet = new Fleet({ world, plan, source, getOptions, observer });
+    this.fleet = new Fleet({ world, plan, source, getOptions, observer, oracle: this.oracle });
     this.nemesis = new Nemesis(this);
     this.nemesis.onInject = (kind, host, durationMs) =>
       tracer?.emit(host, `inject:${kind}`, durationMs);
