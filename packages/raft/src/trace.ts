@@ -105,6 +105,12 @@ export type ElectionEvent =
     }
   /** The leader had no contact with a quorum for an election timeout and steps down. */
   | { readonly type: "quorumLost"; readonly term: Term }
+  /** For an election timeout, the leader could not move a vote to the directory of `peer`. */
+  | {
+      readonly type: "voteMoveBlocked";
+      readonly peer: NodeId;
+      readonly waitsFor: "address" | "quorum";
+    }
   /**
    * Storage or the state machine completed nothing for `stallTimeouts`. Until it does, this node
    * neither leads nor campaigns.

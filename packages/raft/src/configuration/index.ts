@@ -21,6 +21,7 @@ export {
 export {
   aConfiguration,
   type Configuration,
+  countsFor,
   describeConfiguration,
   emptyConfiguration,
   isJoint,

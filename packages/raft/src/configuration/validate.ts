@@ -1,3 +1,4 @@
+import { isObject } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import {
@@ -12,6 +13,11 @@ export function isNodeId(id: number): boolean {
   return Number.isSafeInteger(id) && id > 0;
 }
 
+/** Whether `value` can identify a data directory: a safe integer above 0. */
+export function isStorageId(value: unknown): boolean {
+  return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
+}
+
 /**
  * Checks that the lists of a configuration are valid and consistent with each other.
  * @returns null if it is valid, as {@link emptyConfiguration} is, otherwise the first problem.
@@ -22,7 +28,10 @@ export function findConfigurationError(configuration: Configuration): ConfigChan
     if (problem !== null) return problem;
   }
   return (
-    findSizeError(configuration) ?? findOverlapError(configuration) ?? findPhaseError(configuration)
+    findSizeError(configuration) ??
+    findOverlapError(configuration) ??
+    findPhaseError(configuration) ??
+    findStorageIdError(configuration)
   );
 }
 
@@ -84,6 +93,20 @@ function findPhaseError(configuration: Configuration): ConfigChangeError | null 
   if (autoLeave && !isJoint(configuration))
     return createChangeError("invalid", "autoLeave requires a joint configuration");
   return null;
+}
+
+function findStorageIdError(configuration: Configuration): ConfigChangeError | null {
+  const { storageIds } = configuration;
+  if (storageIds === undefined) return null;
+  const members = new Set(memberLists.flatMap((name) => configuration[name].map(String)));
+  const isValid =
+    isObject(storageIds) &&
+    Object.entries(storageIds).every(
+      ([id, value]) => members.has(id) && (value === 0 || isStorageId(value)),
+    );
+  return isValid
+    ? null
+    : createChangeError("invalid", "storageIds must map members to non-negative safe integers");
 }
 
 function intersect(some: readonly NodeId[], others: readonly NodeId[]): NodeId[] {

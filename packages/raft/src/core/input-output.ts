@@ -277,7 +277,10 @@ export interface RaftStatus {
   readonly configurationIndex: Index;
   /** The target of a leadership transfer in progress; 0 for none. */
   readonly transferTarget: NodeId;
-  /** The node has lost acknowledged entries, and does not vote until the leader has repaired it. */
+  /**
+   * The node has lost acknowledged entries, or its member's storage ID is cleared or another
+   * directory's. It does not count until the leader has repaired it.
+   */
   readonly isRecovering: boolean;
   /** Its committed log contradicts a leader's, so it no longer participates. See `logDiverged`. */
   readonly isDiverged: boolean;
@@ -308,6 +311,14 @@ export interface PeerProgress {
   /** The number of unacknowledged non-empty appends. */
   readonly inflight: number;
   readonly isInflightFull: boolean;
+  /** The data directory that this progress describes. Absent if it is unknown or has no ID. */
+  readonly storageId?: number;
+  /**
+   * Why that directory does not count yet; absent if it has its vote. `catchUp`: it lacks entries.
+   * `address`: it is silent, or `mayReplace` refuses it. `quorum`: too few other voters respond.
+   * `commit`: the configuration changes are in progress.
+   */
+  readonly voteWaitsFor?: "catchUp" | "address" | "quorum" | "commit";
   /** Learners only: the state machine progress in the last heartbeat response. */
   readonly applyProgress?: ApplyProgress;
   /**

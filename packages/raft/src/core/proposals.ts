@@ -13,6 +13,7 @@ import type { RaftState } from "./raft-state.js";
 import { sendRound } from "./read-index.js";
 import { appendOwn } from "./replication.js";
 import { broadcastEntries } from "./send.js";
+import { recordStorageIdIfDue } from "./storage-ids.js";
 
 /** Appends as many of the commands as the limits allow, in order. */
 export function propose(raft: RaftState, commands: readonly Uint8Array[]): ProposalResult {
@@ -73,6 +74,12 @@ export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeRes
     raft.trace({ type: "proposalsDropped", rejection: dropped, count: 1, term: raft.currentTerm });
     return { accepted: false, rejection: dropped, reason: rejectionReasons[dropped] };
   }
+  if (wanted.change.changes.some(({ storageId }) => storageId !== undefined)) {
+    const reason = "Only the leader sets storage IDs; remove storageId from the change";
+    return { accepted: false, rejection: "invalid", reason };
+  }
+  // A storage ID that is due goes first, because the change may depend on that member's vote.
+  recordStorageIdIfDue(raft);
   const change = resolveChange(raft, wanted);
   const request = { ...wanted, change };
   const invalid = raft.config.validateChanges

@@ -10,7 +10,12 @@ export function transferLeadership(raft: RaftState, target: NodeId): void {
   if (raft.role !== "leader") return;
   const { currentTerm: term } = raft;
   const progress = raft.getProgress(target);
-  if (target === raft.id || progress === undefined || !raft.isConfiguredVoter(target)) {
+  if (
+    target === raft.id ||
+    progress === undefined ||
+    progress.isAwaitingVote ||
+    !raft.isConfiguredVoter(target)
+  ) {
     return raft.trace({ type: "transfer", phase: "rejected", term, target });
   }
   if (raft.transferTarget === target)
@@ -39,10 +44,15 @@ export function abortTransfer(raft: RaftState): void {
   raft.transferTarget = 0;
 }
 
+/** Whether a member's directory has the whole log and its vote. */
+export function canTakeOver(raft: RaftState, id: NodeId): boolean {
+  const progress = raft.getProgress(id);
+  return progress?.matchIndex === raft.log.lastIndex && !progress.isAwaitingVote;
+}
+
 /** Sends TimeoutNow if the transfer target has caught up. */
 export function continueTransfer(raft: RaftState, target: NodeId): void {
-  if (raft.transferTarget === target && raft.getProgress(target)?.matchIndex === raft.log.lastIndex)
-    sendTimeoutNow(raft, target);
+  if (raft.transferTarget === target && canTakeOver(raft, target)) sendTimeoutNow(raft, target);
 }
 
 /**

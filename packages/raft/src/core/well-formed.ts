@@ -1,4 +1,5 @@
 import { findConfigurationError, memberLists } from "../configuration/index.js";
+import { isStorageId } from "../configuration/validate.js";
 import {
   type ApplyProgress,
   type Heartbeat,
@@ -27,8 +28,7 @@ const isPosition = (value: number): boolean =>
  * network may deliver anything.
  */
 export function isWellFormed(message: Message): boolean {
-  if (!isPosition(message.term) || !Number.isSafeInteger(message.from) || message.from < 1)
-    return false;
+  if (!isEnvelope(message)) return false;
   switch (message.type) {
     case "AppendEntries":
       return (
@@ -96,6 +96,12 @@ export function isResponse({ type }: Message): boolean {
     default:
       return false;
   }
+}
+
+function isEnvelope({ term, from, storageId, candidateStorageId }: Message): boolean {
+  if (storageId !== undefined && !isStorageId(storageId)) return false;
+  if (candidateStorageId !== undefined && !isStorageId(candidateStorageId)) return false;
+  return isPosition(term) && Number.isSafeInteger(from) && from >= 1;
 }
 
 function isHeartbeat(message: Heartbeat): boolean {

@@ -2,6 +2,13 @@ import type { Logger } from "@octopii/interfaces";
 import { describeConfiguration } from "../configuration/index.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 
+const blockedMoveWarnings = {
+  address:
+    "New data directory has no vote: it does not respond at the member's address; check the address, and that only one process has this node ID",
+  quorum:
+    "New data directory has no vote: the other voters have no quorum; start them, or mount the member's previous directory",
+};
+
 /** Returns a sink that logs the events relevant to operators and omits routine ones. */
 export function createEventLog(logger: Logger): TraceSink {
   let lastLoggedTerm = 0;
@@ -11,7 +18,9 @@ export function createEventLog(logger: Logger): TraceSink {
       if (lastLoggedTerm === event.message.term) return;
       lastLoggedTerm = event.message.term;
     }
-    logEvent(logger, event);
+    if (event.type === "voteMoveBlocked")
+      logger.warn({ peer: event.peer }, blockedMoveWarnings[event.waitsFor]);
+    else logEvent(logger, event);
   };
 }
 

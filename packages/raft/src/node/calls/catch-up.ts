@@ -207,10 +207,11 @@ export class CatchUp {
  */
 function hasEndedRound(
   learner: Learner,
-  { matchIndex, isLearner, heartbeats = 0 }: PeerProgress,
+  { matchIndex, isLearner, heartbeats = 0, voteWaitsFor }: PeerProgress,
   applyTarget: Index,
 ): boolean {
   if (matchIndex < learner.roundTarget) return false;
+  if (isLearner && voteWaitsFor !== undefined) return false;
   return (
     !isLearner || (heartbeats !== learner.heartbeatsBefore && learner.appliedIndex >= applyTarget)
   );

@@ -73,7 +73,7 @@ export class Transfers {
       for (const pending of this.#pending) pending.hasStarted ||= pending.target === target;
     const why =
       phase === "rejected"
-        ? "the target is not a voter or is already the leader"
+        ? "the target is not a voter or is already the leader, or its data directory has no vote yet"
         : phase === "aborted"
           ? "the target was not elected within an election timeout or is no longer a voter"
           : phase === "replaced"

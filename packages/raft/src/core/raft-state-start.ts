@@ -1,0 +1,16 @@
+import type { NodeId } from "@octopii/interfaces";
+import type { Configuration } from "../configuration/index.js";
+import type { RaftLog } from "../log/raft-log.js";
+import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
+
+/** The initial `RaftState`, loaded from storage by the driver. */
+export interface RaftStateStart {
+  readonly id: NodeId;
+  readonly storageId?: number | undefined;
+  readonly mayReplace?: ((id: NodeId, storageId: number) => boolean) | undefined;
+  readonly group: GroupId;
+  readonly hardState: HardState;
+  readonly configuration: Configuration;
+  readonly snapshot: SnapshotMetadata | null;
+  readonly log: RaftLog;
+}
