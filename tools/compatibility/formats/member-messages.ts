@@ -78,7 +78,7 @@ const hello: Handshake = {
   kind: "hello",
   incarnation: 0xfedcba98,
   helloCount: 2,
-  storageId: 3,
+  storageId: 2 ** 52 + 3,
   clusterId: 4,
   membersHash: 5,
   stateMachineHash: 6,
@@ -89,7 +89,7 @@ const hello: Handshake = {
 const responses = [
   "accept",
   "yield",
-  "storageIdMismatch",
+  "probe",
   "clusterIdMismatch",
   "stateMachineMismatch",
   "unconfirmed",

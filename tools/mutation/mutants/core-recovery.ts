@@ -50,10 +50,13 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     tests: ["server/members"],
   },
   {
-    name: "accept a directory that was replaced",
-    file: "packages/raft-server/src/network/peers/known-peers.ts",
-    patches: [{ find: ".slice(0, -1);", replace: ".slice(0, 0);" }],
-    tests: ["server/raft-server"],
+    name: "move a vote to a process that is not at the member's address",
+    file: "packages/raft-server/src/member/open-replica.ts",
+    testFolder: "packages/core/test/",
+    patches: [
+      { find: "network.peers.confirmAddress(id, storageId)", replace: "id + storageId > 0" },
+    ],
+    tests: ["member/directory-votes"],
   },
   {
     name: "forget the data loss after a quarantine",

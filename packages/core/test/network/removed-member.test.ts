@@ -1,6 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { claimOutdated } from "../../../../tools/suite/claim-outdated.js";
-import { asNode, createCluster, getAddress } from "../../../../tools/suite/simulated-cluster.js";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueStore } from "../../src/index.js";
 
@@ -64,12 +63,3 @@ it.each(["voter", "learner"])(
     expect(node.membership()).toHaveLength(3);
   },
 );
-
-it.each(["removed", "unknown"])("keeps voting if the %s node calls it outdated", async (kind) => {
-  const { cluster, world, leader, removed, follower } = await start();
-  cluster.crash(removed);
-  await world.runUntilSettled(leader.remove(removed));
-  await claimOutdated(world, asNode(kind === "removed" ? removed : 9), getAddress(follower));
-  await cluster.write(1);
-  await cluster.expectAllWrites(follower);
-});

@@ -40,10 +40,12 @@ export class DataDirectory {
     this.#path = config.directory;
     this.#owner = { ...owner, cluster: config.cluster, nodeId: config.id };
     this.#hasCustomLog = dependencies.openLog !== undefined;
-    // Peers detect a replaced directory by its new ID. A seeded `random` repeats its sequence after
-    // every restart, so the time is mixed in. The ID 0 is reserved for "unknown".
-    const randomId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
-    this.#newStorageId = Math.max(1, randomId);
+    // A new directory with an earlier one's ID would inherit its vote. A seeded `random` repeats its
+    // sequence after every restart, so the time is mixed in. The ID has 53 bits, and is never 0.
+    const source = random.fork("disk");
+    const low = (source.uint32() ^ Math.floor(clock.wallTime())) >>> 0;
+    const high = source.uint32() >>> 11;
+    this.#newStorageId = high * 2 ** 32 + Math.max(1, low);
     this.#appliedMarker = new AppliedMarker(fileSystem, config.directory);
     this.quarantine = new Quarantine(fileSystem, config.directory);
   }
@@ -193,7 +195,8 @@ export class DataDirectory {
 
   /** Makes this node the only member of a new cluster that is unrelated to the old members. */
   startNewCluster(): Promise<void> {
-    const clusterId = this.#newStorageId;
+    // A cluster ID has 32 bits.
+    const clusterId = this.#newStorageId % 2 ** 32;
     return this.update({ clusterId, hasHistory: true, peers: [], bootstrapStorageIds: [] });
   }
 

@@ -12,7 +12,7 @@ export const unfinishedRestoreText = '{"restore":"unfinished"}\n';
 
 /** A node's durable place in its cluster. */
 export interface BootstrapState {
-  /** A random ID of the data directory. Peers use it to detect a replaced directory. */
+  /** A random 53-bit ID of the data directory. The configuration records the one that votes. */
   readonly storageId: number;
   /** A random ID chosen at bootstrap; 0 until the node has learned it. */
   readonly clusterId: number;
@@ -20,7 +20,7 @@ export interface BootstrapState {
   readonly hasHistory: boolean;
   /** The checksum of the backup that the directory was restored from, if any. */
   readonly backup?: string;
-  /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
+  /** The first storage ID of each known peer, as `[nodeId, storageId]`, oldest first. */
   readonly peers: readonly (readonly [NodeId, number])[];
   /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
   readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];

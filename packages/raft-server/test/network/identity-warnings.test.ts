@@ -46,7 +46,6 @@ class Harness {
       dialed: noop,
       disconnected: noop,
       isAddressOf: () => false,
-      rejected: noop,
     };
     this.#link = new PeerLink(
       2,

@@ -11,7 +11,7 @@ const createReport = (storageId: number) => ({
   bootstrapStorageId: 0,
 });
 
-it("remembers a replaced directory however many storage IDs another peer reports", () => {
+it("keeps only the first storage ID of each peer, for a bounded number of peers", () => {
   let savedCount = 0;
   const peers = new KnownPeers([], {
     getIdentity: () => createReport(1),
@@ -24,7 +24,10 @@ it("remembers a replaced directory however many storage IDs another peer reports
   peers.record(2, createReport(20));
   for (let storageId = 1; storageId <= 1_010; storageId++) peers.record(9, createReport(storageId));
   peers.record(2, createReport(21));
-  expect(peers.verify(2, createReport(20))).toBe("storageIdMismatch");
+  expect(savedCount).toBe(2);
+  for (let id = 10; id <= 1_020; id++) peers.record(id, createReport(id));
+  expect(peers.createReport(2).firstStorageId).toBe(20);
+  expect(peers.verify(2, createReport(20))).toBe("accept");
   expect(peers.verify(2, createReport(21))).toBe("accept");
   expect(savedCount).toBe(1_000);
 });

@@ -58,7 +58,6 @@ function createHarness(seed = 1) {
     dialed: noop,
     disconnected: noop,
     isAddressOf: () => false,
-    rejected: noop,
   };
   const link = new PeerLink(
     2,

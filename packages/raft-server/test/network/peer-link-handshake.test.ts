@@ -38,7 +38,6 @@ function createHarness(ownId: 1 | 2, response: Uint8Array | null) {
     dialed: noop,
     disconnected: () => failures.push(time.clock.now()),
     isAddressOf: () => false,
-    rejected: noop,
   };
   const dependencies = {
     ...time,
@@ -115,7 +114,7 @@ describe("the PeerLink handshake", () => {
     expect(dialed[0]?.streams).toEqual([]);
   });
 
-  it("accepts a new directory without an address only if it has a cluster ID", async () => {
+  it("accepts a new directory without dialing the member's address", async () => {
     const { link, inbound } = createHarness(1, null);
     link.moveTo(null);
     const original = inbound();
@@ -123,8 +122,36 @@ describe("the PeerLink handshake", () => {
     original.close(0, "stopped");
     await drainMicrotasks();
     const empty = { ...hello(9, 1), storageId: 2 };
-    expect(link.acceptHello(inbound(), empty).kind).toBe("unconfirmed");
-    expect(link.acceptHello(inbound(), { ...empty, clusterId: 5 }).kind).toBe("accept");
+    expect(link.acceptHello(inbound(), empty).kind).toBe("accept");
+  });
+
+  it("responds to a probe without using its connection", () => {
+    const { link, inbound } = createHarness(1, null);
+    const original = inbound();
+    link.acceptHello(original, hello(8, 1));
+    expect(link.acceptHello(inbound(), { ...hello(8, 2), kind: "probe" }).kind).toBe("yield");
+    expect(link.connection).toBe(original);
+  });
+
+  it("sends one probe at a time, and closes one that gets no response", async () => {
+    const { time, link, dialed } = createHarness(1, null);
+    expect([link.confirmAddress(5), link.confirmAddress(5)]).toEqual([false, false]);
+    await drainMicrotasks();
+    time.advance(5_001);
+    await drainMicrotasks();
+    expect(dialed.map(({ closes }) => closes.length)).toEqual([1]);
+  });
+
+  it.each(["expires", "moves"])("confirms a directory until the address %s", async (event) => {
+    const storageId = Number.MAX_SAFE_INTEGER;
+    const { time, link } = createHarness(1, encodeHandshakeBytes("yield", 9, 0, storageId));
+    link.confirmAddress(storageId);
+    await drainMicrotasks();
+    expect(link.confirmAddress(storageId)).toBe(true);
+    expect(link.confirmAddress(storageId - 2 ** 52)).toBe(false);
+    if (event === "expires") time.advance(5_000);
+    else link.moveTo("elsewhere:7001");
+    expect(link.confirmAddress(storageId)).toBe(false);
   });
 
   it("distinguishes a delayed hello from that of a peer that lost the connection", async () => {

@@ -1,7 +1,7 @@
 import type { Connection, ConnectionClose, PeerIdentity, Stream } from "@octopii/interfaces";
 import { KnownPeers } from "../../src/network/peers/known-peers.js";
 
-const kinds = ["hello", "accept", "yield", "storageIdMismatch", "clusterIdMismatch"] as const;
+const kinds = ["hello", "accept", "yield", "probe", "clusterIdMismatch"] as const;
 
 /** Encodes a handshake message of the `octopii/link/1` protocol. */
 export function encodeHandshakeBytes(
@@ -11,11 +11,12 @@ export function encodeHandshakeBytes(
   storageId = 0,
   clusterId = 0,
 ): Uint8Array {
-  const bytes = new Uint8Array(34);
+  const bytes = new Uint8Array(46);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(kind));
-  for (const [at, word] of [incarnation, helloCount, storageId, clusterId].entries())
+  for (const [at, word] of [incarnation, helloCount, clusterId].entries())
     view.setUint32(1 + 4 * at, word);
+  view.setBigUint64(21, BigInt(storageId));
   return bytes;
 }
 
