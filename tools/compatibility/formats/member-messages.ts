@@ -86,7 +86,7 @@ const hello: Handshake = {
   bootstrapStorageId: 8,
   hasHistory: true,
 };
-const responses = [
+const otherKinds = [
   "accept",
   "yield",
   "probe",
@@ -125,7 +125,8 @@ const createHandshake = (message: Handshake) =>
         received = value;
         return value;
       };
-      if (message.kind === "hello") exchange(bytes, (stream) => acceptHandshake(stream, keep));
+      if (message.kind === "hello" || message.kind === "probe")
+        exchange(bytes, (stream) => acceptHandshake(stream, keep));
       else dial(bytes, hello, keep);
       return received;
     },
@@ -158,7 +159,7 @@ export const memberMessages: Format = defineSamples({
   }),
   "handshake hello": createHandshake(hello),
   ...Object.fromEntries(
-    responses.map((kind) => [
+    otherKinds.map((kind) => [
       `handshake ${kind}`,
       createHandshake({ ...hello, kind, hasHistory: false, isRestoring: true }),
     ]),

@@ -13,6 +13,10 @@ interface Running {
   isRecovering(): boolean;
   isStopped(): boolean;
   seesOtherCluster(): boolean;
+  seesDuplicate(): boolean;
+  getVoteWait(id: number): string | undefined;
+  move(id: number, address: string): Promise<unknown>;
+  transfer(id: number): Promise<unknown>;
   increment(): Promise<number | undefined>;
   add(id: number): Promise<unknown>;
   remove(id: number): Promise<unknown>;
@@ -60,9 +64,13 @@ async function startServer(options: Options, system: System): Promise<Running> {
   const { node } = server;
   return {
     isLeader: () => node.leaderId === options.id,
-    isRecovering: () => node.isRecovering,
+    isRecovering: () => server.isRecovering,
     isStopped: () => node.stoppedBy !== null,
     seesOtherCluster: () => server.otherClusterNodes.length > 0,
+    seesDuplicate: () => server.duplicateNodes.length > 0,
+    getVoteWait: (id) => node.status().progress.find((one) => one.id === id)?.voteWaitsFor,
+    move: (id, address) => server.updateAddress(id, address),
+    transfer: (id) => node.transferLeadership(id),
     increment: () => node.propose(command()),
     add: (id) => server.addVoter(id, getAddress(id)),
     remove: (id) => node.removeMember(id),
@@ -85,6 +93,10 @@ async function startCoreNode(options: Options, system: System): Promise<Running>
     isRecovering: () => node.status().isRecovering,
     isStopped: () => node.status().role === "stopped",
     seesOtherCluster: () => node.status().alarms.some(({ type }) => type === "otherCluster"),
+    seesDuplicate: () => node.status().alarms.some(({ type }) => type === "duplicateNode"),
+    getVoteWait: (id) => node.status().members.find((one) => one.id === id)?.pendingVote?.waitsFor,
+    move: (id, address) => node.updateAddress(id, address),
+    transfer: (id) => node.transferLeadership(id),
     increment: async () => (await node.propose(command()))[0],
     add: (id) => node.addVoter(id, getAddress(id)),
     remove: (id) => node.remove(id),
@@ -99,6 +111,8 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
   const settings = { kind, createLog };
   const processes = new Map<number, SimulatedProcess>();
   const running = new Map<number, Running>();
+  /** The addresses that lead to another one, as after a change in DNS. */
+  const redirects = new Map<string, string>();
   const logs: string[] = [];
   const run = <T>(promise: Promise<T>) => world.runUntilSettled(promise, { withinMs: 60_000 });
   const node = (id: number) => running.get(id) as Running;
@@ -108,13 +122,20 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
     if (processes.get(id)?.state === "running") processes.get(id)?.crash();
     running.delete(id);
   }
-  function reboot(id: number): System {
+  function reboot(id: number, nodeId = id): System {
     crash(id);
-    const host = processes.get(id)?.restart() ?? world.process(`n${id}`, { identity: asNode(id) });
+    const host =
+      processes.get(id)?.restart() ?? world.process(`n${id}`, { identity: asNode(nodeId) });
     processes.set(id, host);
     const log = (_: object, message: string): void => void logs.push(`${id} ${message}`);
     const logger = { ...noopLogger, warn: log, error: log };
-    const { fileSystem, clock, scheduler, random, transport } = host;
+    const { fileSystem, clock, scheduler, random } = host;
+    const transport: System["transport"] = {
+      connect: (address, options) =>
+        host.transport.connect(redirects.get(address) ?? address, options),
+      listen: (options) => host.transport.listen(options),
+      close: () => host.transport.close(),
+    };
     const openLog = settings.createLog?.(host);
     return { fileSystem, clock, scheduler, random, transport, logger, openLog };
   }
@@ -122,6 +143,23 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
   async function start(id: number, listed = [1, 2, 3], join = false): Promise<void> {
     const open = settings.kind === "createNode" ? startCoreNode : startServer;
     running.set(id, await run(open(createOptions(id, listed, join), reboot(id))));
+  }
+  /** Starts node `id` on the machine `host`, by whose number the other functions then know it. */
+  async function startOn(
+    host: number,
+    id: number,
+    members = createOptions(id, [1, 2, 3], false).members,
+  ): Promise<void> {
+    const open = settings.kind === "createNode" ? startCoreNode : startServer;
+    const options = { ...createOptions(id, [], false), members, listenAddress: getAddress(host) };
+    running.set(host, await run(open(options, reboot(host, id))));
+  }
+  /** Stops a node, and copies its disk to the new machine `host`. */
+  function clone(id: number, host: number): void {
+    crash(id);
+    reboot(host, id);
+    crash(host);
+    disk(host).restore(disk(id).durableImage());
   }
   function recover(id: number) {
     const { transport: _, ...system } = reboot(id);
@@ -149,6 +187,6 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
       if (at >= 0 && !path.includes("quarantine")) disk(id).flipByte(path, at);
     }
   }
-  const faults = { crash, wipe, corrupt };
+  const faults = { crash, wipe, corrupt, startOn, clone, redirects };
   return { world, settings, logs, run, node, disk, start, recover, findLeaders, write, ...faults };
 }

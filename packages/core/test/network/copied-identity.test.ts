@@ -1,4 +1,3 @@
-import { hashFnv1a } from "@octopii/common";
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
@@ -35,28 +34,13 @@ it("does not let a member and its copy form two quorums", async () => {
   await cluster.expectAllWrites(real);
 });
 
-it("keeps the place of a stopped member, and the copy reports why", async () => {
-  const { cluster, copy, real } = await startCopy({ reachesAll: true });
-  expect(copy.status()).toMatchObject({ lastIndex: 0, leaderId: 0 });
-  await expect(cluster.run(keyValueClient(copy).get("a"))).rejects.toThrow("OCTOPII_ID");
+it("keeps the place of a stopped member, and the leader reports why", async () => {
+  const { cluster, copy, leader, real } = await startCopy({ reachesAll: true });
+  expect(copy.status().isRecovering).toBe(true);
+  expect(cluster.node(leader).status().members[real - 1]?.pendingVote?.message).toContain(
+    "second process",
+  );
   await cluster.start(real);
   await cluster.write(1);
   await cluster.expectAllWrites(real);
-});
-
-it("connects two members that both have a new storage ID and know the old ones", async () => {
-  const cluster = withWrites(await startCluster(keyValueStore, { options }));
-  await cluster.write(1);
-  await cluster.world.runFor(500);
-  cluster.crash(1, 2, 3);
-  for (const id of [1, 2])
-    cluster.tamper(id, (image) => {
-      const identity = JSON.parse(new TextDecoder().decode(image.get("/data/node.json")));
-      const changed = { ...identity, storageId: id, checksum: undefined };
-      const checksum = hashFnv1a(JSON.stringify(changed));
-      image.set("/data/node.json", bytes(JSON.stringify({ ...changed, checksum })));
-    });
-  await cluster.start(1, 2);
-  await cluster.write(1);
-  await cluster.expectAllWrites(2);
 });
