@@ -104,6 +104,15 @@ groups:
             Node {{ $labels.node }} has detected a second cluster named {{ $labels.cluster }}.
           runbook: docs/operations.md#octopiiothercluster
 
+      - alert: OctopiiDuplicateNode
+        expr: octopii_alarm_active{type="duplicateNode"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has detected two processes with one ID.
+          runbook: docs/operations.md#octopiiduplicatenode
+
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
         for: 5m

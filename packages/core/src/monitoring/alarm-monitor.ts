@@ -9,7 +9,7 @@ const overloadRounds = 3;
 
 type Context = Settings<"logger" | "stateMachine" | "measureMemory" | "findAlarms">;
 
-/** Updates the alarms about overload, memory and other clusters, and the application's. */
+/** Updates the alarms about overload, memory and peers' identities, and the application's. */
 export class AlarmMonitor implements Feature {
   readonly #context: Context;
   readonly #alarms: Alarms;
@@ -39,6 +39,14 @@ export class AlarmMonitor implements Feature {
     this.#updateApplicationAlarms();
     this.#checkMemory();
     this.#checkOtherClusters();
+    this.#checkDuplicates();
+  }
+
+  #checkDuplicates(): void {
+    const nodes = this.#bootstrap.duplicateNodes;
+    if (nodes.length === 0) return this.#alarms.clear("duplicateNode");
+    const message = `Two processes run as node ${nodes.join(" and as node ")}. Stop the one that is not at the member's address, and give each host its own id or OCTOPII_ID. The log of node ${this.#context.config.id} has both addresses.`;
+    this.#alarms.raise({ type: "duplicateNode", message });
   }
 
   #checkOtherClusters(): void {

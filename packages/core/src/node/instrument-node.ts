@@ -11,6 +11,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 /** Every type has a series from the start. The compiler rejects an incomplete list. */
 const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   otherCluster: true,
+  duplicateNode: true,
   logDiverged: true,
   stateDamaged: true,
   stateDiverged: true,

@@ -3,6 +3,14 @@ import { screenKey } from "../types/screened.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
+const voteWaits = {
+  catchUp: "it is catching up with the leader.",
+  address:
+    'it does not respond at the member\'s address. If it has moved, run "octopii members move". If it is a second process with that ID, stop it. Otherwise check DNS and the firewall.',
+  quorum: "the other voters have no quorum without it. Start those that are down.",
+  commit: "a configuration change has yet to commit.",
+} as const;
+
 /**
  * Builds a node's status.
  * @param running - Null if the node has not been started.
@@ -58,12 +66,20 @@ function toMemberStatuses(
       : learners.includes(id)
         ? "learner"
         : "leaving";
+    const peer = progress.find((one) => one.id === id);
+    const waitsFor = peer?.voteWaitsFor;
     return {
       id,
       address: group.addressBook.getAddress(id),
       membership,
-      matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null,
+      matchIndex: peer?.matchIndex ?? null,
       connectionError: links.getConnectionError(id),
+      ...(waitsFor !== undefined && {
+        pendingVote: {
+          waitsFor,
+          message: `Node ${id} has no vote yet, because ${voteWaits[waitsFor]}`,
+        },
+      }),
     };
   });
 }

@@ -26,7 +26,7 @@ export interface AlarmChanged {
  * be added.
  */
 export type Alarm =
-  | OtherClusterAlarm
+  | IdentityAlarm
   | LogDivergedAlarm
   | StateDamagedAlarm
   | StateDivergedAlarm
@@ -40,14 +40,17 @@ export type Alarm =
   | TimeAlarm;
 
 /**
- * The node keeps serving, because it cannot know which cluster is the right one. Clears 30 seconds
- * after the last contact.
+ * The node keeps serving, because the fault may be another process's. Clears 30 seconds after the
+ * last contact.
  * - `otherCluster`: A node of another cluster with the same name has contacted this one, so both
  *   may be acknowledging writes. Remedy: Stop the cluster that was created by mistake or replaced
  *   by a recovery, and save any writes that only it has. Its nodes can join with empty directories.
+ * - `duplicateNode`: Two running processes use one node ID. If one directory is a copy of the
+ *   other, both vote, which can lose writes. Remedy: Stop the process that is not at the member's
+ *   address, and give each host its own ID.
  */
-export interface OtherClusterAlarm {
-  readonly type: "otherCluster";
+export interface IdentityAlarm {
+  readonly type: "otherCluster" | "duplicateNode";
   /** The cause and the remedy. */
   readonly message: string;
 }

@@ -24,6 +24,18 @@ export interface MemberStatus {
    * certificate. Null while they are connected, and until the first dial has failed.
    */
   readonly connectionError: string | null;
+  /** Present on the leader while the member runs on a data directory that has no vote yet. */
+  readonly pendingVote?: {
+    /**
+     * - `catchUp`: the directory must receive the log.
+     * - `address`: it must respond at the member's address.
+     * - `quorum`: the other voters must form a quorum.
+     * - `commit`: a configuration change must commit.
+     */
+    readonly waitsFor: "catchUp" | "address" | "quorum" | "commit";
+    /** The cause, and the remedy if one is needed. */
+    readonly message: string;
+  };
 }
 
 /** A member's replication progress, as seen by the leader. */
@@ -92,8 +104,8 @@ export interface NodeStatus {
   /** Where the state machine has halted, or null. A halted node still votes and replicates. */
   readonly halted: Halt | null;
   /**
-   * The node has lost acknowledged entries and is being repaired by the leader. Until then it does
-   * not vote or count towards a quorum.
+   * The node has lost acknowledged entries, or its vote belongs to another data directory. It does
+   * not count towards a quorum until the leader has repaired it and moved the vote.
    */
   readonly isRecovering: boolean;
   /** The initial members that this node is waiting for before the cluster can bootstrap. */

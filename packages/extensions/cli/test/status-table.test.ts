@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { isHealthy } from "../src/status/status-command.js";
+import { describeFailures, isHealthy } from "../src/status/status-command.js";
 import { toStatusJson } from "../src/status/status-json.js";
 import {
   getLag,
@@ -215,4 +215,13 @@ describe("cluster health", () => {
     expect(renderTable(rows, 100, plain).at(-1)).toContain("recovering");
     expect(toStatusJson("dev", rows).nodes[1]?.isRecovering).toBe(true);
   });
+});
+
+it("shows what a vote waits for, also if the member's address does not respond", () => {
+  const pendingVote = { waitsFor: "address", message: "Why." } as const;
+  const member = { id: 2, address: null, matchIndex: 5, connectionError: null, pendingVote };
+  const members = [{ ...member, membership: "voter" } as const];
+  const both = [row(1, "up", { ...status(1, "leader", 1, 5), members }), row(2, "down", null)];
+  expect(both.map((one) => describeFailures(one, both))).toEqual([[], ["Why."]]);
+  expect(toStatusJson("dev", both).nodes[1]?.pendingVote).toEqual(pendingVote);
 });

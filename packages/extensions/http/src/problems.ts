@@ -29,7 +29,11 @@ export function findProblems(status: NodeStatus): Problem[] {
     add("noLeader", "No leader is known. Check that a majority of the voters is reachable.");
   if (waitingFor.length === 0 && !members.some((member) => member.id === id))
     add("notMember", "The node was removed or has not been added yet.");
-  if (isRecovering) add("recovering", "The node lost data and is being repaired by the leader.");
+  if (isRecovering)
+    add(
+      "recovering",
+      "The node lost data or changed its directory, and needs a repair by the leader.",
+    );
   if (halted !== null)
     add("halted", `The state machine halted at entry ${halted.index}. See the node's log.`);
   for (const alarm of alarms) if (alarm.type !== "halted") add("alarm", describeAlarm(alarm));

@@ -54,6 +54,24 @@ describe("/dashboard.json", () => {
     ]);
   });
 
+  it("shows what a member's vote waits for", async () => {
+    const [{ node, get }, follower] = await createIdleHosts().start();
+    const pendingVote = { waitsFor: "address", message: "Why." } as const;
+    const memberStatus = node.memberStatus.bind(node);
+    vi.spyOn(node, "memberStatus").mockImplementation(async (...args) => {
+      const status = await memberStatus(...args);
+      if (status.role !== "leader") return status;
+      const members = status.members.map((one) =>
+        one.id === follower.node.id ? { ...one, pendingVote } : one,
+      );
+      return { ...status, members };
+    });
+    const { members } = await read({ get });
+    expect(members.filter(({ problems }) => problems.length > 0)).toMatchObject([
+      { id: follower.node.id, problems: [{ message: "Why." }] },
+    ]);
+  });
+
   it("polls once for many viewers", async () => {
     const [leader] = await createIdleHosts().start();
     const requests = vi.spyOn(leader.node, "memberStatus");

@@ -124,6 +124,7 @@ describe("/livez and /readyz", () => {
     "deployStuck",
     "backupLate",
     "otherCluster",
+    "duplicateNode",
   ] as const)("stay ready with %s, which the dashboard lists as a problem", async (type) => {
     const [{ node, get }] = await createHosts().start();
     const alarms = [{ type, message: "Why." }];

@@ -140,7 +140,7 @@ export class Handover {
     const { configuration, progress } = this.#parts.group.raft.status();
     const candidates = progress
       .filter(({ id }) => configuration.voters.includes(id) && !this.#tried.has(id))
-      .filter(({ id }) => this.isConnected(id))
+      .filter(({ id, voteWaitsFor }) => voteWaitsFor === undefined && this.isConnected(id))
       .sort((a, b) => b.matchIndex - a.matchIndex);
     if (candidates.length === 0) return null;
     // The candidates are probed together, so that a silent one does not delay the choice. The wait

@@ -10,7 +10,7 @@ import {
   loadClientConfig,
 } from "../config/client-config.js";
 import { colourful, plain, wantsColour } from "../terminal/text.js";
-import { findUnreachable, toStatusJson } from "./status-json.js";
+import { findPendingVote, findUnreachable, toStatusJson } from "./status-json.js";
 import { findLeader, type NodeRow, renderAlarms, renderTable } from "./status-table.js";
 
 const help = `
@@ -207,17 +207,20 @@ function print(
   if (typeof backupAt === "number")
     stdout.write(`\nThe backup can restore up to ${new Date(backupAt).toISOString()}.\n`);
   for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
-  const failures = rows.flatMap(describeFailures);
+  const failures = rows.flatMap((row) => describeFailures(row, rows));
   if (failures.length > 0) stdout.write(`\n${failures.join("\n")}\n`);
 }
 
-function describeFailures(row: NodeRow): string[] {
+/** Returns the lines about one node that follow the table. */
+export function describeFailures(row: NodeRow, rows: readonly NodeRow[]): string[] {
   const lines = findUnreachable(row).map(
     ({ id, address, connectionError }) =>
       `Node ${row.id} cannot reach node ${id} at ${address}: ${connectionError}`,
   );
   const { isRecovering = false, waitingFor = [] } = row.status ?? {};
-  if (isRecovering)
+  const pendingVote = findPendingVote(row, rows);
+  if (pendingVote !== undefined) lines.push(pendingVote.message);
+  else if (isRecovering)
     lines.push(
       row.state === "non-member"
         ? `Node ${row.id} is not a member. To add it, list it and all current members in its members option, set join to the address of a member, and restart it.`

@@ -15,8 +15,10 @@ export interface NodeJson {
   readonly lag: number | null;
   /** The entry at which the node's state machine halted, and why. */
   readonly halted: NodeStatus["halted"];
-  /** The node has lost acknowledged entries, and the leader has not repaired it yet. */
+  /** The node has lost data or changed its directory, and has not regained its vote. */
   readonly isRecovering: boolean;
+  /** What the node's vote waits for, according to the leader. Absent if it waits for nothing. */
+  readonly pendingVote?: PendingVote;
   /** The initial members that the node is waiting for before the cluster can bootstrap. */
   readonly waitingFor: NodeStatus["waitingFor"];
   /** The conditions on the node that need an operator. */
@@ -29,6 +31,12 @@ export interface NodeJson {
   readonly error: string | null;
   /** The members that this node cannot reach, and why. */
   readonly unreachable: readonly UnreachableMember[];
+}
+
+type PendingVote = NodeStatus["members"][number]["pendingVote"];
+
+export function findPendingVote(row: NodeRow, rows: readonly NodeRow[]): PendingVote {
+  return findLeader(rows)?.status?.members.find(({ id }) => id === row.id)?.pendingVote;
 }
 
 type UnreachableMember = Pick<NodeStatus["members"][number], "id" | "address" | "connectionError">;
@@ -64,6 +72,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       lag: getLag(row, commit),
       halted: row.status?.halted ?? null,
       isRecovering: row.status?.isRecovering ?? false,
+      pendingVote: findPendingVote(row, rows),
       waitingFor: row.status?.waitingFor ?? [],
       alarms: row.status?.alarms ?? [],
       lastBackupAt: row.status?.lastBackupAt ?? null,

@@ -118,6 +118,9 @@ function toRow(
   // A new leader reports a match index of 0 until the member has responded to it.
   const replicated = findIn(leader)?.matchIndex || (last?.commitIndex ?? null);
   const committed = leader?.commitIndex ?? getCommitIndex(known);
+  const problems = status === null ? [] : findProblems(status);
+  const pendingVote = findIn(leader)?.pendingVote;
+  if (pendingVote) problems.push({ reason: "recovering", message: pendingVote.message });
   return {
     id,
     address,
@@ -126,7 +129,7 @@ function toRow(
     appliedIndex: last?.appliedIndex ?? null,
     lag: replicated === null ? null : Math.max(0, committed - replicated),
     disk: last?.disk ?? null,
-    problems: status === null ? [] : findProblems(status),
+    problems,
     connectionError: responding.map((view) => findIn(view)?.connectionError).find(Boolean) ?? null,
   };
 }
