@@ -52,7 +52,7 @@ describe.each(kinds)("the vote of a directory under %s", (kind) => {
       await unmount(id);
       expect(await write()).toEqual([id + 1]);
     }
-    expect(logs.join()).not.toMatch(/Two processes|gets no vote/);
+    expect(logs.join()).not.toMatch(/Two processes|has no vote/);
   });
 
   it("returns to an old directory, which is recovering until then", async () => {
@@ -76,7 +76,7 @@ describe.each(kinds)("the vote of a directory under %s", (kind) => {
     await world.runFor(20_000);
     expect(node(other).isRecovering()).toBe(true);
     expect(node(1).getVoteWait(3)).toBe("address");
-    expect(logs.filter((line) => line.includes("updateAddress()"))).toHaveLength(1);
+    expect(logs.filter((line) => line.includes("check the address"))).toHaveLength(1);
     await expect(run(node(1).transfer(3))).rejects.toThrow();
     crash(2);
     await start(3);

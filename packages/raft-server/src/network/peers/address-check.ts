@@ -9,8 +9,6 @@ const probeTimeoutMs = 5_000;
 const pauseMs = 500;
 /** How long a result is used. A host name may lead to another process later. */
 const resultTtlMs = 5_000;
-const failuresBeforeWarning = 3;
-const warningIntervalMs = 30_000;
 
 /** The link that an {@link AddressCheck} works for. */
 interface AddressCheckOwner {
@@ -38,8 +36,6 @@ export class AddressCheck {
   #running: AbortController | null = null;
   #storageId: number | null = null;
   #checkedAt = Number.NEGATIVE_INFINITY;
-  #warnedAt = Number.NEGATIVE_INFINITY;
-  #failures = 0;
 
   constructor(peerId: NodeId, dependencies: LinkDependencies, owner: AddressCheckOwner) {
     this.#peerId = peerId;
@@ -47,19 +43,11 @@ export class AddressCheck {
     this.#owner = owner;
   }
 
-  /** Whether this directory has just responded at the address. If not, checks again and warns. */
+  /** Whether this directory has just responded at the address. If not, checks again. */
   confirm(storageId: number): boolean {
-    const { clock, logger } = this.#dependencies;
-    const now = clock.now();
+    const now = this.#dependencies.clock.now();
     if (this.#storageId === storageId && now - this.#checkedAt < resultTtlMs) return true;
     this.start();
-    if (this.#failures >= failuresBeforeWarning && now - this.#warnedAt >= warningIntervalMs) {
-      this.#warnedAt = now;
-      logger.warn(
-        { peer: this.#peerId, addresses: this.#owner.listAddresses() },
-        'Peer gets no vote, because its data directory does not respond at the member\'s address. If it has moved, call updateAddress() or run "octopii members move". If it is a second process with that ID, stop it. Otherwise check DNS and the firewall',
-      );
-    }
     return false;
   }
 
@@ -77,7 +65,6 @@ export class AddressCheck {
     this.#running = null;
     this.#storageId = null;
     this.#checkedAt = Number.NEGATIVE_INFINITY;
-    this.#failures = 0;
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -95,7 +82,6 @@ export class AddressCheck {
     this.#running = null;
     this.#storageId = storageId;
     this.#checkedAt = this.#dependencies.clock.now();
-    this.#failures = storageId === null ? this.#failures + 1 : 0;
   }
 
   /** Resolves with null if the member does not respond at `address`. */
