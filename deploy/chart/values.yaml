@@ -23,6 +23,10 @@ certificates:
 # 1, 3, 5 or 7. To change it, follow "Scale a release" in docs/operations.md.
 replicas: 3
 
+# Whether empty replicas may create a cluster. Set it to false once the first rollout has finished,
+# so that replicas that have all lost their volumes wait instead of serving an empty cluster.
+bootstrap: true
+
 application:
   # The port of your application, or 0 for none. Sets PORT, and adds the Service RELEASE-app, which
   # forwards port 80 to the ready pods.

@@ -77,6 +77,9 @@ volumeMounts:
 OCTOPII_CLUSTER: {{ .Values.cluster | default .Release.Name | quote }}
 OCTOPII_DISCOVERY_NAME: {{ $domain }}:7001
 OCTOPII_DISCOVERY_SIZE: {{ .Values.replicas }}
+{{- if not .Values.bootstrap }}
+OCTOPII_BOOTSTRAP: false
+{{- end }}
 # [::] accepts IPv4 and IPv6, and also works on a machine without IPv6.
 OCTOPII_LISTEN_ADDRESS: "[::]:7001"
 # A subdirectory, because the root of a volume may contain lost+found.

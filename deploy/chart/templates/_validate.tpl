@@ -18,7 +18,7 @@
   {{- end }}
 {{- end }}
 {{- $variables := include "octopii.variables" . | fromYaml }}
-{{- $reserved := "^(POD_NAME|OCTOPII_(ID|MEMBERS|JOIN|DISCOVERY_.*|SECRET.*|CERTIFICATES))$" }}
+{{- $reserved := "^(POD_NAME|OCTOPII_(ID|MEMBERS|JOIN|BOOTSTRAP|DISCOVERY_.*|SECRET.*|CERTIFICATES))$" }}
 {{- range $name, $_ := .Values.env }}
   {{- if or (hasKey $variables $name) (regexMatch $reserved $name) }}
     {{- fail (print "env." $name " conflicts with the chart's own variables. Remove it, and see "

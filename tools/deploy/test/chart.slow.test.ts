@@ -43,11 +43,13 @@ describe("the rendered chart", () => {
       application: { port: 3000 },
       monitoring: { enabled: true },
       backup: { destination: "s3://a/b?region=c&endpoint=d", publicKey: "age1a\nage1b" },
+      bootstrap: false,
       env: { OCTOPII_MAX_DATA_BYTES: 1e9 },
     });
     const [{ env, ports, readinessProbe }] = StatefulSet.spec.template.spec.containers;
     expect(Object.fromEntries(env.map(({ name, value }) => [name, value]))).toMatchObject({
       PORT: "3000",
+      OCTOPII_BOOTSTRAP: "false",
       OCTOPII_BACKUP: "s3://a/b?region=c&endpoint=d",
       OCTOPII_BACKUP_PUBLIC_KEY: "age1a\nage1b",
       OCTOPII_MAX_DATA_BYTES: "1000000000",

@@ -36,7 +36,7 @@ const createOptions = (id: number, listed: readonly number[], join: boolean) => 
   trailingEntries: 0,
 });
 
-type Options = ReturnType<typeof createOptions>;
+type Options = ReturnType<typeof createOptions> & { readonly bootstrap: boolean };
 type System = Required<
   Pick<
     NodeDependencies,
@@ -108,7 +108,7 @@ async function startCoreNode(options: Options, system: System): Promise<Running>
 /** Runs standalone servers or nodes of core behind one interface, so that one test covers both. */
 export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess) => OpenLog) {
   const world = createSimulation({ seed: 1 });
-  const settings = { kind, createLog };
+  const settings = { kind, createLog, bootstrap: true };
   const processes = new Map<number, SimulatedProcess>();
   const running = new Map<number, Running>();
   /** The addresses that lead to another one, as after a change in DNS. */
@@ -142,7 +142,8 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
   /** Starts a node, after a power failure if it is running. */
   async function start(id: number, listed = [1, 2, 3], join = false): Promise<void> {
     const open = settings.kind === "createNode" ? startCoreNode : startServer;
-    running.set(id, await run(open(createOptions(id, listed, join), reboot(id))));
+    const options = { ...createOptions(id, listed, join), bootstrap: settings.bootstrap };
+    running.set(id, await run(open(options, reboot(id))));
   }
   /** Starts node `id` on the machine `host`, by whose number the other functions then know it. */
   async function startOn(

@@ -44,7 +44,7 @@ export class ReplicaSet {
   /** Whether the DNS cache of replica `asker` lacks the records of replica `id`. */
   isHidden: (asker: number, id: number) => boolean = () => false;
   /** Further options for the replicas that start from now on. */
-  options: Pick<NodeOptions, "tuning"> = {};
+  options: Pick<NodeOptions, "tuning" | "bootstrap"> = {};
   /** Replaces the IP address in the record of one replica's own name. */
   readonly redirects: Map<number, string> = new Map();
   readonly #created = new Set<number>();

@@ -33,6 +33,13 @@ export interface RaftServerOptions extends StorageOptions, RaftNodeOptions {
    * until the leader adds it. `members` must list a current member too. Default: false.
    */
   readonly join?: boolean;
+  /**
+   * Whether this node may take part in creating a cluster while its directory is empty. Set it to
+   * false on every node once the cluster has had a leader. Nodes that start without their volumes
+   * then wait, instead of serving an empty cluster. A leader still repairs or adds an empty node,
+   * and a restore or a forced recovery ignores this option. Default: true.
+   */
+  readonly bootstrap?: boolean;
   /** Default: this node's address in `members`. */
   readonly listenAddress?: string;
   /** The maximum backoff between two dials of a member. Default: 500. */
@@ -42,7 +49,9 @@ export interface RaftServerOptions extends StorageOptions, RaftNodeOptions {
 /** {@link RaftServerOptions} after validation, with the defaults filled in. */
 export interface MemberConfig
   extends StorageOptions,
-    Required<Pick<RaftServerOptions, "members" | "join" | "listenAddress" | "reconnectMaxMs">> {
+    Required<
+      Pick<RaftServerOptions, "members" | "join" | "bootstrap" | "listenAddress" | "reconnectMaxMs">
+    > {
   readonly raft: ReturnType<typeof resolveRaftNodeOptions>;
   readonly electionTimeoutMs: number;
 }
@@ -52,11 +61,12 @@ const call = "A Raft server";
 /** @throws TypeError or RangeError for an invalid option. */
 export function resolveMemberOptions(options: RaftServerOptions): MemberConfig {
   checkArgument(call, "options", options, anObject);
-  const { cluster, id, directory, logSegmentBytes, ...others } = options;
+  const { cluster, id, directory, logSegmentBytes, bootstrap = true, ...others } = options;
   const { members, join = false, listenAddress, reconnectMaxMs = 500, ...raftOptions } = others;
   checkArgument(call, "options.cluster", cluster, aString);
   checkArgument(call, "options.directory", directory, aPath);
   checkArgument(call, "options.join", join, boolean);
+  checkArgument(call, "options.bootstrap", bootstrap, boolean);
   checkArgument(call, "options.listenAddress", listenAddress, optional(aString));
   checkArgument(call, "options.reconnectMaxMs", reconnectMaxMs, positive(maxTimerMs));
   checkArgument(call, "options.members", members, arrayOf(anObject));
@@ -76,6 +86,7 @@ export function resolveMemberOptions(options: RaftServerOptions): MemberConfig {
     ...(logSegmentBytes !== undefined && { logSegmentBytes }),
     members: members.toSorted((a, b) => a.id - b.id),
     join,
+    bootstrap,
     listenAddress: listenAddress ?? own.address,
     reconnectMaxMs,
     raft: { ...raft, maxAppendBytes: Math.min(raft.maxAppendBytes, maxSharedFrameBytes) },

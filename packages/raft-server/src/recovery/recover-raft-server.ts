@@ -104,7 +104,7 @@ export async function recoverRaftServer(
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
   if (directory.expectedLogId === null) {
-    const message = `${config.directory} contains no log to recover from. Use another surviving node, or bootstrap a new cluster with empty directories.`;
+    const message = `${config.directory} contains no log to recover from. Use another surviving node, check that the volume is mounted, or restore a backup.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
   const { stateBackups, moveStateTo } = await planStateBackups(context, directory);
