@@ -39,6 +39,7 @@ export { isRetryable } from "./protocol/error-mapping.js";
 export type { Session } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
 export { restoreBackup, verifyBackup } from "./storage/backup/restore-backup.js";
+export { adoptSecret } from "./storage/directory/adopt-secret.js";
 export {
   inspectNode,
   type RecoveryInfo,

@@ -5,6 +5,7 @@
  */
 
 export {
+  adoptSecret,
   closeOnSignal,
   inspectNode,
   isCoreError,

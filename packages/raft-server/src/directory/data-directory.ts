@@ -250,7 +250,7 @@ export class DataDirectory {
     )
       return;
     throw mismatchError(
-      `${this.#path} belongs to node ${nodeId} of another cluster named ${cluster}: it trusted none of the given authorities. Give each node its own directory. If the secret has changed, start with the previous one. If you replaced the CA, start once with both the old and the new one in authorities.`,
+      `${this.#path} belongs to node ${nodeId} of another cluster named ${cluster}: it trusted none of the given authorities. Give each node its own directory. If the secret has changed, start with the previous one. If the previous secret or CA is lost, and this is the right directory, run "octopii certs adopt" or call adoptSecret() once on each stopped node, which loses no write. If you replaced the CA, start once with both the old and the new one in authorities.`,
     );
   }
 

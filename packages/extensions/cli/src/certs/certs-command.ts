@@ -24,6 +24,7 @@ import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
 import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
+import { addAdoptCommand } from "./adopt-command.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
 import { addRevokeCommands } from "./revoke-command.js";
 import { validateKeyHolder } from "./rotation-proof.js";
@@ -87,6 +88,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
         integerParser(1, maxDays),
       );
   addSecretCommands(certs, io);
+  addAdoptCommand(certs, io);
   addSubcommand("init", 3650)
     .description("Create a cluster's certificate authority: authority.pem and authority.key")
     .requiredOption("--cluster <name>", "name of the cluster")
