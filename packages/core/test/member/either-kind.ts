@@ -36,7 +36,7 @@ const createOptions = (id: number, listed: readonly number[], join: boolean) => 
   trailingEntries: 0,
 });
 
-type Options = ReturnType<typeof createOptions> & { readonly bootstrap: boolean };
+type Options = ReturnType<typeof createOptions> & { readonly bootstrap?: boolean };
 type System = Required<
   Pick<
     NodeDependencies,
