@@ -46,6 +46,7 @@ const joint: Configuration = {
   learners: [7],
   learnersNext: [3],
   autoLeave: true,
+  storageIds: { 1: Number.MAX_SAFE_INTEGER, 3: 0, 7: 1 },
 };
 const settled: Configuration = {
   voters: [1, 2, 3],

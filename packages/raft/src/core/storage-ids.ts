@@ -32,6 +32,7 @@ export function trackSender(raft: RaftState, { type, from, storageId }: Message)
   const progress = current.isUnclaimed ? current : replaceProgress(raft, current, storageId);
   progress.storageId = storageId;
   progress.catchUpIndex = raft.log.lastIndex;
+  progress.quorumProbeRound = 0;
 }
 
 /**

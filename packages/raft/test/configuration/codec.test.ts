@@ -45,6 +45,29 @@ const configurationArbitrary: fc.Arbitrary<Configuration> = fc
   .map(({ configuration }) => configuration);
 
 describe("round trips", () => {
+  it("round-trips storage IDs of 53 bits", () => {
+    fc.assert(
+      fc.property(fc.maxSafeNat(), (storageId) => {
+        const configuration = createConfiguration({
+          voters: [1, 2, 2 ** 40, 2 ** 41],
+          storageIds: { [2 ** 41]: storageId, [2 ** 40]: 0, 1: 7 },
+        });
+        expect(decodeConfiguration(encodeConfiguration(configuration))).toEqual({
+          accepted: true,
+          value: configuration,
+        });
+        const change: ConfigurationChange = {
+          transition: "auto",
+          changes: [{ type: "updateNode", nodeId: 1, storageId }],
+        };
+        expect(decodeConfigurationChange(encodeConfigurationChange(change))).toEqual({
+          accepted: true,
+          value: change,
+        });
+      }),
+    );
+  });
+
   it("round-trips configurations", () => {
     fc.assert(
       fc.property(configurationArbitrary, (configuration) => {

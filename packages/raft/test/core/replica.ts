@@ -12,6 +12,7 @@ import type {
   Entry,
   HardState,
   Message,
+  RaftNodeIdentity,
   RaftStatus,
   SnapshotMetadata,
   TraceEvent,
@@ -49,6 +50,7 @@ export const group = (
 
 /** The initial options and disk contents of a test replica. */
 export interface Setup {
+  readonly identity?: Pick<RaftNodeIdentity, "storageId" | "mayReplace">;
   readonly options?: RaftCoreOptions;
   /** Default: voters 1, 2 and 3. */
   readonly configuration?: Configuration;
@@ -128,7 +130,9 @@ export class TestReplica {
     } = this.#setup;
     const { start, state } = this.disk.start(this.id, configuration);
     this.state = [...state];
-    return new RaftCore(start, options, random, (event) => this.trace.push(event));
+    return new RaftCore({ ...start, ...this.#setup.identity }, options, random, (event) =>
+      this.trace.push(event),
+    );
   }
 
   get status(): RaftStatus {

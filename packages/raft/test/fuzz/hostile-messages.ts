@@ -186,7 +186,8 @@ export function generateByzantine(target: FuzzTarget): Message {
   if (random.chance(0.3)) return generateMatchingAppend(target);
   const from = random.chance(0.8) ? pickOtherMember(target) : random.pick(nonMemberIds);
   const term = random.chance(0.7) ? status.currentTerm : pickTerm(target);
-  return generatePlausible(target, random.pick(types), from, term);
+  const message = generatePlausible(target, random.pick(types), from, term);
+  return random.chance(0.15) ? { ...message, storageId: 1 + random.below(2) } : message;
 }
 
 /**

@@ -28,6 +28,7 @@ const configuration = {
   learners: [],
   learnersNext: [],
   autoLeave: false,
+  storageIds: { 2: 20 },
 };
 const entry = { index: 1, term: 1, kind: "command", data: Uint8Array.of(1) };
 /** One sample of each message. Each field, at any depth, is replaced by each bad value in turn. */
@@ -65,6 +66,7 @@ const samples: readonly object[] = [
   { ...head, type: "ReadIndex", requestId: 1, lease: false },
   { ...head, type: "ReadIndexResponse", requestId: 1, index: 1, rejection: null },
   { ...head, type: "TimeoutNow" },
+  { ...head, type: "RequestVoteResponse", granted: true, storageId: 20, candidateStorageId: 10 },
   {
     ...head,
     type: "SnapshotResumeOffset",

@@ -48,6 +48,8 @@ const invalidConfigurations: readonly Configuration[] = [
   createConfiguration({ learners: [2] }),
   createConfiguration({ learnersNext: [2] }),
   createConfiguration({ autoLeave: true }),
+  createConfiguration({ storageIds: { 1: -1 } }),
+  createConfiguration({ storageIds: { 99: 1 } }),
   createConfiguration({ voters: Array.from({ length: 1025 }, (_, at) => at + 1) }),
 ];
 

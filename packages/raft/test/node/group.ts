@@ -16,6 +16,7 @@ import {
   type PeerNetwork,
   type RaftNode,
   type RaftNodeEvent,
+  type RaftNodeIdentity,
   type RaftNodeOptions,
 } from "../../src/index.js";
 import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
@@ -77,6 +78,7 @@ export class Member {
   machine: MemoryKeyValue = createMemoryKeyValue();
   /** Outgoing messages for which this returns false are dropped. */
   sendFilter: (message: Message) => boolean = () => true;
+  identity: Partial<RaftNodeIdentity> = {};
   readonly #hub: MemoryNetwork;
   readonly #group: number;
   #node: RaftNode<string | null> | null = null;
@@ -122,7 +124,7 @@ export class Member {
     };
     const all = { ...dependencies, ...change(dependencies) };
     this.#node = await openRaftNode(
-      { id: this.id, group: this.#group, configuration },
+      { id: this.id, group: this.#group, configuration, ...this.identity },
       all,
       options,
       (event) => this.events.push(event),
@@ -202,6 +204,8 @@ export interface GroupOptions {
   readonly writeMs?: number;
   /** The id of the Raft group. Default 0. */
   readonly group?: number;
+  /** Returns further fields of the identity, on each start of a member. */
+  readonly identity?: () => Partial<RaftNodeIdentity>;
   /** Overrides dependencies for each member. */
   readonly dependencies?: (id: number, dependencies: Dependencies) => Partial<Dependencies>;
 }
@@ -246,6 +250,7 @@ export class Group {
       this.members.get(id) ??
       new Member(id, this.time, this.hub, this.#setup.writeMs ?? 0, this.#setup.group ?? 0);
     this.members.set(id, member);
+    member.identity = this.#setup.identity?.() ?? {};
     const configuration = this.#initialConfiguration.voters.includes(id)
       ? this.#initialConfiguration
       : emptyConfiguration;

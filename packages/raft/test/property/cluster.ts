@@ -27,6 +27,7 @@ export interface ClusterSetup {
   readonly clockRates: readonly number[];
   /** If false, a crash loses acknowledged writes. Default: true. */
   readonly isDiskHonest?: boolean;
+  readonly hasStorageIds?: boolean;
 }
 
 /** Optional observers of a cluster. */
@@ -57,7 +58,7 @@ export class SimulatedCluster implements ReplicaHost {
   readonly #onEvent: ClusterWatchers["onEvent"];
 
   constructor(
-    { seed, voters, nodes, options, clockRates, isDiskHonest = true }: ClusterSetup,
+    { seed, voters, nodes, options, clockRates, isDiskHonest = true, hasStorageIds }: ClusterSetup,
     {
       createOracle = (initialConfiguration) => new Oracle(initialConfiguration),
       onEvent,
@@ -75,6 +76,7 @@ export class SimulatedCluster implements ReplicaHost {
         random: this.random.fork(`node ${id}`),
         clockRate: clockRates[id - 1] ?? 1,
         isDiskHonest,
+        storageId: hasStorageIds === true ? 2 ** 52 + id : undefined,
       };
       return new SimulatedReplica(id, initialConfiguration, parts);
     });

@@ -19,6 +19,7 @@ export interface Profile {
   readonly others: number;
   readonly options?: RaftCoreOptions;
   readonly actions: number;
+  readonly hasStorageIds?: boolean;
 }
 
 /**
@@ -40,6 +41,7 @@ export function createSchedule(seed: number, profile: Profile): Schedule {
     voters,
     nodes,
     options,
+    hasStorageIds: profile.hasStorageIds ?? false,
     clockRates: drawClockRates(random, nodes, options),
   };
   return { setup, actions: drawActions(random, profile.weights, profile.actions) };

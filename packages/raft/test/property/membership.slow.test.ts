@@ -17,4 +17,9 @@ describe("random schedules with membership changes (Raft §6, thesis chapter 4)"
       expect(seen.get(event) ?? 0, event).toBeGreaterThan(50);
     }
   });
+
+  it("keep it while leaders record storage IDs", { timeout: 60_000 * effort }, () => {
+    const seen = explore({ ...membershipProfile, hasStorageIds: true }, 200 * effort);
+    expect(seen.get("changeProposed")).toBeGreaterThan(50);
+  });
 });

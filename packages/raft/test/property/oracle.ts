@@ -268,6 +268,11 @@ function isSuccessor(before: Configuration, after: Configuration): boolean {
   const same = (some: readonly number[], others: readonly number[]): boolean =>
     some.join() === others.join();
   if (listMembers(before).length === 0) return true;
+  // Only a storage ID is recorded, which narrows the quorums.
+  if (JSON.stringify({ ...before, storageIds: after.storageIds }) === JSON.stringify(after))
+    return listMembers(before).every((id) =>
+      [undefined, after.storageIds?.[id]].includes(before.storageIds?.[id]),
+    );
   if (isJoint(before)) return !isJoint(after) && same(before.voters, after.voters);
   if (isJoint(after)) return same(after.votersOutgoing, before.voters);
   const changed = [...before.voters, ...after.voters].filter(

@@ -51,6 +51,7 @@ export class SimulatedReplica {
   readonly #random: SeededRandom;
   /** Local ticks per tick of a perfect clock. */
   readonly #clockRate: number;
+  readonly #storageId: number | undefined;
   #nextTickAt = 0;
   #machine: SimulatedMachine;
   #fetches: FetchRequest[] = [];
@@ -68,6 +69,7 @@ export class SimulatedReplica {
       random: SeededRandom;
       clockRate: number;
       isDiskHonest: boolean;
+      storageId?: number | undefined;
     },
   ) {
     this.id = id;
@@ -76,6 +78,7 @@ export class SimulatedReplica {
         ? initialConfiguration
         : emptyConfiguration;
     this.#host = parts.host;
+    this.#storageId = parts.storageId;
     this.#options = parts.options;
     this.#random = parts.random;
     this.#clockRate = parts.clockRate;
@@ -125,6 +128,7 @@ export class SimulatedReplica {
     const snapshot = stored?.metadata ?? null;
     const begin = {
       id: this.id,
+      storageId: this.#storageId,
       group: 0,
       hardState,
       configuration,

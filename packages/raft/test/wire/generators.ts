@@ -190,7 +190,12 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
   }),
 };
 
-export const message: fc.Arbitrary<Message> = fc.oneof(...Object.values(byType));
+const storageId = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
+const storageIds = fc.record({ storageId, candidateStorageId: storageId }, { requiredKeys: [] });
+
+export const message: fc.Arbitrary<Message> = fc
+  .tuple(fc.oneof(...Object.values(byType)), storageIds)
+  .map(([body, ids]) => ({ ...body, ...ids }));
 
 export const join = (chunks: readonly Uint8Array[]): Uint8Array =>
   new Uint8Array(Buffer.concat(chunks));
