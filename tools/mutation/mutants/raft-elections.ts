@@ -7,7 +7,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/election.ts",
     patches: [
       {
-        find: "const free = raft.votedFor === message.from ||",
+        find: "const free = isRepeated ||",
         replace: "const free = raft.votedFor !== -1 ||",
       },
     ],

@@ -243,8 +243,8 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/progress.ts",
     patches: [
       {
-        find: "(this.#hadContact || this.#hadContactBefore) && !this.#isStalled",
-        replace: "this.#hadContact || this.#hadContactBefore",
+        find: "this.hasRecentContact && !this.#isStalled",
+        replace: "this.hasRecentContact",
       },
     ],
     tests: ["node/membership"],

@@ -12,9 +12,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
   {
     name: "count a recovering follower towards a quorum",
     file: "packages/raft/src/core/raft-state.ts",
-    patches: [
-      { find: "progress?.isRecovering === true ? undefined : progress", replace: "progress" },
-    ],
+    patches: [{ find: "progress?.isRecovering === true ||", replace: "" }],
     tests: ["core/recovery"],
     profile: "data-loss",
   },
