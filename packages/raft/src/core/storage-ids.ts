@@ -126,7 +126,7 @@ function appendChange(raft: RaftState, nodeId: number, storageId: number): void 
   broadcastAppend(raft);
 }
 
-/** Updates the status. Emits one event if a wait needs an operator and lasts an election timeout. */
+/** Updates the status. Emits one event if a move is blocked for an election timeout. */
 function reportWait(raft: RaftState, progress: Progress, waitsFor: VoteWait): void {
   if (progress.voteWaitsFor !== waitsFor) {
     progress.voteWaitsFor = waitsFor;
