@@ -64,6 +64,7 @@ jobs:
           - tutorial
           - without-quic
           - frameworks
+          - model
           - demo
           - windows
           - etcd-api

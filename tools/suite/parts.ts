@@ -81,6 +81,7 @@ function listLongParts(directory: string): Part[] {
     ...listLongModeParts(directory),
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
+    createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "demo", ["--project=long", "demo.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
