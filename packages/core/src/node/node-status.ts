@@ -43,6 +43,7 @@ export function getStatus(
     halted,
     isRecovering: running?.bootstrap.isRecovering ?? false,
     waitingFor: running?.bootstrap.waitingFor ?? [],
+    ...(running?.bootstrap.isDisabled && { isBootstrapDisabled: true }),
     alarms: group?.alarms.list() ?? [],
     disk: running?.diskMonitor.usage ?? null,
     lastBackupAt,

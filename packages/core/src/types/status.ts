@@ -110,6 +110,8 @@ export interface NodeStatus {
   readonly isRecovering: boolean;
   /** The initial members that this node is waiting for before the cluster can bootstrap. */
   readonly waitingFor: readonly NodeId[];
+  /** Present while the node is empty, has found no cluster, and has `bootstrap: false`. */
+  readonly isBootstrapDisabled?: true;
   /** The conditions on this node that need an operator. Empty on a healthy node. */
   readonly alarms: readonly Alarm[];
   /** Null until the first measurement, shortly after the node has started. */

@@ -79,3 +79,19 @@ it.each(["restore", "recovery"])("completes a %s with OCTOPII_BOOTSTRAP=false", 
   await set.expectVoters(...ids);
   await set.expectOneCluster();
 });
+
+it("reports a disabled bootstrap only until the node finds its cluster", async () => {
+  const set = new ReplicaSet(1);
+  set.start(3, ...ids);
+  await set.expectVoters(...ids);
+  await set.write(1);
+  set.stop(1, 2);
+  set.wipe(3);
+  set.options = { bootstrap: false };
+  set.start(3, 3);
+  await set.world.runFor(1_000);
+  expect(set.node(3).status().isBootstrapDisabled).toBe(true);
+  set.start(3, 1, 2);
+  await set.expectVoters(...ids);
+  for (const id of ids) expect(set.node(id).status()).not.toHaveProperty("isBootstrapDisabled");
+});

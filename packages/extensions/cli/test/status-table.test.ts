@@ -225,3 +225,9 @@ it("shows what a vote waits for, also if the member's address does not respond",
   expect(both.map((one) => describeFailures(one, both))).toEqual([[], ["Why."]]);
   expect(toStatusJson("dev", both).nodes[1]?.pendingVote).toEqual(pendingVote);
 });
+
+it("shows that an empty node waits because of bootstrap: false", () => {
+  const empty = row(1, "up", { ...status(1, "follower", 0, 0), isBootstrapDisabled: true });
+  expect(describeFailures(empty, [empty]).join()).toContain("bootstrap is false");
+  expect(toStatusJson("dev", [empty]).nodes[0]?.isBootstrapDisabled).toBe(true);
+});

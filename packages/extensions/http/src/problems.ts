@@ -23,7 +23,12 @@ export function findProblems(status: NodeStatus): Problem[] {
     return [{ reason: "notRunning", message: "The node is starting or has stopped." }];
   const problems: Problem[] = [];
   const add = (reason: Problem["reason"], message: string) => problems.push({ reason, message });
-  if (waitingFor.length > 0)
+  if (status.isBootstrapDisabled)
+    add(
+      "noLeader",
+      "The node has no data, and creates no cluster because the option bootstrap is false. Check the mounts, the other members and the backup.",
+    );
+  else if (waitingFor.length > 0)
     add("noLeader", `Bootstrap is waiting for node ${waitingFor.join(" and node ")}.`);
   else if (leaderId === 0)
     add("noLeader", "No leader is known. Check that a majority of the voters is reachable.");

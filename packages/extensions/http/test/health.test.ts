@@ -54,6 +54,7 @@ describe("/livez and /readyz", () => {
 
   it.each<[Partial<NodeStatus>, RegExp]>([
     [{ isRecovering: true }, /^503 recovering: /],
+    [{ isBootstrapDisabled: true }, /^503 noLeader: .* bootstrap is false/],
     [{ members: [] }, /^503 notMember: /],
     [
       { alarms: [{ type: "logDiverged", index: 1, message: "Why." }] },

@@ -226,6 +226,10 @@ export function describeFailures(row: NodeRow, rows: readonly NodeRow[]): string
         ? `Node ${row.id} is not a member. To add it, list it and all current members in its members option, set join to the address of a member, and restart it.`
         : `Node ${row.id} is recovering from data loss. If the other voters cannot form a quorum, see "octopii recover".`,
     );
+  if (row.status?.isBootstrapDisabled)
+    lines.push(
+      `Node ${row.id} has no data, and creates no cluster because the option bootstrap is false. Check the mounts, the other members and the backup. Only for a new installation, set it to true.`,
+    );
   if (waitingFor.length > 0)
     lines.push(
       `Node ${row.id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster.`,

@@ -21,6 +21,8 @@ export interface NodeJson {
   readonly pendingVote?: PendingVote;
   /** The initial members that the node is waiting for before the cluster can bootstrap. */
   readonly waitingFor: NodeStatus["waitingFor"];
+  /** Present while the node is empty, has found no cluster, and has `bootstrap: false`. */
+  readonly isBootstrapDisabled?: NodeStatus["isBootstrapDisabled"];
   /** The conditions on the node that need an operator. */
   readonly alarms: NodeStatus["alarms"];
   /** The newest moment that the continuous backup can restore, in milliseconds since 1970. */
@@ -74,6 +76,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       isRecovering: row.status?.isRecovering ?? false,
       pendingVote: findPendingVote(row, rows),
       waitingFor: row.status?.waitingFor ?? [],
+      isBootstrapDisabled: row.status?.isBootstrapDisabled,
       alarms: row.status?.alarms ?? [],
       lastBackupAt: row.status?.lastBackupAt ?? null,
       disk: row.status?.disk ?? null,
