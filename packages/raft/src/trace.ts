@@ -12,6 +12,8 @@ export type DropReason =
   | "wrongRecipient"
   /** It claims a sender other than the authenticated one, or comes from a non-member. */
   | "unknownSender"
+  /** It is a vote response from a data directory that does not count for its member. */
+  | "otherDirectory"
   /** No correct node would send it. */
   | "malformed"
   | "staleTerm"

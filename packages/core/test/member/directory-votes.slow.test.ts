@@ -69,6 +69,20 @@ describe.each(kinds)("the vote of a directory under %s", (kind) => {
     expect(await write()).toEqual([3]);
   });
 
+  it("is ignored with a warning if a majority returns to outdated directories", async () => {
+    const { start, crash, unmount, write, logs } = await startCluster();
+    const mounts = [];
+    for (const id of [2, 3]) {
+      mounts.push(await unmount(id));
+      expect(await write()).toEqual([id]);
+    }
+    for (const id of [1, 2, 3]) crash(id);
+    for (const mount of mounts) await mount();
+    await start(1);
+    expect(await write()).toEqual([]);
+    expect(logs.filter((line) => /^1 .*Vote ignored/.test(line))).toHaveLength(2);
+  });
+
   it("is not taken by a stray process, and the leader reports why", async () => {
     const { world, run, node, crash, start, startOn, write, logs } = await startCluster();
     crash(3);

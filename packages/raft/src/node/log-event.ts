@@ -1,4 +1,4 @@
-import type { Logger } from "@octopii/interfaces";
+import type { Logger, NodeId } from "@octopii/interfaces";
 import { describeConfiguration } from "../configuration/index.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 
@@ -12,7 +12,9 @@ const blockedMoveWarnings = {
 /** Returns a sink that logs the events relevant to operators and omits routine ones. */
 export function createEventLog(logger: Logger): TraceSink {
   let lastLoggedTerm = 0;
+  const warnOfIgnoredVotes = createIgnoredVoteLog(logger);
   return (event) => {
+    warnOfIgnoredVotes(event);
     // The leader resends the entry after every heartbeat, so log it once per term.
     if (event.type === "drop" && event.reason === "unknownFormat") {
       if (lastLoggedTerm === event.message.term) return;
@@ -21,6 +23,26 @@ export function createEventLog(logger: Logger): TraceSink {
     if (event.type === "voteMoveBlocked")
       logger.warn({ peer: event.peer }, blockedMoveWarnings[event.waitsFor]);
     else logEvent(logger, event);
+  };
+}
+
+/**
+ * A majority on outdated directories elects no leader, and those nodes may not know why.
+ * Only a candidate that they vote for notices, so it warns once per peer until there is a leader.
+ */
+function createIgnoredVoteLog(logger: Logger): TraceSink {
+  const warned = new Set<NodeId>();
+  return (event) => {
+    if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0) warned.clear();
+    if (event.type !== "drop" || event.reason !== "otherDirectory") return;
+    const { message } = event;
+    // A peer that refuses its vote may have a newer configuration, in which it does count.
+    if (!("granted" in message && message.granted) || warned.has(message.from)) return;
+    warned.add(message.from);
+    logger.warn(
+      { peer: message.from },
+      "Vote ignored: the peer's data directory is not the recorded one; if no leader is elected, start the other voters, or mount the directory that the peer used last, or else force a recovery",
+    );
   };
 }
 

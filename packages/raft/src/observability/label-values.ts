@@ -133,6 +133,7 @@ export const dropReasons: Values<DropReason> = {
   inboxFull: true,
   wrongRecipient: true,
   unknownSender: true,
+  otherDirectory: true,
   malformed: true,
   staleTerm: true,
   leaderIsAlive: true,
