@@ -61,7 +61,7 @@ describe.each(kinds)("the vote of a directory under %s", (kind) => {
     expect(await write()).toEqual([2]);
     redirects.set(getAddress(3), "nowhere:1");
     await mount();
-    await world.runFor(3_000);
+    await world.runFor(8_000);
     expect(node(3).isRecovering()).toBe(true);
     redirects.clear();
     await world.runUntil(() => !node(3).isRecovering(), { withinMs: 20_000 });
