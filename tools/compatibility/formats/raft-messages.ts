@@ -55,8 +55,24 @@ const bodies: {
   TimeoutNow: {},
 };
 
-const messages = Object.entries(bodies).map(([type, body]) => [
-  type,
+const storageId = 2 ** 52 + 1;
+const recorded = { ...configuration, storageIds: { 1: storageId, 2: 0 } };
+const storageFields = [
+  ["AppendEntriesResponse", { storageId }],
+  ["Heartbeat", { storageId }],
+  ["RequestVoteResponse", { storageId, candidateStorageId: storageId + 1 }],
+  ["InstallSnapshot", { snapshot: { ...snapshot, configuration: recorded } }],
+] as const;
+
+const messages = [
+  ...Object.entries(bodies).map(([type, body]) => ({ name: type, type, body })),
+  ...storageFields.map(([type, fields]) => ({
+    name: `${type} with storage IDs`,
+    type,
+    body: { ...bodies[type], ...fields },
+  })),
+].map(({ name, type, body }) => [
+  name,
   createSample([{ type, ...envelope, ...body } as Message], {
     encode: (value) => join(encodeMessages(value)),
     decode: decodeMessages,
