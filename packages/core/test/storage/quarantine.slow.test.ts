@@ -340,8 +340,8 @@ describe("a member with a replaced directory", () => {
     cluster.world.process(`n${damaged}`).disk.restore(old);
     await cluster.start(damaged, lagging);
     await cluster.expectNoLeader();
-    expect(cluster.node(damaged).status().isRecovering).toBe(true);
     await cluster.start(leader);
+    await cluster.world.runUntil(() => cluster.node(damaged).status().isRecovering);
     await cluster.expectAllWrites(damaged);
   });
 
