@@ -40,7 +40,7 @@ export class DataDirectory {
     this.#path = config.directory;
     this.#owner = { ...owner, cluster: config.cluster, nodeId: config.id };
     this.#hasCustomLog = dependencies.openLog !== undefined;
-    // A new directory with an earlier one's ID would inherit its vote. A seeded `random` repeats its
+    // A directory with an earlier one's ID would inherit its vote. A seeded `random` repeats its
     // sequence after every restart, so the time is mixed in. The ID has 53 bits, and is never 0.
     const source = random.fork("disk");
     const low = (source.uint32() ^ Math.floor(clock.wallTime())) >>> 0;

@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import type { LinkDependencies } from "./link-types.js";
 
 const maxIncarnations = 8;
-/** One delayed handshake of a stopped process looks like two returns: its own and its successor's. */
+/** One delayed handshake of a stopped process looks like two returns, so more are required. */
 const minReturns = 4;
 /** A process without a connection dials again within seconds, so it is gone after this long. */
 const ttlMs = 30_000;
