@@ -40,6 +40,8 @@ interface ServiceProfile extends Profile {
   readonly isAsync?: boolean;
   /** Runs the key-value state machine on `startRaftServer` instead of a node of core. */
   readonly isStandalone?: boolean;
+  /** Gives each node ID several data directories, with the faults and checks of `directories/`. */
+  readonly hasDirectories?: boolean;
   /** Returns ranges that replace the profile's for one seed. */
   vary?(seed: number): Partial<Profile>;
 }
@@ -88,6 +90,19 @@ const operator: ServiceProfile = {
   },
 };
 
+const directories: ServiceProfile = {
+  ...everything,
+  name: "directories",
+  summary: "duplicate processes, late mounts and returning directories",
+  hasDirectories: true,
+  sizes: [3, 3, 3, 3, 3, 5],
+  faults: [],
+  changes: [],
+  operations: [80, 140],
+  tuning: { tickMs: 60, electionTicks: 4, heartbeatTicks: 1, snapshotBytesPerSecond: 0 },
+  fixed: { valueBytes: 0, lossPerMillion: 0, spares: 0, learners: 0, ...withoutCore },
+};
+
 /** Every profile, by name. */
 export const profiles: Readonly<Record<string, ServiceProfile>> = {
   swarm: everything,
@@ -124,6 +139,13 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     ...operator,
     name: "server-operator",
     summary: "like operator, on the standalone server",
+    isStandalone: true,
+  },
+  directories,
+  "server-directories": {
+    ...directories,
+    name: "server-directories",
+    summary: "the same on the standalone server, with misdelivery",
     isStandalone: true,
   },
   "auto-promote": {
@@ -411,7 +433,8 @@ export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly pe
 
 /**
  * Returns the name of the profile that a seed runs. In a mix, the store's profiles and
- * `async-machine` take turns, and so do those of the server and the operator.
+ * `async-machine` take turns, and so do those of the server and the operator. Those of the
+ * directories take two of three turns on the second seed.
  * @param name - a profile or a mix.
  * @throws {RangeError} if it is neither.
  */
@@ -421,6 +444,7 @@ export function chooseProfile(name: string, seed: number): string {
   const turn = Math.floor(seed / mix.period);
   const place = seed % mix.period;
   if (place === mix.period - 1) return memberRotation[turn % memberRotation.length] as string;
+  if (place === 1) return [mix.keyValue, "directories", "server-directories"][turn % 3] as string;
   if (place !== 0) return mix.keyValue;
   return (rotation[turn % rotation.length] as ServiceProfile).name;
 }

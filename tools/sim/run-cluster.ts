@@ -7,6 +7,7 @@ import type {
 } from "../../packages/testkit/simulator/src/run/options.js";
 import type { SimulatedService } from "../../packages/testkit/simulator/src/service/service.js";
 import { createRandom, type SeededRandom } from "../../packages/testkit/testing/src/index.js";
+import { runDirectories } from "./directories/run-directories.js";
 import { getProfile } from "./profiles.js";
 import { createAsyncMachine } from "./workloads/async-machine.js";
 import { bankService } from "./workloads/bank-service.js";
@@ -68,7 +69,8 @@ function drawBackup(seed: number): SeededRandom | null {
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   const plan = createPlan(options);
-  const { service, isAsync, isStandalone } = getProfile(options.profile ?? "swarm");
+  const { service, isAsync, isStandalone, hasDirectories } = getProfile(options.profile ?? "swarm");
+  if (hasDirectories) return runDirectories(options, plan, isStandalone === true);
   const plain: SimulatedService<unknown, unknown> = {
     ...services[service](plan, options.seed),
     ...(isAsync && { source: createAsyncMachine }),

@@ -13,6 +13,8 @@ it.each([
   ["server", ["starts from a snapshot", "lost entries detected", "changes confirmed"]],
   ["operator", operatorMarks],
   ["server-operator", operatorMarks],
+  ["directories", ["vote moved", "replaced directory returned", "lease read checked"]],
+  ["server-directories", ["vote moved", "vote misdelivered", "lease read checked"]],
   ["async-machine", ["starts from a snapshot", "commands resent", "backup restored"]],
   [
     "store",

@@ -3,7 +3,13 @@ import { repositoryRoot } from "../../shared/root.js";
 import { deriveFirstSeed, getCommit } from "../commit.js";
 import { chooseProfile, mixes, profiles } from "../profiles.js";
 
-const memberProfiles = ["server", "operator", "server-operator"];
+const memberProfiles = [
+  "server",
+  "operator",
+  "server-operator",
+  "directories",
+  "server-directories",
+];
 
 it.each([...mixes])(
   "runs every store profile and async-machine once in each cycle of %s",

@@ -13,7 +13,11 @@ import {
   listMembers,
   type StateMachine as RaftStateMachine,
 } from "../../../packages/raft/src/index.js";
-import { type RaftServer, startRaftServer } from "../../../packages/raft-server/src/index.js";
+import {
+  type RaftServer,
+  type RaftServerDependencies,
+  startRaftServer,
+} from "../../../packages/raft-server/src/index.js";
 import type { Calls } from "../../../packages/testkit/simulator/src/cluster/calls.js";
 import type {
   HostDependencies,
@@ -32,6 +36,7 @@ export const standaloneServerHost: ServiceHost = {
     new StandaloneServer(options, dependencies, observe(keyValueStore()) as KeyValueStore),
 };
 
+type Dependencies = HostDependencies & Pick<RaftServerDependencies<Uint8Array>, "wrapNetwork">;
 type Server = RaftServer<Uint8Array>;
 
 /** Without a timeout, a promotion waits for as long as the learner makes progress. */
@@ -52,16 +57,16 @@ const stoppedStatus: SimulatedStatus = {
  * Presents a server to the faults and oracles. It only translates names and errors: a retry or a
  * check here could hide a weakness that the server's users would have.
  */
-class StandaloneServer implements HostedNode, SimulatedNode, Replicated {
+export class StandaloneServer implements HostedNode, SimulatedNode, Replicated {
   readonly cluster: SimulatedNode = this;
   readonly #options: NodeOptions;
-  readonly #dependencies: HostDependencies;
+  readonly #dependencies: Dependencies;
   readonly #machine: KeyValueStore;
   #starting: Promise<Server> | null = null;
   #server: Server | null = null;
   #isClosing = false;
 
-  constructor(options: NodeOptions, dependencies: HostDependencies, machine: KeyValueStore) {
+  constructor(options: NodeOptions, dependencies: Dependencies, machine: KeyValueStore) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#machine = machine;
@@ -72,7 +77,10 @@ class StandaloneServer implements HostedNode, SimulatedNode, Replicated {
     this.#starting = startRaftServer(toServerOptions(this.#options), {
       ...dependencies,
       stateMachine: toRaftStateMachine(this.#machine),
-      wrapNetwork: (network) => (onMessage ? tapNetwork(network, onMessage) : network),
+      wrapNetwork: (network) => {
+        const wrapped = dependencies.wrapNetwork?.(network) ?? network;
+        return onMessage ? tapNetwork(wrapped, onMessage) : wrapped;
+      },
     });
     this.#server = await this.#starting;
   }

@@ -12,6 +12,7 @@ import type { ObservedReplica } from "./observed-replica.js";
 import { RecoveryRules } from "./recovery-rules.js";
 import { SentMessageChecker } from "./sent-message-checker.js";
 import { SnapshotRules } from "./snapshot-rules.js";
+import { StorageIdHistory } from "./storage-id-history.js";
 import { checkStoredLog, type StoredEntries } from "./stored-log-rules.js";
 import { OracleViolation } from "./violation.js";
 
@@ -40,6 +41,7 @@ export class RaftOracle {
   readonly #log: LogRules;
   readonly #snapshots: SnapshotRules;
   readonly #recovery: RecoveryRules;
+  readonly #storageIds = new StorageIdHistory();
   readonly #replicas = new Map<NodeId, ObservedReplica>();
 
   readonly #durability: DurabilityChecker;
@@ -191,6 +193,7 @@ export class RaftOracle {
         for (const entry of event.entries) this.#apply(replica, entry);
         return;
       case "configuration":
+        this.#storageIds.activate(replica.id, event.index, event.configuration);
         return this.#log.configure(replica, event.index, event.configuration);
       case "changeConfirmed":
         this.#settledIndex = Math.max(this.#settledIndex, event.index);

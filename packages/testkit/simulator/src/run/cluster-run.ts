@@ -321,7 +321,8 @@ function createInitialConfiguration(nodes: number): Configuration {
   return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 }
 
-function makeWorld(seed: number, plan: ClusterPlan, tracer: Tracer | undefined): World {
+/** Creates the world of a run, with the network and disks of its plan. */
+export function makeWorld(seed: number, plan: ClusterPlan, tracer: Tracer | undefined): World {
   const { lossPerMillion, duplicatePerMillion, meanDelayMs, streamWindowBytes } = plan;
   const hasTcp = plan.faults.includes("blockTcp");
   return createSimulation({
