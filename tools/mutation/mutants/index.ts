@@ -13,6 +13,7 @@ import { raftRecoveryMutants } from "./raft-recovery.js";
 import { rpcMutants } from "./rpc.js";
 import { shippingLaneMutants } from "./shipping-lane.js";
 import { singleNodeRulesMutants } from "./single-node-rules.js";
+import { storageIdMutants } from "./storage-ids.js";
 import { storeMutants } from "./store.js";
 import { walrusMutants } from "./walrus.js";
 
@@ -26,6 +27,7 @@ export const mutants: readonly Mutant[] = [
   ...raftNodeMutants,
   ...raftExtensionsMutants,
   ...singleNodeRulesMutants,
+  ...storageIdMutants,
   ...walrusMutants,
   ...coreMutants,
   ...coreRecoveryMutants,
