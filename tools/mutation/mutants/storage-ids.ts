@@ -156,8 +156,13 @@ export const storageIdMutants: readonly Mutant[] = [
   },
   {
     name: "rely on storage IDs instead of recovering an empty directory",
-    file: "packages/raft-server/src/member/open-replica.ts",
-    patches: [{ find: "recoverIfEmpty: true", replace: "recoverIfEmpty: false" }],
+    file: "packages/raft/src/core/election.ts",
+    patches: [
+      {
+        find: "!mustAbstain(raft, commitIndex)",
+        replace: "(raft.storageId !== undefined || !mustAbstain(raft, commitIndex))",
+      },
+    ],
     profile: "directories",
   },
   {

@@ -23,13 +23,41 @@ export const directoryFaults: Readonly<Record<string, Fault>> = {
     cluster.findVoter(directory.id)?.start();
   },
 
-  /** Starts some or all members once without their volumes. */
+  /** Starts some members once without their volumes. */
   async lateMount(cluster, random) {
-    const ids = random.shuffle([...cluster.ids]).slice(random.below(cluster.ids.length));
+    const ids = random.shuffle([...cluster.ids]).slice(random.between(1, cluster.ids.length - 1));
     const volumes = ids.flatMap((id) => cluster.findVoter(id) ?? []);
     for (const { id } of volumes) cluster.mount(drawSpare(cluster, id, random));
     await cluster.wait(random.pick(durationsMs));
     for (const volume of volumes) cluster.mount(volume);
+  },
+
+  /** Starts all members without their volumes, on empty directories if the run has few so far. */
+  async lateMountOfAll(cluster, random) {
+    const { ids, directories } = cluster;
+    const isNew = directories.length <= (maxDirectoriesPerId - 1) * ids.length;
+    for (const id of ids) cluster.mount(isNew ? cluster.add(id) : drawSpare(cluster, id, random));
+    await cluster.wait(700);
+    mountVoters(cluster);
+  },
+
+  /** Lets a replaced directory and its successor campaign at once. Both receive the votes. */
+  async rivalCandidates(cluster, random) {
+    const old = await replaceVoter(cluster, random);
+    if (old === undefined) return;
+    const { network } = cluster.world;
+    network.isolate(old.host);
+    old.start();
+    await cluster.wait(600);
+    const { leader } = cluster;
+    leader?.stop();
+    network.heal();
+    network.isolate(old.host, "out");
+    cluster.isMisdelivering = cluster.isStandalone;
+    await cluster.wait(600, () => cluster.leader !== undefined);
+    await cluster.wait(100);
+    network.heal();
+    leader?.start();
   },
 
   /** Replaces an unreachable member, whose process keeps running and returns for an election. */
