@@ -96,7 +96,7 @@ export const storageIdMutants: readonly Mutant[] = [
     name: "vote for two storage IDs of one candidate",
     file: "packages/raft/src/core/election.ts",
     patches: [{ find: "raft.votedForStorageId === message.candidateStorageId", replace: "true" }],
-    profile: "server-directories",
+    tests: ["core/storage-ids"],
   },
   {
     name: "record a storage ID that is not at the member's address",
