@@ -1,4 +1,3 @@
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import {
   createNode,
   keyValueStore,
@@ -8,6 +7,7 @@ import {
 } from "../../../packages/core/src/index.js";
 import { nodeOptionNames } from "../../../packages/core/src/options/resolve-options.js";
 import type { Transport } from "../../../packages/interfaces/src/index.js";
+import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import type { Message, PeerNetwork, PeerReceiver } from "../../../packages/raft/src/index.js";
 import {
   createInitialMembers,
