@@ -29,6 +29,8 @@ const conditions: Partial<Record<FaultKind, Partial<ClusterPlan>>> = {
   // An isolated node falls behind the compacted log and receives a snapshot.
   powerAtRestore: {
     faults: ["powerAtRestore", "isolate"],
+    // Isolation also delays the first election, which needs every node.
+    operations: 90,
     tuning: { ...tuning, snapshotThreshold: 3, trailingEntries: 0, snapshotBytesPerSecond: 0 },
   },
 };
