@@ -340,7 +340,11 @@ const rules = [
       path: "^(packages/internal|packages/extensions/dashboard|tools|bench|examples)/",
       // Its test gets ports from these helpers, because parallel tests must not share any.
       // `create-app` copies the starter's release.ts into the templates that import it.
-      pathNot: ["^examples/$1/", "^examples/starter/src/release\\.ts$", "^tools/suite/(reserve-ports|real-cluster)\\.ts$"],
+      pathNot: [
+        "^examples/$1/",
+        "^examples/starter/src/release\\.ts$",
+        "^tools/suite/(reserve-ports|real-cluster)\\.ts$",
+      ],
     },
   },
   {
