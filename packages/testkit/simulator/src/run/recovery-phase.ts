@@ -76,7 +76,7 @@ export class RecoveryPhase {
   async run(): Promise<void> {
     const { nemesis, fleet, oracle, plan } = this.#deps;
     const core = oracle.isSettled ? this.#drawCore("core") : null;
-    const isOpen = !oracle.isSettled;
+    const isOpen = !oracle.isSettled || !fleet.isBootstrapped;
     // No event runs between here and isolating the core, so the other nodes never get to recover.
     nemesis.stop();
     for (const member of fleet.members) this.#stopIfOutdated(member);
@@ -137,7 +137,7 @@ export class RecoveryPhase {
 
   /**
    * A change in progress may need both old and new voters. Finishes it with all nodes healed, then
-   * tests a core.
+   * tests a core. The same holds for the first election, which needs every initial member.
    */
   async #checkCoreAfterChange(): Promise<void> {
     const { fleet, oracle } = this.#deps;
