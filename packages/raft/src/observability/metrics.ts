@@ -244,6 +244,9 @@ class Recorder {
         // Neither has a counter. `recovered` ends a recovery, which `status()` reports while it is
         // in progress. After `logDiverged`, the node permanently ignores all messages.
         return;
+      case "voteMoveBlocked":
+        // `status()` reports it for as long as it lasts.
+        return;
       case "entriesLost":
         // A disk that was rolled back can hold an older term's entries in place of the acknowledged
         // ones, and more of them. The difference is then not positive, yet an entry was lost.
