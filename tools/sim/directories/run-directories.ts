@@ -94,18 +94,25 @@ async function injectFaults(
 
 async function checkRecovery(cluster: DirectoryCluster, clients: DirectoryClients): Promise<void> {
   cluster.world.note("world", "recovery", "fault phase ended");
-  await cluster.require("convergence", () => {
-    // A change that was still in a log may move a vote now.
-    mountVoters(cluster);
-    return hasConverged(cluster);
-  });
+  await converge(cluster);
   await clients.requireService();
   if (cluster.ids.length >= 3) {
+    // The leader may have begun a move for a process that has just stopped. That voter counts as
+    // down until the move ends, so losing another disk now would exceed a minority.
+    await converge(cluster);
     loseDisk(cluster);
     await cluster.require("the repair of a lost disk", () => hasConverged(cluster));
     await clients.requireService();
   }
   clients.checkHistory();
+}
+
+function converge(cluster: DirectoryCluster): Promise<void> {
+  return cluster.require("convergence", () => {
+    // A change that was still in a log may move a vote now.
+    mountVoters(cluster);
+    return hasConverged(cluster);
+  });
 }
 
 /** Wipes a disk, or removes only its log, so that the node quarantines the rest. */
