@@ -23,7 +23,7 @@ export const closeDeadlineMs = 5_000;
 export const errorPolicies: readonly ErrorPolicy[] = ["report", "ignore", "close-runtime"];
 
 const table: OptionTable<RuntimeConfig> = {
-  // The size of the Node.js thread pool. Idle threads exit.
+  // The size of the Node.js thread pool. Threads start on demand.
   workers: [4, integer(0, 1_024)],
   // A few hundred per worker: enough for a burst, without queueing calls past their deadlines.
   maxQueuedRuns: [1_024, integer(0, 1_048_576)],

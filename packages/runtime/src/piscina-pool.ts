@@ -2,11 +2,6 @@ import { describeCause, getErrorCode } from "@octopii/common";
 import type { Piscina as PiscinaPool } from "piscina";
 import { RuntimeError } from "./errors.js";
 
-/**
- * Idle threads exit after this long. Starting one takes about 50 ms; keeping one costs a few MB.
- */
-const idleTimeoutMs = 30_000;
-
 /** One call for a worker thread. */
 interface WorkerCall {
   readonly module: string;
@@ -57,7 +52,10 @@ export async function createPiscinaPool(
     minThreads: 0,
     maxThreads: workers,
     maxQueue: workers,
-    idleTimeout: idleTimeoutMs,
+    // A module's timers and streams must keep running between calls. By default, piscina blocks
+    // the event loop of an idle thread, and then terminates the thread.
+    atomics: "disabled",
+    idleTimeout: Number.POSITIVE_INFINITY,
   });
   pool.on("error", onFailure);
   return { run: (call) => runOn(pool, call), close: () => pool.destroy() };

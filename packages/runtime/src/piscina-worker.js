@@ -16,6 +16,10 @@ const modules = new Map();
 
 export default async function call(request) {
   const outcome = await run(request);
+  // The caller may close the runtime next, which would drop output that the thread still buffers.
+  for (const output of [process.stdout, process.stderr]) {
+    if (output.writableLength > 0) await new Promise((resolve) => output.write("", resolve));
+  }
   // Lets the main thread distinguish an outcome that cannot be cloned from a thread that exited.
   Atomics.store(request.hasReturned, 0, 1);
   return outcome;

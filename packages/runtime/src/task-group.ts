@@ -47,6 +47,8 @@ export interface TaskGroup {
   ): Task<Value>;
   /**
    * Calls a function on a worker thread. Input and result are copied, unless listed for transfer.
+   * The input is taken at the call, so the caller may then change it. In both directions, a
+   * `Buffer` arrives as a `Uint8Array`.
    * @throws a copy of the function's error, with `name`, `code`, `cause` and cloneable fields, but
    *   without a custom class.
    * @throws {RuntimeError} `CLOSED`, `BUSY`, `INVALID_CONFIGURATION` or `WORKER_LOST`; or the

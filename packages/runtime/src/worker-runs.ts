@@ -7,7 +7,7 @@ import type { WorkerTask } from "./worker-task.js";
 export interface RunOptions {
   /**
    * Buffers and `MessagePort`s in the input to transfer instead of copying. They become unusable on
-   * this thread.
+   * this thread at the call, even if it is aborted later.
    */
   readonly transfer?: readonly object[];
   /**
@@ -49,6 +49,7 @@ export class WorkerRuns {
   ): Promise<unknown> {
     options.signal?.throwIfAborted();
     this.#admit(task);
+    const captured = captureInput(input, options.transfer ?? []);
     this.#pending += 1;
     const call = new AbortController();
     const abort = (reason: unknown): void => call.abort(reason);
@@ -59,13 +60,7 @@ export class WorkerRuns {
         const pool = await this.#open();
         call.signal.throwIfAborted();
         const { module, name } = task;
-        return await pool.run({
-          module,
-          name,
-          input,
-          transfer: options.transfer ?? [],
-          signal: call.signal,
-        });
+        return await pool.run({ module, name, ...captured, signal: call.signal });
       } finally {
         this.#slots.release();
       }
@@ -101,4 +96,22 @@ export class WorkerRuns {
     });
     return this.#pool;
   }
+}
+
+/**
+ * A call may wait for a thread while its caller reuses the input. This function therefore clones
+ * the input at once, and moves the transferred objects into the clone.
+ */
+function captureInput(
+  input: unknown,
+  list: readonly object[],
+): { input: unknown; transfer: object[] } {
+  const transfer = [...list];
+  if (typeof input !== "object" && transfer.length === 0) return { input, transfer };
+  const clone = structuredClone({ input, transfer }, { transfer: transfer as never });
+  // Only this call has the clone, so binary input can move to the thread without a second copy.
+  const buffer = ArrayBuffer.isView(clone.input) ? clone.input.buffer : clone.input;
+  if (buffer instanceof ArrayBuffer && !clone.transfer.includes(buffer))
+    clone.transfer.push(buffer);
+  return clone;
 }

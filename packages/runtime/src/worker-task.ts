@@ -15,7 +15,8 @@ export interface WorkerTask<Input, Output> {
 /**
  * Defines a function for worker threads to call. Code cannot be sent between threads, so the
  * function must be exported from a module. It takes one argument and returns a value or a promise.
- * Both are copied by structured clone.
+ * Both are copied by structured clone, so a `Buffer` arrives as a `Uint8Array`. The result's type
+ * reflects that, and `run()` does not compile if the function requires a `Buffer`.
  * @param module - A `file:` URL, such as `new URL("./hash.js", import.meta.url)`, or an absolute
  *   path.
  * @param name - The name of the export. Default: `default`.
@@ -27,7 +28,10 @@ export interface WorkerTask<Input, Output> {
 export function defineWorkerTask<Work extends (input: never) => unknown>(
   module: URL | string,
   name = "default",
-): WorkerTask<Parameters<Work>[0], WorkOutput<Awaited<ReturnType<Work>>>> {
+): WorkerTask<
+  ReplaceBuffers<Parameters<Work>[0], BufferParameter>,
+  ReplaceBuffers<WorkOutput<Awaited<ReturnType<Work>>>, Uint8Array>
+> {
   const path = String(module);
   if (!path.startsWith("file:") && !path.startsWith("/") && !/^[A-Za-z]:[\\/]/.test(path)) {
     throw new TypeError(
@@ -38,6 +42,45 @@ export function defineWorkerTask<Work extends (input: never) => unknown>(
     throw new TypeError("The worker function name must be a non-empty string.");
   return Object.freeze({ module: path, name });
 }
+
+/** No value has this type. The compiler prints its key as the reason. */
+type BufferParameter = {
+  "A Buffer arrives as a Uint8Array. Declare that type in the worker function.": never;
+};
+
+/** Types that contain no `Buffer` to replace. */
+type Leaf =
+  | string
+  | number
+  | bigint
+  | boolean
+  | Date
+  | RegExp
+  | ArrayBufferLike
+  | ArrayBufferView
+  | ((...args: never) => unknown);
+
+/** Replaces each `Buffer` in `Value`, at any depth. */
+type ReplaceBuffers<Value, With> = unknown extends Value
+  ? Value
+  : Value extends Uint8Array & { readUInt8: unknown }
+    ? With
+    : Value extends Leaf
+      ? Value
+      : Value extends Map<infer Key, infer Item>
+        ? Map<ReplaceBuffers<Key, With>, ReplaceBuffers<Item, With>>
+        : Value extends Set<infer Item>
+          ? Set<ReplaceBuffers<Item, With>>
+          : Value extends readonly unknown[]
+            ? ReplaceInArray<Value, With>
+            : { [Key in keyof Value]: ReplaceBuffers<Value[Key], With> };
+
+/** Maps only tuples by key, because the compiler would expand a recursive array type forever. */
+type ReplaceInArray<List extends readonly unknown[], With> = List[number][] extends List
+  ? List extends unknown[]
+    ? ReplaceBuffers<List[number], With>[]
+    : readonly ReplaceBuffers<List[number], With>[]
+  : { [Key in keyof List]: ReplaceBuffers<List[Key], With> };
 
 type WorkOutput<Result> = Result extends Transferred<infer Value> ? Value : Result;
 

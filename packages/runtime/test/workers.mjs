@@ -47,3 +47,8 @@ export const load = (path) =>
       retry: () => load(path),
     });
   });
+export const echo = (value) => value;
+/** Returns at once. A timer then copies `cells[0]` to `cells[1]`. */
+export const mirror = (cells) => {
+  setInterval(() => Atomics.store(cells, 1, Atomics.load(cells, 0)), 5);
+};

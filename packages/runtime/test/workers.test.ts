@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { threadId } from "node:worker_threads";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, expectTypeOf, it } from "vitest";
 import {
   createRuntime,
   defineWorkerTask,
@@ -81,6 +81,43 @@ describe("Runtime.run()", () => {
     expect(buffer.byteLength).toBe(0);
     expect(filled.byteLength).toBe(64 * 1024);
     expect(new Uint8Array(filled).every((byte) => byte === 7)).toBe(true);
+  });
+
+  it("keeps a thread's timers running between calls", async () => {
+    const cells = sharedCells();
+    await open().run({ ...waitFor, name: "mirror" }, cells);
+    release(cells);
+    await waitUntilStarted(cells, 1);
+    expect([...cells]).toEqual([1, 1]);
+  });
+
+  it("takes the input and the transferred buffers at the call", async () => {
+    const runtime = open({ workers: 1 });
+    const echo = defineWorkerTask<(value: unknown) => unknown>(module, "echo");
+    const chunk = Uint8Array.of(1);
+    const calls = [
+      runtime.run(echo, chunk),
+      runtime.run(echo, { chunk: chunk.fill(2) }),
+      runtime.run(echo, chunk.fill(3), { transfer: [chunk.buffer] }),
+    ];
+    expect(chunk.byteLength).toBe(0);
+    expect(await Promise.all(calls)).toEqual([
+      Uint8Array.of(1),
+      { chunk: Uint8Array.of(2) },
+      Uint8Array.of(3),
+    ]);
+    await expect(runtime.run(echo, { open })).rejects.toMatchObject({ name: "DataCloneError" });
+    expect(runtime.stats().runs).toBe(0);
+  });
+
+  it("types a Buffer as the Uint8Array that arrives", async () => {
+    type Json = string | Json[] | { [key: string]: Json };
+    type Message<Bytes> = { parts: Bytes[]; json?: Json };
+    const echo = defineWorkerTask<(value: Message<Buffer>) => Message<Buffer>>(module, "echo");
+    // @ts-expect-error The function would not receive a Buffer.
+    const result = await open().run(echo, { parts: [Buffer.of(1)] });
+    expectTypeOf(result.parts).toEqualTypeOf<Uint8Array[]>();
+    expect(result satisfies Message<Uint8Array>).toStrictEqual({ parts: [Uint8Array.of(1)] });
   });
 
   it("propagates errors thrown by the function, and stays usable", async () => {
