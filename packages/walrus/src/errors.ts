@@ -176,3 +176,8 @@ export function requireCorruption(error: unknown): WalrusError {
   if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return error;
   throw error;
 }
+
+/** Creates a `TypeError` or `RangeError` with the code and outcome of an invalid argument. */
+export function createArgumentError(Kind: new (message: string) => Error, message: string): Error {
+  return Object.assign(new Kind(message), { code: "OCTOPII_INVALID_ARGUMENT", outcome: "failed" });
+}

@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { limitError, WalrusError } from "../errors.js";
+import { createArgumentError, limitError, WalrusError } from "../errors.js";
 import { maxNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
 import type { BatchOperation, IndexRange } from "../types.js";
 import { minVectoredBytes } from "./frame-builder.js";
@@ -33,9 +33,9 @@ const loneSurrogate = /\p{Surrogate}/u;
 /** Validates the name of a new topic or cursor. */
 export function checkName(kind: "topic" | "cursor", name: string): void {
   if (typeof name !== "string")
-    throw new TypeError(`A ${kind} name must be a string, not ${typeof name}.`);
+    throw createArgumentError(TypeError, `A ${kind} name must be a string, not ${typeof name}.`);
   if (name === "" || loneSurrogate.test(name))
-    throw new TypeError(`A ${kind} name must be a non-empty, well-formed string.`);
+    throw createArgumentError(TypeError, `A ${kind} name must be a non-empty, well-formed string.`);
   const bytes = encoder.encode(name).length;
   if (bytes > maxNameBytes)
     throw limitError(`A ${kind} name of ${bytes} bytes is too long; the limit is ${maxNameBytes}.`);
@@ -45,9 +45,10 @@ export function checkName(kind: "topic" | "cursor", name: string): void {
 export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
   // `instanceof` is faster; `isUint8Array` also accepts arrays from another realm.
   if (!(payload instanceof Uint8Array || types.isUint8Array(payload)))
-    throw new TypeError("A payload must be a Uint8Array.");
+    throw createArgumentError(TypeError, "A payload must be a Uint8Array.");
   if (payload.length === 0 && isDetached(payload))
-    throw new TypeError(
+    throw createArgumentError(
+      TypeError,
       "The payload's buffer was transferred. Append it before transferring, or append a copy.",
     );
   if (payload.length > limits.maxRecordBytes) throw tooLongError(payload.length, limits);
@@ -72,9 +73,12 @@ function isDetached(payload: Uint8Array): boolean {
 /** Validates an index passed by the caller. */
 export function checkIndex(index: number): void {
   if (typeof index !== "number")
-    throw new TypeError(`An index must be a number, not ${typeof index}.`);
+    throw createArgumentError(TypeError, `An index must be a number, not ${typeof index}.`);
   if (!Number.isSafeInteger(index) || index < 1)
-    throw new RangeError(`An index must be an integer of at least 1, not ${String(index)}.`);
+    throw createArgumentError(
+      RangeError,
+      `An index must be an integer of at least 1, not ${String(index)}.`,
+    );
 }
 
 /** Checks that `count` more entries, and the next index after them, are safe integers. */
@@ -96,14 +100,16 @@ function checkOperation(operation: BatchOperation): void {
   const given = typeof operation === "object" && operation !== null ? operation : {};
   if (+("append" in given) + +("truncateBack" in given) + +("truncateFront" in given) === 1) {
     if ("append" in operation && !Array.isArray(operation.append))
-      throw new TypeError(
+      throw createArgumentError(
+        TypeError,
         "An operation's append must be an array of payloads, even for a single payload.",
       );
     return;
   }
   const kinds = ["append", "truncateBack", "truncateFront"].filter((kind) => kind in given);
   const found = kinds.length === 0 ? "none" : kinds.join(" and ");
-  throw new TypeError(
+  throw createArgumentError(
+    TypeError,
     `A batch operation must be an object with a topic and exactly one of append, truncateBack and truncateFront, not ${found}. Use one operation for each.`,
   );
 }
