@@ -64,7 +64,7 @@ export interface ReadOptions {
   readonly maxBytes?: number | undefined;
 }
 
-/** Options of {@link Walrus.tail}. */
+/** Options of {@link Walrus.tail} and {@link Cursor.tail}. */
 export interface TailOptions extends ReadOptions {
   /** Aborts the iterator, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -106,11 +106,21 @@ export interface Cursor {
    */
   consume(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
+   * Yields each entry from the position on once, and waits for new ones until the log closes. Call
+   * `checkpoint()` for handled entries, or the next loop yields them again. An `at-most-once`
+   * cursor acknowledges each entry before it yields it. The loop follows `seek()` and truncations.
+   * @param options - `maxEntries` and `maxBytes` limit how far the loop reads ahead.
+   * @throws {WalrusError} `OCTOPII_WALRUS_CLOSED` if the cursor is dropped or its topic deleted,
+   *   otherwise as `consume()`; or the reason of `signal`.
+   */
+  tail(options?: TailOptions): AsyncIterableIterator<WalrusEntry>;
+  /**
    * Acknowledges all entries up to and including `index`, and stores the position durably. Later
    * entries are delivered again, and so are those that a back truncation has replaced since
-   * `consume()` returned them. The position never moves back.
+   * they were delivered. The position never moves back.
    * @param index - the `index` of the last entry that was handled.
-   * @throws {RangeError} if the entry is unacknowledged and `consume()` has not returned it.
+   * @throws {RangeError} if the entry is unacknowledged and neither `tail()` nor `consume()` has
+   *   returned it.
    * @throws {WalrusError} as {@link Walrus.append}
    */
   checkpoint(index: number): Promise<void>;

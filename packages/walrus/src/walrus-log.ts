@@ -125,6 +125,8 @@ export class WalrusLog implements Walrus {
       admission: this.#admission,
       budget: this.#budget,
       reader: this.#reader,
+      changes: this.#changes,
+      getLogState: () => this.#state(),
       checkOpen,
       wakeWriter,
     });

@@ -87,3 +87,18 @@ test("retains entries across a restart for a cursor that never reached a checkpo
   await log.sync();
   expect(await log.cursor("a", "slow").consume()).toHaveLength(10);
 });
+
+test("rejects invalid indexes, names and payloads with a code", async () => {
+  const { log, cursor } = await begin();
+  const calls = [
+    () => cursor.checkpoint(1.5),
+    () => cursor.checkpoint(9),
+    () => cursor.seek(1.5),
+    () => log.read("a", 0),
+    () => log.append("", new Uint8Array(1)),
+    () => log.append("a", "text" as never),
+    () => log.appendBatch([{} as never]),
+  ];
+  for (const call of calls)
+    await expect(call()).rejects.toMatchObject({ code: "OCTOPII_INVALID_ARGUMENT" });
+});

@@ -1,10 +1,11 @@
 import { limitError, WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
+import type { ChangeNotifier } from "../read/tail-iterator.js";
 import { checkNoLoss, type UnacceptedLoss } from "../recovery/unaccepted-loss.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { CursorOptions, ReadOptions, WalrusEntry } from "../types.js";
+import type { CursorOptions, ReadOptions, WalrusEntry, WalrusStatus } from "../types.js";
 import type { AppendAdmission } from "../write/append-admission.js";
 import { checkName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
@@ -17,6 +18,8 @@ export interface CursorRegistryDependencies {
   readonly budget: DiskBudget;
   readonly reader: LogReader;
   readonly loss: UnacceptedLoss | null;
+  readonly changes: ChangeNotifier;
+  readonly getLogState: () => WalrusStatus["state"];
   readonly checkOpen: () => void;
   readonly wakeWriter: () => void;
 }
@@ -25,6 +28,7 @@ export interface CursorRegistryDependencies {
 export class CursorRegistry {
   readonly #context: CursorRegistryDependencies;
   readonly #open = new Map<string, LogCursor>();
+  readonly #dropped = new WeakSet<LogCursor>();
   readonly #owner: CursorOwner;
   /** The keys of all cursors, stored or open. */
   readonly #keys = new Set<string>();
@@ -37,18 +41,22 @@ export class CursorRegistry {
 
   constructor(context: CursorRegistryDependencies) {
     this.#context = context;
-    const { state } = context;
+    const { state, changes, getLogState } = context;
     for (const { name: topic, cursors } of state.topics()) {
       for (const name of cursors.keys()) this.#keys.add(toCursorKey(topic, name));
     }
     const clamp = (topic: string, position: number): number =>
       state.topic(topic)?.clamp(position) ?? 1;
     this.#owner = {
-      read: (cursor, options, onEntries) => this.#read(cursor, options, onEntries),
+      read: (cursor, getPosition, options, onEntries) =>
+        this.#read(cursor, getPosition, options, onEntries),
       store: (cursor, getPosition) => this.#store(cursor, getPosition),
       watch: (topic, location) => state.watch(topic, location),
       unwatch: (topic, location) => state.unwatch(topic, location),
       clamp,
+      isUsable: (cursor) => getLogState() === "open" && !this.#dropped.has(cursor),
+      isClosed: () => getLogState() === "closing" || getLogState() === "closed",
+      changes,
     };
   }
 
@@ -106,14 +114,17 @@ export class CursorRegistry {
     for (const cursor of this.#open.values()) {
       if (cursor.topic === topic) this.#forget(topic, cursor.name);
     }
+    this.#context.changes.notify();
   }
 
   #forget(topic: string, name: string): void {
     const key = toCursorKey(topic, name);
     const cursor = this.#open.get(key);
-    if (cursor !== undefined)
+    if (cursor !== undefined) {
+      this.#dropped.add(cursor);
       for (const location of [cursor, cursor.delivered])
         this.#context.state.unwatch(topic, location);
+    }
     this.#open.delete(key);
     this.#keys.delete(key);
   }
@@ -121,6 +132,7 @@ export class CursorRegistry {
   async drop(topic: string, name: string): Promise<void> {
     checkName("cursor", name);
     this.#forget(topic, name);
+    this.#context.changes.notify();
     const key = toCursorKey(topic, name);
     const dropped = this.#context.admission.dropCursor(topic, name);
     this.#dropping.set(key, dropped);
@@ -167,13 +179,14 @@ export class CursorRegistry {
   #checkNotDropped(cursor: LogCursor): void {
     this.#context.checkOpen();
     const { topic, name } = cursor;
-    if (this.#open.get(toCursorKey(topic, name)) === cursor) return;
+    if (!this.#dropped.has(cursor)) return;
     const message = `Cursor ${name} of topic ${topic} was dropped, or its topic deleted, and its position is gone. Call cursor() to create a new one.`;
     throw new WalrusError("OCTOPII_WALRUS_CLOSED", message, { outcome: "failed" });
   }
 
   async #read(
     cursor: LogCursor,
+    getPosition: () => number,
     options: ReadOptions,
     onEntries?: OnEntries,
   ): Promise<WalrusEntry[]> {
@@ -191,7 +204,7 @@ export class CursorRegistry {
       }
       const watch = admission.truncations.watch(topic);
       try {
-        const from = this.#owner.clamp(topic, cursor.position);
+        const from = this.#owner.clamp(topic, getPosition());
         checkNoLoss(this.#context.loss, topic, from);
         const read = await reader.read(topic, from, options);
         const isTruncated = Number.isFinite(watch.lowest);
