@@ -37,6 +37,8 @@ export interface FileStats extends FileAttributes {
   readonly isSymbolicLink?: boolean;
   /** True if the sticky bit is set, as on `/tmp`. May be omitted otherwise. */
   readonly isSticky?: boolean;
+  /** True for a regular file with several hard links. May be omitted otherwise. */
+  readonly isHardLinked?: boolean;
   /** The size in bytes. */
   readonly size: number;
   /**

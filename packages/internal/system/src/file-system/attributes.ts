@@ -14,6 +14,7 @@ export function toFileStats(stats: BigIntStats): FileStats {
     isDirectory: stats.isDirectory(),
     isSymbolicLink: stats.isSymbolicLink(),
     ...((stats.mode & 0o1000n) !== 0n && { isSticky: true }),
+    ...(stats.isFile() && stats.nlink > 1n && { isHardLinked: true }),
     size: Number(stats.size),
     permissions: Number(stats.mode) & permissionMask,
     modifiedAtMs: Number(stats.mtimeNs / 1_000n) / 1_000,

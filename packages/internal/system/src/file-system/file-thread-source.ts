@@ -20,6 +20,7 @@ function toFileStats(stats) {
     isDirectory: stats.isDirectory(),
     isSymbolicLink: stats.isSymbolicLink(),
     ...(stats.mode & 0o1000n) !== 0n && { isSticky: true },
+    ...stats.isFile() && stats.nlink > 1n && { isHardLinked: true },
     size: Number(stats.size),
     permissions: Number(stats.mode) & permissionMask,
     modifiedAtMs: Number(stats.mtimeNs / 1000n) / 1e3,
