@@ -21,11 +21,12 @@ import type {
  * - `OCTOPII_LANE_TOO_LARGE`: The size exceeds the receiver's limit. Remedy: Raise its `maxBytes`.
  * - `OCTOPII_LANE_EXISTS`: The destination has different content, or is not a regular file.
  *   Remedy: Use another path, or `replace` for a regular file.
- * - `OCTOPII_LANE_BUSY`: Too many transfers are queued. Remedy: Retry later.
+ * - `OCTOPII_LANE_BUSY`: Too many transfers are queued, or another call is completing the same
+ *   directory. Remedy: Retry later.
  * - `OCTOPII_LANE_CORRUPT`: A checksum did not match, and nothing was published. Remedy: Send
  *   again.
- * - `OCTOPII_LANE_STORAGE_FAILED`: The receiver's disk or sink failed. Remedy: Fix the receiver's
- *   `cause`, and check `outcome`.
+ * - `OCTOPII_LANE_STORAGE_FAILED`: The receiver's disk, sink or directory handler failed. Remedy:
+ *   Fix the receiver's `cause`, and check `outcome`.
  * - `OCTOPII_LANE_INTERRUPTED`: The stream was lost, or `noProgressTimeoutMs` passed. Remedy: Send
  *   again to resume.
  * - `OCTOPII_LANE_CANCELLED`: The peer canceled the transfer. Remedy: Send again if it is still
@@ -115,5 +116,17 @@ export function createStorageError(
     message,
     `the receiver could not store it (${code})`,
     { cause, outcome },
+  );
+}
+
+/** Like {@link createStorageError}, but `NAME_INVALID` if the file system refused the name. */
+export function createPathError(path: string, action: string, cause: unknown): LaneError {
+  const code = getSystemCode(cause);
+  if (code !== "ENAMETOOLONG" && code !== "EILSEQ") return createStorageError(path, action, cause);
+  return createLocalError(
+    "OCTOPII_LANE_NAME_INVALID",
+    `The file system cannot store the name ${path} (${code}). Choose another name.`,
+    `the receiver's file system cannot store the name (${code})`,
+    { cause },
   );
 }

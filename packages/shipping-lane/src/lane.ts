@@ -38,7 +38,8 @@ import { createAbortFrame } from "./protocol/incoming-protocol.js";
 import { Inbox } from "./receiver/inbox.js";
 import { IncomingQueue } from "./receiver/incoming-queue.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
-import { fetchRules, Receiver } from "./receiver/receiver.js";
+import { fetchRules } from "./receiver/receive-rules.js";
+import { Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
 import { openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
@@ -92,6 +93,8 @@ interface PendingSource {
   /** Returns the stream of the request that the transfer responds to. Default: a new stream. */
   readonly takeStream?: () => Stream;
   readonly onActivity?: () => void;
+  /** The start of the ID of each batch of a directory. */
+  readonly listingId?: Uint8Array;
 }
 
 class Lane implements ShippingLane {
@@ -161,7 +164,8 @@ class Lane implements ShippingLane {
     const hasMetadata = options.metadata !== undefined;
     return sendBatches({ ...listing, hasMetadata }, logger, report, (batch, onProgress) => {
       const open = (limits: SourceLimits) => openBatch(this.#dependencies, path, batch, limits);
-      return this.#send(connection, { name, open, rates }, { ...options, onProgress });
+      const pending = { name, open, rates, listingId: listing.id };
+      return this.#send(connection, pending, { ...options, onProgress });
     });
   }
 
@@ -363,6 +367,7 @@ class Lane implements ShippingLane {
         metadata,
         entries: source.entries,
       };
+      if (pending.listingId !== undefined) transfer.id.set(pending.listingId);
       const stream = pending.takeStream?.() ?? openStream(connection, pending.name);
       const onProgress = this.#guardCallback(options.onProgress);
       const sender = new Sender({

@@ -74,6 +74,11 @@ export interface ShippingLane {
    * {@link ShippingLane.sendFile}. Skips files whose content the peer has, so call it again to
    * resume. Progress and the rate limit cover the whole directory. After a failure, the files that
    * were already published remain, whatever the error's `outcome`.
+   *
+   * Resolves once the peer's handler of the last batch has succeeded. If that handler throws or
+   * exceeds `noProgressTimeoutMs`, the outcome is `unknown`. If entries change, vanish or cannot be
+   * read or named, the others are sent. The call then fails, and `details.failedEntries` has the
+   * `path`, `code` and `message` of each.
    * @returns the totals, and the special files and links that were left out.
    * @throws {LaneError} `NAME_INVALID` if two names collide on the peer's file system, and the
    *   errors of {@link ShippingLane.sendFile}.

@@ -69,7 +69,8 @@ export interface SaveResult extends TransferResult {
   readonly skipped?: readonly SkippedEntry[];
   /**
    * Only for the last batch of a directory. The directory is then complete and durable, with its
-   * modes, and may be moved. A sender that repeats the call completes it again.
+   * modes, and may be moved. A sender that repeats the call completes it again. The sender's call
+   * succeeds only once the handler has. See also {@link IncomingOffer.directoryId}.
    */
   readonly directory?: DirectorySummary;
 }
@@ -158,7 +159,7 @@ export interface SaveOptions extends ReceiveOptions {
   readonly links?: boolean;
   /**
    * The permission bits that a received file or directory may have, such as `0o750`. A directory
-   * stays readable and searchable by its owner. Default: `0o777`.
+   * stays readable and searchable by its owner. Default: `0o755`, so only the owner can write.
    */
   readonly maxPermissions?: number;
 }
@@ -169,6 +170,15 @@ export interface SaveOptions extends ReceiveOptions {
  */
 export interface IncomingOffer {
   readonly id: string;
+  /**
+   * Identifies the tree of a `sendDirectory()` call in 32 hexadecimal digits. Null for other
+   * offers. It differs between peers, and stays the same if a peer sends an unchanged source again.
+   *
+   * A `saveTo()` path that contains this ID is a staging directory. Its last batch fails with
+   * `CORRUPT` unless it holds exactly the entries and content of the call. The lane then does not
+   * write to it until the handler has finished: overlapping calls with this ID fail with `BUSY`.
+   */
+  readonly directoryId: string | null;
   /**
    * The name chosen by the sender: a single path component, without separators or control
    * characters, and never `..`.
@@ -237,7 +247,7 @@ export type OfferHandler = (offer: IncomingOffer) => unknown;
 /** Options of `fetchFile()`. */
 export interface FetchOptions
   extends ReceiveOptions,
-    Pick<SaveOptions, "replace">,
+    Pick<SaveOptions, "replace" | "maxPermissions">,
     Pick<SendOptions, "noProgressTimeoutMs"> {}
 
 /** A peer's `fetchFile()` call. Call exactly one of `sendFile()` and `reject()`. */

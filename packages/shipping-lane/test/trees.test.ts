@@ -50,7 +50,7 @@ describe("on a real disk", () => {
     };
     const mode = (path: string): number => fs.lstatSync(at(path)).mode & 0o7777;
     const expectEqual = (): void => expect(describeTree(at("in/d"))).toEqual(describeTree(at("d")));
-    return { at, send, saved, mode, expectEqual, sender, connection };
+    return { at, send, saved, mode, expectEqual, sender, connection, receiver: harness.receiver };
   }
 
   it.each([false, true])(
@@ -64,7 +64,7 @@ describe("on a real disk", () => {
         fs.chmodSync(at("d/s"), 0o755);
         fs.writeFileSync(at(`d/s/${name}`), name);
         fs.chmodSync(at("d/s"), 0o555);
-        await send({ replace, links: true });
+        await send({ replace, links: true, maxPermissions: 0o777 });
         expectEqual();
       }
     },
@@ -123,6 +123,27 @@ describe("on a real disk", () => {
     }
   });
 
+  it("lets only the owner write by default", async () => {
+    const { at, send, mode, sender, connection, receiver } = await setUp();
+    for (const path of ["d/s", "d/s/f"]) fs.chmodSync(at(path), 0o777);
+    await send({});
+    await sender.sendFile(connection, at("d/s/f"));
+    receiver.onRequest = (request) => request.sendFile(at("d/s/f"));
+    await sender.fetchFile(connection, "f", at("in/g"));
+    await sender.fetchFile(connection, "f", at("in/h"), { maxPermissions: 0o770 });
+    for (const path of ["in/d/s", "in/d/s/f", "in/f", "in/g"]) expect(mode(path)).toBe(0o755);
+    expect(mode("in/h")).toBe(0o770);
+  });
+
+  it("keeps the mode of a hard-linked older copy", async () => {
+    const { at, send, mode } = await setUp();
+    await send({});
+    fs.linkSync(at("in/d/s/f"), at("outside/f"));
+    fs.chmodSync(at("d/s/f"), 0o600);
+    await send({ replace: true });
+    expect([mode("in/d/s/f"), mode("outside/f")]).toEqual([0o600, 0o755]);
+  });
+
   it("replaces links without following them", async () => {
     const { at, send, expectEqual } = await setUp();
     fs.writeFileSync(at("d/file"), "new");
@@ -131,7 +152,7 @@ describe("on a real disk", () => {
     for (const name of ["s", "file", "link"]) fs.symlinkSync(at("outside"), at(`in/d/${name}`));
     const before = describeTree(at("outside"));
     await expect(send({ links: true })).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
-    await send({ links: true, replace: true });
+    await send({ links: true, replace: true, maxPermissions: 0o777 });
     expectEqual();
     expect(describeTree(at("outside"))).toEqual(before);
   });
@@ -195,7 +216,7 @@ describe("on a real disk", () => {
     const { at, send, mode } = await setUp();
     fs.chmodSync(at("d"), 0o777);
     fs.chmodSync(at("d/s"), 0o1777);
-    await send({});
+    await send({ maxPermissions: 0o777 });
     expect([mode("in/d"), mode("in/d/s")]).toEqual([0o777, 0o755]);
   });
 
@@ -260,11 +281,11 @@ describe("on a real disk", () => {
   it("copies enough small files to use a thread, and replaces a changed one", async () => {
     const { at, send } = await setUp();
     for (let size = 0; size < 40; size++) fs.writeFileSync(at(`d/${size}`), content(size, size));
-    await send({});
+    await send({ maxPermissions: 0o777 });
     expect(describeTree(at("in/d"))).toEqual(describeTree(at("d")));
     fs.writeFileSync(at("d/7"), "changed");
     await expect(send({})).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
-    await send({ replace: true });
+    await send({ replace: true, maxPermissions: 0o777 });
     expect(describeTree(at("in/d"))).toEqual(describeTree(at("d")));
   });
 });

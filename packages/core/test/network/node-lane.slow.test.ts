@@ -89,6 +89,22 @@ describe("a node's shipping lane", () => {
     await run(Promise.all(nodes.map((one) => one.close())));
   });
 
+  it("fails a directory whose last handler throws", async () => {
+    const onOffer: OfferHandler = async (offer) => {
+      const { directory } = await offer.saveTo(`/inbox/${offer.directoryId}`, { recursive: true });
+      if (directory) throw new Error("Not published.");
+    };
+    const { processes, node, nodes, run } = await start(1, { onOffer });
+    const [{ fileSystem }] = processes as [SimulatedProcess];
+    await run(fileSystem.makeDirectory("/reports/may"));
+    const sending = node(1).shippingLane.sendDirectory(3, "/reports");
+    await expect(run(sending)).rejects.toMatchObject({
+      code: "OCTOPII_LANE_STORAGE_FAILED",
+      outcome: "unknown",
+    });
+    await run(Promise.all(nodes.map((one) => one.close())));
+  });
+
   it("does not block writes or cause an election during a large transfer", async () => {
     const { world, nodes, node, run } = await start(2);
     world.network.configure({ bytesPerSecond: 10 * MiB });

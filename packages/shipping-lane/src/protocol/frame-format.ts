@@ -41,6 +41,8 @@ export const maxMetadataFields = 64;
 export const maxNameBytes = 255;
 
 export const idBytes = 16;
+/** The start of the ID that all batches of a directory share. */
+export const listingIdBytes = 8;
 export const digestBytes = 32;
 
 /** The hash number of SHA-256, the only hash in this version. */

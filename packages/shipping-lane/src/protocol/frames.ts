@@ -30,7 +30,7 @@ export interface Entry {
   readonly path: string;
   /** Null for a directory or a link. */
   readonly size: number | null;
-  /** The SHA-256 in hexadecimal. */
+  /** In hexadecimal: the SHA-256 of a file, or the `TreeDigest` of a root with a `summary`. */
   readonly checksum?: string;
   readonly attributes: FileAttributes;
   /** Only for a symbolic link. */
@@ -47,13 +47,17 @@ export interface Entry {
 export const isDirectory = ({ size, target }: Entry): boolean =>
   size === null && target === undefined;
 
+/** Returns whether `entries` are the batch that completes a directory. */
+export const isLastBatch = (entries: readonly Entry[] | undefined): boolean =>
+  entries?.at(-1)?.summary !== undefined;
+
 /** Returns the total size of the files among `entries`. */
 export const sumSizes = (entries: readonly Entry[]): number =>
   entries.reduce((sum, { size }) => sum + (size ?? 0), 0);
 
 /** Describes a transfer before any content is sent. */
 export interface Offer {
-  /** 16 random bytes. */
+  /** 16 random bytes. In a batch, the first `listingIdBytes` identify the listing instead. */
   readonly id: Uint8Array;
   readonly name: string;
   /** Null for a stream of unknown length. */
@@ -197,7 +201,12 @@ function validateEntry(input: Entry): Entry {
   const { files, bytes, resumedBytes, skippedEntries } = summary;
   const counts = { files, bytes, resumedBytes, skippedEntries };
   if (path !== "" || !Object.values(counts).every(isCount)) throw new TypeError("Invalid summary.");
-  return { ...entry, isFinal: true, summary: counts };
+  return {
+    ...entry,
+    isFinal: true,
+    summary: counts,
+    ...(typeof checksum === "string" && { checksum }),
+  };
 }
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;

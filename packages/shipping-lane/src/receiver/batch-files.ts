@@ -5,7 +5,7 @@ import { type FileStep, runFileJob, type StepResult } from "@octopii/system";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import {
   createLocalError,
-  createStorageError,
+  createPathError,
   getSystemCode,
   LaneError,
   withDetails,
@@ -26,6 +26,8 @@ export interface Batch {
   readonly replace: boolean;
   readonly links: boolean;
   readonly maxPermissions: number;
+  /** Whether `root` is a staging directory, which the last batch verifies. */
+  readonly isStaged?: boolean;
 }
 
 /** The dependencies of a batch's file work. All other inputs and outputs are plain data. */
@@ -322,6 +324,8 @@ async function keepIfEqual(
     const { modifiedAtMs } = entry.attributes;
     const isCurrent = permissions === stats.permissions && modifiedAtMs === stats.modifiedAtMs;
     if (batch.replace && !isCurrent) {
+      // Hard links share their attributes, so setting them would also change the other copies.
+      if (stats.isHardLinked) return false;
       // If a link has replaced the file since it was inspected, the handle is that of its target.
       // Setting the attributes would change another file, so treat the entry as different.
       if ((await file.stat()).version !== stats.version) return false;
@@ -340,7 +344,8 @@ async function keepIfEqual(
   }
 }
 
-async function hashFile(context: BatchContext, file: File, size: number): Promise<string> {
+/** Returns the SHA-256 of a file in hexadecimal. */
+export async function hashFile(context: BatchContext, file: File, size: number): Promise<string> {
   const hash = createHash("sha256");
   // The loop ends at a short read. With one spare byte, a small or empty file needs only one read.
   const buffer = Buffer.allocUnsafe(Math.min(size + 1, compareBytes));
@@ -404,7 +409,7 @@ function forEachEntry(
 
 /** Returns an error that names the entry, also for the sender. */
 export function createEntryError(entry: Entry, path: string, cause: unknown): unknown {
-  const error = cause instanceof LaneError ? cause : createStorageError(path, "save", cause);
+  const error = cause instanceof LaneError ? cause : createPathError(path, "save", cause);
   const reason = `${String(error.details.reason)}: '${entry.path}'`;
   return withDetails(error, { reason, relativePath: entry.path });
 }

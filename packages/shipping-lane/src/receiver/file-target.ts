@@ -1,6 +1,7 @@
 import type { File, FileAttributes, FileStats, FileSystem, Logger } from "@octopii/interfaces";
 import {
   createLocalError,
+  createPathError,
   createStorageError,
   getSystemCode,
   LaneError,
@@ -221,16 +222,8 @@ export async function checkDestination(
 ): Promise<number> {
   // A dangling link would look like an unused name, so links are followed only with `replace`.
   const stats = await fileSystem.stat(path, { followLinks: replace }).catch((cause: unknown) => {
-    const code = getSystemCode(cause);
-    if (code === "ENOENT") return null;
-    if (code !== "ENAMETOOLONG" && code !== "EILSEQ")
-      throw createStorageError(path, "check for", cause);
-    throw createLocalError(
-      "OCTOPII_LANE_NAME_INVALID",
-      `The file system cannot store the name ${path} (${code}). Choose another name.`,
-      `the receiver's file system cannot store the name (${code})`,
-      { cause },
-    );
+    if (getSystemCode(cause) === "ENOENT") return null;
+    throw createPathError(path, "check for", cause);
   });
   if (stats === null) return 0o777;
   if (replace && stats.isFile) return stats.permissions;

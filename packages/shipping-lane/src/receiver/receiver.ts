@@ -1,16 +1,10 @@
 import { createHash } from "node:crypto";
 import {
-  aFunction,
   aPath,
-  aSignal,
   aString,
-  boolean,
   checkArgument,
   checkOptions,
-  integer,
   onAbort,
-  type Rules,
-  rule,
   toHex,
   transferWindowBytes,
 } from "@octopii/common";
@@ -21,8 +15,15 @@ import { runsOnWindows } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
-import { computeDigest, type Entry, encodeCount, type Offer } from "../protocol/frames.js";
+import {
+  computeDigest,
+  type Entry,
+  encodeCount,
+  isLastBatch,
+  type Offer,
+} from "../protocol/frames.js";
 import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
+import { computeDirectoryId } from "../protocol/tree-digest.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type {
@@ -37,32 +38,16 @@ import type {
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
 import type { LockRequester } from "./path-locks.js";
+import {
+  createDirectoryError,
+  createTooLargeError,
+  receiveRules,
+  saveRules,
+} from "./receive-rules.js";
 import { requestOffer } from "./request-offer.js";
 import { aSink, createSinkWriter, SinkTarget } from "./sink-target.js";
+import type { StagedBatch } from "./staging.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
-
-const receiveRules: Rules<ReceiveOptions> = {
-  maxBytes: integer(0),
-  checksum: rule(
-    "a SHA-256 of 64 hexadecimal digits",
-    (value) => typeof value === "string" && /^[0-9a-f]{64}$/i.test(value),
-  ),
-  signal: aSignal,
-  onProgress: aFunction,
-};
-const saveRules: Rules<SaveOptions> = {
-  ...receiveRules,
-  replace: boolean,
-  recursive: boolean,
-  links: boolean,
-  maxPermissions: integer(0, 0o777),
-};
-
-export const fetchRules: Rules<FetchOptions> = {
-  ...receiveRules,
-  replace: boolean,
-  noProgressTimeoutMs: integer(1),
-};
 
 /** The shortest interval between the receipts that report disk work. */
 const workReportMs = 50;
@@ -95,6 +80,10 @@ export class Receiver {
   readonly #controller: AbortController = new AbortController();
   #isPublishing = false;
   #isDecided = false;
+  #hasHandlerSucceeded = false;
+  /** The `done` frame of a directory's last batch, which waits for the handler. */
+  #heldDone: Uint8Array | null = null;
+  #staged: StagedBatch | null = null;
   #workReportedAt = Number.NEGATIVE_INFINITY;
   #transfer: Promise<unknown> | null = null;
 
@@ -135,10 +124,12 @@ export class Receiver {
       const offer = this.#decodeOffer(await this.#frames.next());
       await Promise.race([this.#runHandler(offer, handler), closed]);
       await this.#transfer;
+      this.#confirmDirectory();
     } catch (error) {
       this.#abort(error);
       dependencies.logger.warn({ peer: peer.name, err: error }, "Incoming transfer failed");
     } finally {
+      if (this.#staged !== null) this.#options.inbox.staging.leave(this.#staged);
       unwatch();
       this.#watchdog.stop();
     }
@@ -172,6 +163,29 @@ export class Receiver {
     }
   }
 
+  /** The handler publishes a directory, so the sender's call succeeds only if the handler has. */
+  #confirmDirectory(): void {
+    if (this.#heldDone === null) return;
+    if (this.#hasHandlerSucceeded) {
+      this.#frames.finish(this.#heldDone, 0);
+      return;
+    }
+    const { closing } = this.#options;
+    const code = closing.aborted ? "OCTOPII_LANE_CLOSED" : "OCTOPII_LANE_STORAGE_FAILED";
+    const message =
+      "The directory arrived, but its handler did not succeed. See the receiver's log.";
+    this.#abort(new LaneError(code, message, { outcome: "unknown" }), true);
+  }
+
+  #enterStaging(directoryId: string, isLast: boolean): Promise<void> {
+    const stop = async (reason: LaneError): Promise<void> => {
+      this.#abort(reason);
+      await this.#transfer;
+    };
+    this.#staged = { directoryId, isLast, stop };
+    return this.#options.inbox.staging.enter(this.#staged);
+  }
+
   #decodeOffer(frame: Uint8Array | null): Offer {
     if (frame === null)
       throw new LaneError(
@@ -188,6 +202,7 @@ export class Receiver {
     const { dependencies, peer } = this.#options;
     try {
       await handler(this.#createIncomingOffer(offer));
+      this.#hasHandlerSucceeded = true;
     } catch (error) {
       dependencies.logger.warn(
         { peer: peer.name, name: offer.name, err: error },
@@ -200,8 +215,10 @@ export class Receiver {
   #createIncomingOffer(offer: Offer): IncomingOffer {
     const { config, inbox, budget, peer } = this.#options;
     const requester = this.#createLockRequester();
+    const directoryId = computeDirectoryId(peer, offer);
     return {
       id: toHex(offer.id),
+      directoryId,
       name: offer.name,
       entries: offer.entries?.map(toPublicEntry) ?? null,
       size: offer.size,
@@ -213,11 +230,15 @@ export class Receiver {
         checkOptions("saveTo()", options, saveRules);
         return this.#accept(async () => {
           const { entries } = offer;
-          const { replace = false, links = false, maxPermissions = 0o777 } = options;
-          const open = (): Promise<Target> =>
-            entries === undefined
-              ? inbox.open(path, { replace, maxPermissions }, requester, offer)
-              : inbox.openBatch({ root: path, entries, replace, links, maxPermissions }, requester);
+          const { replace = false, links = false, maxPermissions = 0o755 } = options;
+          const open = async (): Promise<Target> => {
+            if (entries === undefined)
+              return inbox.open(path, { replace, maxPermissions }, requester, offer);
+            const isStaged = directoryId !== null && path.includes(directoryId);
+            if (isStaged) await this.#enterStaging(directoryId, isLastBatch(entries));
+            const batch = { root: path, entries, replace, links, maxPermissions, isStaged };
+            return inbox.openBatch(batch, requester);
+          };
           const { result, target } = await this.#receive(offer, options, config.maxFileBytes, open);
           return { ...result, ...target.result, path };
         });
@@ -418,8 +439,10 @@ export class Receiver {
     this.#isPublishing = true;
     this.#watchdog.stop();
     await target.publish();
+    const done = this.#protocol.done(total);
+    if (isLastBatch(offer.entries)) this.#heldDone = done;
     // The stream's stop code 0 means no error.
-    this.#frames.finish(this.#protocol.done(total), 0);
+    else this.#frames.finish(done, 0);
     const { peer, dependencies } = this.#options;
     return {
       id: toHex(offer.id),
@@ -471,25 +494,4 @@ const toPublicEntry = ({ path, size, target }: Entry) =>
 function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
   if (basis === null) throw new Error("Cannot copy a chunk without a basis file.");
   return basis.read(offset, length);
-}
-
-function createDirectoryError({ name }: Offer): LaneError {
-  const message = `'${name}' is a directory. Accept it with saveTo(path, { recursive: true }).`;
-  return createLocalError("OCTOPII_LANE_REJECTED", message, "it does not accept directories");
-}
-
-function createTooLargeError(
-  { name, size }: Pick<Offer, "name" | "size">,
-  maxBytes: number,
-): LaneError {
-  const bytes = size ?? `more than ${maxBytes}`;
-  const message = `'${name}' is ${bytes} bytes, which exceeds the limit of ${maxBytes}. Raise maxBytes to accept it.`;
-  return createLocalError(
-    "OCTOPII_LANE_TOO_LARGE",
-    message,
-    `its size of ${bytes} bytes exceeds the limit of ${maxBytes}`,
-    {
-      details: { size, maxBytes },
-    },
-  );
 }

@@ -2,9 +2,11 @@ import { onAbort } from "@octopii/common";
 import type { FileStats } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { LaneError } from "../errors.js";
+import { isLaneError, LaneError } from "../errors.js";
 import { foldName, temporaryPrefix } from "../name.js";
+import { listingIdBytes } from "../protocol/frame-format.js";
 import type { Entry } from "../protocol/frames.js";
+import { TreeDigest } from "../protocol/tree-digest.js";
 import type { SendDirectoryOptions, SkippedEntry } from "../transfer.js";
 import { inspectPath, type SourceLimits } from "./file-source.js";
 import { statFiles } from "./small-files.js";
@@ -31,6 +33,10 @@ export interface Listing {
   /** Parents come first. */
   readonly entries: SourceEntry[];
   readonly skipped: SkippedEntry[];
+  /** The errors of single entries, by path. They fail the call once the others have been sent. */
+  readonly failures: Map<string, LaneError>;
+  /** Stays the same until an entry is added, removed or changed. */
+  readonly id: Uint8Array;
 }
 
 type Child = Pick<SourceEntry, "path" | "round" | "mayCollide">;
@@ -47,19 +53,34 @@ export async function listDirectory(
 ): Promise<Listing> {
   const entries: SourceEntry[] = [];
   const skipped: SkippedEntry[] = [];
+  const failures = new Map<string, LaneError>();
   const found: Child[] = [];
+  const digest = new TreeDigest();
+  const add = (entry: SourceEntry): void => {
+    entries.push(entry);
+    // A file's version stands in for its content, which has not been read yet. The version of a
+    // directory would also change with its excluded entries.
+    const checksum = entry.size === null ? `${entry.attributes.permissions}` : entry.version;
+    digest.add({ ...entry, checksum });
+  };
   const visit = async (child: Child): Promise<void> => {
     const { path } = child;
     const isRoot = path === "";
     const source = isRoot ? root : `${root}/${path}`;
-    const { stats, children, target } = await inspectPath(dependencies, source, limits, isRoot);
+    const inspected = await inspectPath(dependencies, source, limits, isRoot).catch((error) => {
+      if (isRoot || !isLaneError(error, "OCTOPII_LANE_SOURCE_FAILED")) throw error;
+      failures.set(path, error);
+      return null;
+    });
+    if (inspected === null) return;
+    const { stats, children, target } = inspected;
     if (isRoot && !stats.isDirectory)
       throw createSourceError(`${root} is not a directory. Use sendFile().`);
     if (!stats.isFile && !stats.isDirectory && target === undefined) {
       skipped.push({ path, reason: "special-file" });
       return;
     }
-    entries.push(createEntry(child, stats, target));
+    add(createEntry(child, stats, target));
     const included: string[] = [];
     for (const name of children) {
       const next = isRoot ? name : `${path}/${name}`;
@@ -83,12 +104,13 @@ export async function listDirectory(
     const others: Child[] = [];
     for (const [at, child] of children.entries()) {
       const stats = results[at]?.stats;
-      if (stats?.isFile) entries.push(createEntry(child, stats, undefined));
+      if (stats?.isFile) add(createEntry(child, stats, undefined));
       else others.push(child);
     }
     await forEachConcurrently(others, fileConcurrency, visit);
   }
-  return { entries, skipped };
+  const id = Buffer.from(digest.toHex(), "hex").subarray(0, listingIdBytes);
+  return { entries, skipped, failures, id };
 }
 
 function createEntry(child: Child, stats: FileStats, target: string | undefined): SourceEntry {
