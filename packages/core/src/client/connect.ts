@@ -1,14 +1,17 @@
 import {
+  type CertificateFiles,
   loadDevCertificates,
   readCertificateDirectory,
+  readCertificateFiles,
   withCertificateReload,
 } from "@octopii/certificates";
 import {
+  aCertificateSource,
   anObject,
-  aPath,
   aTransportChoice,
   boolean,
   checkArgument,
+  checkCertificateOptions,
   checkDependencies,
   checkOptions,
   type Rules,
@@ -25,25 +28,28 @@ import { clientOptionRules } from "./option-rules.js";
 export interface ConnectOptions extends ClientOptions {
   /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
-   * one identity. Renewed files are loaded within seconds.
+   * one identity, or the paths of the three files. Renewed files are loaded within seconds.
    */
-  readonly certificates?: string | undefined;
+  readonly certificates?: string | CertificateFiles | undefined;
   /**
    * Uses the development certificates, as a node with `dev` does. They are in the `certificates`
    * directory if given, and otherwise in `~/.octopii/dev-certificates`. Default: false.
    */
   readonly dev?: boolean | undefined;
-  /** The client's certificate, private key and trusted authorities. Overrides the two above. */
+  /** The client's certificate, key and trusted authorities as PEM. Overrides the two above. */
   readonly credentials?: TlsCredentials | undefined;
   /** The protocol to dial, or a custom transport. Default: `auto`, which is TCP. */
   readonly transport?: TransportName | DuplexTransport | undefined;
 }
 
-const aDirectory = rule("a directory (or set dev: true for development)", aPath.accepts);
+const aDirectory = rule(
+  "a directory (or set dev: true for development)",
+  aCertificateSource.accepts,
+);
 
 const optionRules: Rules<ConnectOptions> = {
   ...clientOptionRules,
-  certificates: aPath,
+  certificates: aCertificateSource,
   dev: boolean,
   credentials: anObject,
   transport: aTransportChoice,
@@ -61,6 +67,7 @@ export async function connect(
   dependencies: Omit<ClientDependencies, "transport"> = {},
 ): Promise<Client> {
   checkArgument("connect()", "options", options, anObject);
+  checkCertificateOptions("connect()", options);
   checkOptions("connect()", options, optionRules);
   checkDependencies("connect()", dependencies, {});
   const { certificates, dev, credentials, transport: _, ...clientOptions } = options;
@@ -82,9 +89,12 @@ async function openTransport(
   const open = (credentials: TlsCredentials) =>
     createTransport({ transport: options.transport ?? "auto", credentials }, logging);
   if (options.credentials !== undefined) return open(options.credentials);
-  if (options.dev) return open(await loadDevCertificates(options.certificates));
+  if (options.dev)
+    return open(await loadDevCertificates(options.certificates as string | undefined));
   checkArgument("connect()", "options.certificates", options.certificates, aDirectory);
-  const certificates = options.certificates as string;
-  const credentials = await readCertificateDirectory(certificates);
+  const certificates = options.certificates as string | CertificateFiles;
+  const credentials = await (typeof certificates === "string"
+    ? readCertificateDirectory(certificates)
+    : readCertificateFiles(certificates));
   return withCertificateReload(await open(credentials), { certificates, credentials, ...logging });
 }

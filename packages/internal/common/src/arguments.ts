@@ -5,7 +5,7 @@ type RuleTable = Readonly<Record<string, Rule>>;
 /** Makes the compiler require a rule for each option, so that a new one is not rejected. */
 type RulesFor<Key extends PropertyKey> = RuleTable & NoInfer<Readonly<Record<Key, Rule>>>;
 
-function createArgumentError(call: string, problem: string): TypeError {
+export function createArgumentError(call: string, problem: string): TypeError {
   const error = new TypeError(`${call}: ${problem}.`);
   return Object.assign(error, { code: "OCTOPII_INVALID_ARGUMENT", outcome: "failed" });
 }

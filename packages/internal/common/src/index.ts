@@ -43,6 +43,7 @@ export {
   writeU32,
   writeU64,
 } from "./bytes.js";
+export { aCertificateSource, checkCertificateOptions } from "./certificate-options.js";
 export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
 export { claimStateMachine } from "./claim-state-machine.js";
 export { closeAll } from "./close-all.js";

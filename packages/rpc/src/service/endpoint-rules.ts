@@ -1,12 +1,13 @@
 import {
+  aCertificateSource,
   aDuplexTransport,
   aFunction,
   anObject,
-  aPath,
   arrayOf,
   aString,
   boolean,
   checkArgument,
+  checkCertificateOptions,
   checkOptions,
   type Rule,
   rule,
@@ -17,7 +18,8 @@ import type { TransportOptions } from "./io/load-transport.js";
 
 const aTransport = withMethods("a transport", "listen", "connect");
 const sharedRules = {
-  certificates: aPath,
+  certificates: aCertificateSource,
+  credentials: anObject,
   dev: boolean,
   transport: rule(
     '"tcp", "quic" or a transport object',
@@ -32,7 +34,12 @@ const sharedRules = {
   interceptors: arrayOf(aFunction),
   limits: anObject,
 };
-const aDirectory = rule("a directory (or set dev: true for development)", aPath.accepts);
+const aDirectory = rule(
+  "a directory (or set dev: true for development)",
+  aCertificateSource.accepts,
+);
+const pemText = rule('a string (read PEM files with the "utf8" encoding)', aString.accepts);
+const replaced = rule("omitted when credentials is set", (value) => !value);
 const unused = rule("omitted when transport is an object with connect()", (value) => !value);
 
 /** Checks the options of `serve()` or `connect()`, which differ only in the keys of `own`. */
@@ -42,10 +49,16 @@ export function checkEndpointOptions(
   own: Readonly<Record<string, Rule>>,
 ): void {
   checkArgument(call, "options", options, anObject);
+  checkCertificateOptions(call, options);
   checkOptions(call, options, { ...own, ...sharedRules });
   if (aTransport.accepts(options.transport)) {
-    for (const key of ["certificates", "dev", "serverName"] as const)
+    for (const key of ["certificates", "credentials", "dev", "serverName"] as const)
       checkArgument(call, `options.${key}`, options[key], unused);
+  } else if (options.credentials !== undefined) {
+    for (const key of ["certificates", "dev"] as const)
+      checkArgument(call, `options.${key}`, options[key], replaced);
+    for (const key of ["certificate", "privateKey", "authorities"] as const)
+      checkArgument(call, `options.credentials.${key}`, options.credentials[key], pemText);
   } else if (!options.dev) {
     checkArgument(call, "options.certificates", options.certificates, aDirectory);
   }

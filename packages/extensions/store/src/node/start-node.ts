@@ -125,7 +125,7 @@ async function getCredentials(
   run: RunCredentials | undefined,
 ): Promise<TlsCredentials | undefined> {
   if (options.credentials) return options.credentials;
-  if (options.dev) return loadDevCertificates((options as CertificateOptions).certificates);
+  if (options.dev) return loadDevCertificates(options.certificates as string | undefined);
   return isSingleNode(options) ? run?.node : undefined;
 }
 

@@ -1,6 +1,6 @@
 /** The only file of this package that uses other components, all of which are optional peers. */
 import { describeCause, noopLogger } from "@octopii/common";
-import type { DuplexTransport, Logger, Transport } from "@octopii/interfaces";
+import type { DuplexTransport, Logger, TlsCredentials, Transport } from "@octopii/interfaces";
 import { admitLogLine } from "@octopii/system";
 import { RpcError } from "../../errors.js";
 
@@ -8,10 +8,12 @@ import { RpcError } from "../../errors.js";
 export interface TransportOptions {
   /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
-   * one identity. Renewed files are loaded within seconds. Required unless `dev` is true or
-   * `transport` is a full `Transport`.
+   * one identity, or the paths of the three files. Renewed files are loaded within seconds.
+   * Required unless `credentials` or `dev` is set, or `transport` is a full `Transport`.
    */
-  readonly certificates?: string;
+  readonly certificates?: string | Readonly<Record<keyof TlsCredentials, string>>;
+  /** The certificate, key and trusted authorities as PEM, in place of `certificates` or `dev`. */
+  readonly credentials?: TlsCredentials;
   /**
    * Creates and reuses development certificates, in the `certificates` directory if given and
    * otherwise in `~/.octopii/dev-certificates`. Default: false.
@@ -51,9 +53,12 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
           .createTcpTransport
       : (await import("@octopii/transport-quic").catch(rejectMissing("transport-quic")))
           .createQuicTransport;
-  const credentials = dev
-    ? await files.loadDevCertificates(certificates)
-    : await files.readCertificateDirectory(certificates ?? "");
+  const readFiles = (): Promise<TlsCredentials> => {
+    if (typeof certificates === "object") return files.readCertificateFiles(certificates);
+    if (dev) return files.loadDevCertificates(certificates);
+    return files.readCertificateDirectory(certificates ?? "");
+  };
+  const credentials = options.credentials ?? (await readFiles());
   const { cluster } = files.readCertificate(credentials.certificate);
   const identify =
     cluster === null ? files.identifyByName() : files.identifyForCluster({ cluster });

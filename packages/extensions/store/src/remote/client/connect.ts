@@ -1,4 +1,5 @@
 import {
+  aCertificateSource,
   adaptLogger,
   anObject,
   aPath,
@@ -7,6 +8,7 @@ import {
   between,
   boolean,
   checkArgument,
+  checkCertificateOptions,
   checkDependencies,
   checkOptions,
   createDefaultLogger,
@@ -98,7 +100,7 @@ export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptio
   readonly version?: number | "any";
   /** Calls wait until the leader's definition has at least this `release`. Default: 0. */
   readonly release?: number;
-  /** The client's certificate, its private key and the authorities that it trusts. */
+  /** The client's certificate, its private key and the authorities that it trusts, as PEM. */
   readonly credentials?: TlsCredentials;
   /** The protocol to dial, or a custom transport. Default: `auto`, which is TCP. */
   readonly transport?: TransportName | DuplexTransport;
@@ -124,7 +126,7 @@ const optionRules: Rules<ConnectOptions> = {
   name: text("the name of a store", /^[\w.-]{1,64}$/),
   version: rule('a positive integer or "any"', (one) => one === "any" || integer(1).accepts(one)),
   release: integer(0),
-  certificates: aPath,
+  certificates: aCertificateSource,
   dev: boolean,
   recordStacks: boolean,
   tracing: aTracing,
@@ -133,7 +135,7 @@ const optionRules: Rules<ConnectOptions> = {
 };
 const aDirectory = rule(
   "a directory (or pass only directory, for a node on this machine)",
-  aPath.accepts,
+  aCertificateSource.accepts,
 );
 const absent = rule("absent if directory is set", (value) => value === undefined);
 /** Stands for the node of a data directory, whose transport looks up the real address. */
@@ -201,6 +203,7 @@ export function openLink(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies>,
 ): RemoteLink {
+  checkCertificateOptions("connect()", options);
   checkOptions("connect()", options, optionRules);
   const isByDirectory = options?.directory !== undefined;
   const addressRule = isByDirectory ? absent : addresses;
