@@ -637,6 +637,9 @@ importers:
 
   examples/distributed-log:
     dependencies:
+      '@octopii/certificates':
+        specifier: workspace:^
+        version: link:../../packages/certificates
       '@octopii/core':
         specifier: workspace:^
         version: link:../../packages/core

@@ -1,4 +1,4 @@
-/** Runs one node: `pnpm start ID [CLUSTER_SIZE]`. */
+/** Runs one node: `pnpm member ID [CLUSTER_SIZE]`. */
 import { closeOnSignal, createNode } from "@octopii/core";
 import { openWalrus } from "@octopii/walrus";
 import { createLog } from "./log.js";
@@ -18,7 +18,7 @@ const node = createNode(
     join: id > 3 ? getAddress(1) : false,
     autoPromote: true,
     directory: `data/${id}/metadata`,
-    certificates: "certificates/nodes",
+    secretFile: "certificates/secret",
   },
   {
     stateMachine: metadata.create(),

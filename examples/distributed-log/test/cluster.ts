@@ -1,6 +1,6 @@
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -8,25 +8,17 @@ import { fileURLToPath } from "node:url";
 import { connect } from "@octopii/core";
 import { expect, onTestFailed, onTestFinished } from "vitest";
 import { reservePorts } from "../../../tools/suite/reserve-ports.js";
+import { createCertificates } from "../src/certificates.js";
 
 const resolve = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
 export const eventually = <Value>(read: () => Value) =>
   expect.poll(read, { timeout: 90_000, interval: 200 });
 
-/** Runs the README's commands. */
-function issueCertificates(cwd: string): void {
-  const cli = resolve("../../../packages/extensions/cli/dist/main.js");
-  const commands = readFileSync(resolve("../README.md"), "utf8").matchAll(/(?<=octopii )certs .+/g);
-  for (const [command] of commands)
-    execFileSync(process.execPath, [cli, ...command.split(" ")], { cwd, stdio: "pipe" });
-}
-
-/** Starts three nodes in a temporary directory. All processes end with the test. */
-export async function startCluster() {
+/** Runs programs in a temporary directory. All processes end with the test. */
+export async function createWorkspace() {
   const cwd = mkdtempSync(join(tmpdir(), "octopii-distributed-log-"));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
-  issueCertificates(cwd);
   const [basePort, ...ports] = await reservePorts(5);
   const env = { ...process.env, BASE_PORT: String(basePort) };
 
@@ -47,6 +39,13 @@ export async function startCluster() {
     return { child, lines, errors, exitCode, kill };
   }
 
+  return { cwd, ports, run };
+}
+
+/** Starts three nodes that a test can stop one by one. */
+export async function startCluster() {
+  const { cwd, ports, run } = await createWorkspace();
+  await createCertificates(join(cwd, "certificates"));
   const nodes = new Map<number, ReturnType<typeof run>>();
   function getNode(id: number) {
     const node = nodes.get(id);
