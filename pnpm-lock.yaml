@@ -628,6 +628,9 @@ importers:
       '@octopii/testing':
         specifier: workspace:^
         version: link:../../packages/testkit/testing
+      '@octopii/transport-tcp':
+        specifier: workspace:^
+        version: link:../../packages/transport-tcp
       '@types/ws':
         specifier: 'catalog:'
         version: 8.18.2

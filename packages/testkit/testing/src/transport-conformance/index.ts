@@ -4,7 +4,14 @@
  * @packageDocumentation
  */
 
-import { resolveOptions } from "@octopii/common";
+import { aFunction, checkArgument, resolveOptions, withMethods } from "@octopii/common";
+import {
+  type CertificateIssuer,
+  type CreateTlsTransport,
+  createTlsFactory,
+  realScheduler,
+  tlsSuiteTotals,
+} from "../io/tls-fixture.js";
 import { type CreateTransport, expectRejection, wrongCalls } from "./argument-cases.js";
 import { callbackCases } from "./callback-cases.js";
 import { connectionCases } from "./connection-cases.js";
@@ -81,6 +88,30 @@ export function testTransport(
       },
     })),
   );
+}
+
+/**
+ * Returns the cases of {@link testTransport} for a transport that takes TLS credentials and listens
+ * on a TCP port. It supplies the fixture, which runs on loopback and in real time.
+ * @param options - `certificates` is the module `@octopii/certificates`. `create` receives low
+ *   limits, so `streamTotal` defaults to 1,250 and `connectionBytes` to 8 MiB.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if `create` or `certificates` is invalid.
+ */
+export function testTlsTransport(
+  name: string,
+  create: CreateTlsTransport,
+  options: Omit<TransportSuiteOptions, "scheduler"> & { readonly certificates: CertificateIssuer },
+): readonly TransportCase[] {
+  const anIssuer = withMethods("the module @octopii/certificates", "createAuthority");
+  checkArgument("testTlsTransport()", "create", create, aFunction);
+  checkArgument("testTlsTransport()", "options.certificates", options?.certificates, anIssuer);
+  const { certificates, ...suiteOptions } = options;
+  const factory = createTlsFactory(create, certificates);
+  return testTransport(name, factory, {
+    ...tlsSuiteTotals,
+    ...suiteOptions,
+    scheduler: realScheduler,
+  });
 }
 
 /**
