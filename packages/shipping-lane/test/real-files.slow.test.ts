@@ -56,7 +56,7 @@ describe("attributes", () => {
   it.each([
     ["600", "600"],
     ["400", "400"],
-    ["777", "777"],
+    ["777", "755"],
     ["7755", "755"],
   ])("publishes mode %s as %s, and stages it privately", async (mode, expected) => {
     const { inbox, source, destination, send, onFirstChunk } = await setUp();
