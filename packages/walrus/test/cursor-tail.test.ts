@@ -5,7 +5,8 @@ import type { CursorOptions } from "../src/types.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 async function begin(options: CursorOptions = {}) {
-  const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });
+  const disk = new CrashDisk();
+  const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
   onTestFinished(() => log.close());
   const cursor = log.cursor("a", "c", options);
   const stop = new AbortController();
@@ -25,9 +26,14 @@ async function begin(options: CursorOptions = {}) {
     await action();
     return waiting;
   };
-  return { log, cursor, stop, tail, append, take, takeDuring };
+  return { disk, log, cursor, stop, tail, append, take, takeDuring };
 }
 type Fixture = Awaited<ReturnType<typeof begin>>;
+
+async function failWrite({ disk, append }: Fixture): Promise<void> {
+  disk.failWrites();
+  await expect(append(9)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+}
 
 describe.each(["at-least-once", "at-most-once"] as const)("an %s loop", (mode) => {
   test("yields each entry once, and allows checkpoints and seeks while it waits", async () => {
@@ -62,6 +68,7 @@ describe.each<[string, (fixture: Fixture) => unknown, string]>([
   ["the signal", ({ stop }) => stop.abort({ code: "STOPPED" }), "STOPPED"],
   ["deleteTopic()", ({ log }) => log.deleteTopic("a"), "OCTOPII_WALRUS_CLOSED"],
   ["dropCursor()", ({ log }) => log.dropCursor("a", "c"), "OCTOPII_WALRUS_CLOSED"],
+  ["a failed write", failWrite, "OCTOPII_WALRUS_POISONED"],
 ])("%s", (_name, end, outcome) => {
   test("ends a wait", async () => {
     const fixture = await begin();
