@@ -1,5 +1,7 @@
 import fs from "node:fs";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { isLastBatch } from "../src/protocol/frames.js";
+import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.js";
 import { captureError, content } from "./support/harness.js";
 import { TransportHarness } from "./support/transport-harness.js";
 
@@ -21,6 +23,17 @@ async function setUp() {
   const send = (over = connection, options = {}) =>
     harness.lane().sendDirectory(over, at("d"), options);
   return { harness, at, send, complete, hooks };
+}
+
+type Transfer = Parameters<OutgoingProtocol["offer"]>[0];
+
+function forgeOffers(forge: (transfer: Transfer) => Transfer): void {
+  const { offer } = OutgoingProtocol.prototype;
+  const spy = vi.spyOn(OutgoingProtocol.prototype, "offer");
+  spy.mockImplementation(function (this: OutgoingProtocol, transfer) {
+    return offer.call(this, forge(transfer));
+  });
+  onTestFinished(() => spy.mockRestore());
 }
 
 it("resumes the same tree, and separates other peers and other content", async () => {
@@ -80,4 +93,76 @@ it("sends the other entries, and then fails with those that changed or vanished"
     details: { failedEntries: [{ path: "a" }, { path: "b" }, { path: "large" }] },
   });
   expect([fs.readdirSync(staging), complete]).toEqual([["c"], []]);
+});
+
+it("separates other content of the same size and time", async () => {
+  const { at, send, complete } = await setUp();
+  for (const text of ["1", "2"]) {
+    fs.writeFileSync(at("d/a"), text);
+    fs.utimesSync(at("d/a"), 1, 1);
+    await send();
+  }
+  expect(complete.map((path) => fs.readFileSync(`${path}/a`, "utf8"))).toEqual(["1", "2"]);
+});
+
+it("does not publish leftover partial files", async () => {
+  const { send, complete, hooks } = await setUp();
+  hooks.saved = (path) => fs.writeFileSync(`${path}/.octopii-lane-old`, "");
+  await send();
+  expect(fs.readdirSync(`${complete[0]}`)).toEqual(["a", "b", "c", "large"]);
+});
+
+it.runIf(process.platform === "linux").each<[string, (root: string) => string | Buffer]>([
+  ["not UTF-8", (root) => Buffer.concat([Buffer.from(`${root}/`), Buffer.of(0xff)])],
+  ["reserved", (root) => `${root}/.OCTOPII-LANE-a`],
+  [
+    "too long for the receiver",
+    (root) => {
+      let parent = root;
+      while (parent.length < 3_850) parent += `/${"p".repeat(100)}`;
+      fs.mkdirSync(parent, { recursive: true });
+      return `${parent}/`.padEnd(4_090, "n");
+    },
+  ],
+])("sends the other entries if a name is %s", async (_, createPath) => {
+  const { at, send, complete, hooks } = await setUp();
+  fs.writeFileSync(createPath(at("d")), "x");
+  let names: string[] = [];
+  hooks.saved = (path) => {
+    names = fs.readdirSync(path);
+  };
+  await expect(send()).rejects.toMatchObject({ details: { failedEntries: [{}] } });
+  expect([names, complete]).toEqual([expect.arrayContaining(["a", "b", "c", "large"]), []]);
+});
+
+it.each([{}, { target: "a", isFinal: true }])("refuses a last batch that adds %j", async (kind) => {
+  const { send, complete } = await setUp();
+  const attributes = { permissions: 0o755, modifiedAtMs: 0 };
+  const added = { path: "late", size: null, attributes, ...kind };
+  forgeOffers(({ entries = [], ...rest }) => ({
+    ...rest,
+    entries: isLastBatch(entries) ? [added, ...entries] : entries,
+  }));
+  await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_PROTOCOL" });
+  expect(complete).toEqual([]);
+});
+
+it("stops an open batch before it verifies the tree", async () => {
+  const { harness, at, send } = await setUp();
+  forgeOffers((transfer) => ({ ...transfer, id: transfer.id.fill(0, 0, 8) }));
+  fs.writeFileSync(at("d/late"), content(8_000_000));
+  let staging = "";
+  const writing = new Promise<unknown>((onProgress) => {
+    harness.receiver.onOffer = (offer) => {
+      staging = at(`${offer.directoryId}`);
+      const isLate = offer.entries?.[0]?.path === "late";
+      return offer.saveTo(staging, { recursive: true, ...(isLate && { onProgress }) });
+    };
+  });
+  const filter = (path: string): boolean => path === "late";
+  const slow = captureError(send(undefined, { filter, maxBytesPerSecond: 100_000 }));
+  await writing;
+  await send(undefined, { filter: (path: string) => path === "a" });
+  expect(await slow).toMatchObject({ code: "OCTOPII_LANE_BUSY" });
+  expect(fs.readdirSync(staging)).toEqual(["a"]);
 });
