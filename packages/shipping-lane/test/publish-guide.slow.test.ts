@@ -43,7 +43,7 @@ async function setUp() {
     return {
       child,
       address,
-      send: () => createShippingLane().sendDirectory(connection, at("site")),
+      send: (options = {}) => createShippingLane().sendDirectory(connection, at("site"), options),
     };
   };
   return { at, start, listen };
@@ -78,4 +78,24 @@ it("the guide's handler keeps a whole tree live when either side is killed", asy
   await once(child, "message");
   expect(fs.readdirSync(at("trees"))).toHaveLength(1);
   expect(readLive()).toEqual(["1", "1"]);
+});
+
+it("the guide's handler bounds the copies of a tree that keeps changing", async ({ skip }) => {
+  skip(process.platform === "win32", "The handler is for Linux and macOS.");
+  const { at, listen } = await setUp();
+  const { send } = await listen("never");
+  fs.mkdirSync(at("site"));
+  fs.mkdirSync(at("trees/staging-other@1"));
+  const filter = (path: string): boolean => {
+    if (path === "temporary") fs.rmSync(at("site/temporary"));
+    return true;
+  };
+  for (let attempt = 0; attempt < 7; attempt++) {
+    for (const name of ["log", "temporary"]) fs.appendFileSync(at(`site/${name}`), "x");
+    await expect(send({ filter })).rejects.toMatchObject({ code: "OCTOPII_LANE_SOURCE_FAILED" });
+  }
+  expect(fs.readdirSync(at("trees"))).toHaveLength(5);
+  expect(fs.existsSync(at("trees/staging-other@1"))).toBe(true);
+  await send();
+  expect(fs.readFileSync(at("live/log"), "utf8")).toBe("xxxxxxx");
 });
