@@ -97,11 +97,14 @@ async function setUp(seed = 1, options: Partial<NodeOptions> = frequentSnapshots
   };
   /** Corrupts `row 3` in the first file that has it and whose name ends with `suffix`. */
   const corrupt = (id: number, suffix: string): void => {
+    const files = world.process(`n${id}`).disk;
+    // The image still has the files whose deletion is not durable yet.
+    const existing = [...cluster.image(id)].filter(([name]) => files.readCached(name) !== null);
     const [path, content] =
-      [...cluster.image(id)].find(
+      existing.find(
         ([name, data]) => name.endsWith(suffix) && Buffer.from(data).includes("row 3"),
       ) ?? expect.fail(`no ${suffix} file has the row`);
-    world.process(`n${id}`).disk.flipByte(path, Buffer.from(content).indexOf("row 3"));
+    files.flipByte(path, Buffer.from(content).indexOf("row 3"));
   };
   return { cluster, world, disk, write, expectRows, resume, corrupt, leader, follower };
 }
