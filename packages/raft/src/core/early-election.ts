@@ -1,6 +1,13 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { PreVote } from "../messages.js";
-import { campaign, forgetLeader, handlePreVote, mayCampaign, requestPreVote } from "./election.js";
+import {
+  advanceCampaignIfWon,
+  campaign,
+  forgetLeader,
+  handlePreVote,
+  mayCampaign,
+  requestPreVote,
+} from "./election.js";
 import type { RaftState } from "./raft-state.js";
 
 /**
@@ -25,6 +32,8 @@ export function tickEarlyElection(raft: RaftState): void {
   const election = getEarlyElection(raft);
   if (election === null) return;
   election.ticksLeft--;
+  // A voter that has not responded may be down too, so a quorum is now enough.
+  if (raft.role === "preCandidate") advanceCampaignIfWon(raft);
   if (raft.role !== "preCandidate") return;
   for (const id of raft.configuration.voters)
     if (id !== raft.id && !raft.votes.has(id)) requestPreVote(raft, id);

@@ -29,6 +29,24 @@ describe("early election after a refused connection", () => {
     expect(cluster.at(2).status).toMatchObject({ role: "leader", currentTerm: 2 });
   });
 
+  it("waits for a better candidate that notices after a quorum has", () => {
+    const cluster = createCluster(5);
+    cluster.stop(1);
+    for (const id of [3, 4, 5]) cluster.run(id, { refused: [1] });
+    expect(cluster.at(3).status).toMatchObject({ role: "preCandidate", currentTerm: 1 });
+    cluster.run(2, { refused: [1] });
+    expect(cluster.at(2).status).toMatchObject({ role: "leader", currentTerm: 2 });
+  });
+
+  it("waits only until the next tick for a voter that is down", () => {
+    const cluster = createCluster(5);
+    cluster.stop(1);
+    cluster.stop(2);
+    for (const id of [3, 4, 5]) cluster.run(id, { refused: [1] });
+    cluster.run(3, { ticks: 1 });
+    expect(cluster.at(3).status).toMatchObject({ role: "leader", currentTerm: 2 });
+  });
+
   it("prefers the longer log to the lower ID", () => {
     const cluster = createCluster(3);
     cluster.partition(2);
