@@ -168,10 +168,7 @@ class ClusterRun {
     this.#operator.start();
     this.clients.start(this.service.rollout?.estimateDurationMs(this.plan.nodes));
     this.shipments.start();
-    const { rollout } = this.service;
-    rollout?.start(this);
-    if (rollout !== undefined)
-      await this.until("the rollout", () => rollout.isDone, rolloutLimitMs);
+    await this.#runRollout();
     const limitMs = Math.max(faultLimitMs, this.plan.operations * faultLimitMsPerOperation);
     const limitEvents = Math.max(
       faultLimitEvents,
@@ -190,6 +187,19 @@ class ClusterRun {
       () => this.clients.isDone && this.#operator.isDone,
       faultLimitMs,
     );
+  }
+
+  /**
+   * The first election needs every node, so restarts could delay it until all have the new code.
+   * Any deploy would then pass. The rollout therefore waits until the old code has served a call.
+   */
+  async #runRollout(): Promise<void> {
+    const { rollout } = this.service;
+    if (rollout === undefined) return;
+    const mayStart = (): boolean => this.operations.acknowledged > 0 || this.clients.isDone;
+    await this.until("the first operation", mayStart, rolloutLimitMs);
+    rollout.start(this);
+    await this.until("the rollout", () => rollout.isDone, rolloutLimitMs);
   }
 
   beforeOperation(number: number): void {
