@@ -1,4 +1,3 @@
-import type { Release } from "@octopii/common";
 import type { Clock, Logger } from "@octopii/interfaces";
 import type { StateMachine } from "./state-machine.js";
 
@@ -19,7 +18,7 @@ export interface ScreenHost {
  */
 export interface ScreenHooks {
   /** The `version` and the `release` of the definition. */
-  readonly release: Release;
+  readonly release: { readonly version: number; readonly number: number };
   /** The `version` of the applied state. */
   readonly stateVersion: number;
   /**
