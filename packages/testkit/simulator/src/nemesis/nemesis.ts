@@ -30,6 +30,8 @@ const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
 
 /** Maximum number of faults that wait for the same trigger. */
 const maxArmed = 2;
+/** The virtual time after which no further fault delays the first commit. */
+const bootstrapFaultsMs = 2_000;
 
 /** Injects faults at random times and undoes them later. */
 export class Nemesis {
@@ -146,9 +148,18 @@ export class Nemesis {
   #schedule(): void {
     const delayMs = 1 + this.#delays.exponential(this.#context.plan.meanMsBetweenFaults);
     this.#timer = this.#scheduler.setTimer(delayMs, () => {
-      this.#inject();
+      if (!this.#isBootstrapOverdue()) this.#inject();
       this.#schedule();
     });
+  }
+
+  /**
+   * The first election needs every node, so frequent faults can prevent it for the whole fault
+   * phase. No fault would then hit a node that has data. Injections therefore pause until a commit.
+   */
+  #isBootstrapOverdue(): boolean {
+    const { world, oracle } = this.#context;
+    return oracle.committedIndex === 0 && world.now() > bootstrapFaultsMs;
   }
 
   #inject(): void {
