@@ -149,7 +149,41 @@ describe("appends between members with QUIC and TCP", () => {
       return connection;
     };
     expect(await write(12_000, { bytes: 32 * kibibyte, pauseMs: 500 })).toBeLessThan(50);
-    expect([dialed.length, listOpen()]).toEqual([2, []]);
+    expect([dialed.length, listOpen()]).toEqual([7, []]);
+    await write(12_000, { bytes: 32 * kibibyte, pauseMs: 500 });
+    expect(dialed).toHaveLength(8);
+  });
+
+  it("return to TCP within a second of each short fault, without a warning", async () => {
+    const { world, to, leader, write, listOpen, logs } = await startLoaded();
+    const findOpen = () => listOpen().find(({ by }) => by === leader.id);
+    const load = { bytes: 32 * kibibyte, pauseMs: 100 };
+    for (let count = 0; count < 4; count++) {
+      const fault = world.network.refuse(`${to}.tcp`);
+      findOpen()?.connection.close(0, "reset");
+      await write(300, load);
+      expect(findOpen()).toBeUndefined();
+      fault.heal();
+      await write(1_000, load);
+      expect(findOpen()).toBeDefined();
+      await world.runFor(2_500);
+    }
+    expect(logs.join()).not.toContain("socketThread");
+  });
+
+  it.each(Object.entries(faults))("warn once under load if TCP %s", async (_, block) => {
+    const cluster = await startLoaded();
+    block(cluster);
+    await cluster.write(15_000, { bytes: 32 * kibibyte, pauseMs: 500 });
+    const warning = new RegExp(`^${cluster.leader.id} warn .*transportOptions.socketThread`);
+    expect(cluster.logs.filter((line) => warning.test(line))).toHaveLength(1);
+  });
+
+  it("do not warn about TCP that fails without load", async () => {
+    const { world, to, write, logs } = await start();
+    world.network.refuse(`${to}.tcp`);
+    await write(20_000, { bytes: 32 * kibibyte, pauseMs: 8_000 });
+    expect(logs.join()).not.toContain("socketThread");
   });
 
   it("leave no TCP connection to or from a removed member", async () => {

@@ -31,8 +31,16 @@ const dialAfterBytes = 32 * 1024;
 /** How long a transfer waits for a new connection, in addition to six round trips. */
 const dialWaitMs = 1_000;
 const maxIdleMs = 5_000;
-/** The delay before a dial after a failure. It doubles with each failure in a row. */
-const retryMs = { min: 5_000, max: 300_000 };
+/**
+ * The delay before a dial after a failure. A busy process cannot read its load from QUIC for long,
+ * so the first delay is short. It doubles with each failure in a row, and so stays near the time
+ * for which TCP has been failing.
+ */
+const retryMs = { min: 100, max: 300_000 };
+/** A connection that has worked for this long ends a row of failures. */
+const healthyMs = 2_000;
+/** How long TCP may fail under load before a warning. */
+const warnAfterMs = 3_000;
 
 /** The member at the other end of a {@link BulkConnection}. */
 export interface BulkMember {
@@ -72,6 +80,9 @@ export class BulkConnection {
   #idleMs = 0;
   #retryMs = retryMs.min;
   #retryAt = Number.NEGATIVE_INFINITY;
+  /** The time of the first failure in this row and period of load. */
+  #failingSince: number | null = null;
+  #hasWarned = false;
   /** Whether calls are pending on the connection, which then does not close as idle. */
   hasCalls: (connection: Connection) => boolean = () => false;
 
@@ -129,6 +140,8 @@ export class BulkConnection {
   #dial(): void {
     const { clock, scheduler } = this.#dependencies;
     if (this.#abort !== null || clock.now() < this.#retryAt) return;
+    // Under load, a dial follows as soon as the delay allows it.
+    if (clock.now() > this.#retryAt + maxIdleMs) this.#failingSince = null;
     const abort = new AbortController();
     this.#abort = abort;
     this.#dialed = new Promise((resolve) => {
@@ -162,10 +175,8 @@ export class BulkConnection {
     this.#idleMs = 0;
     const stop = repeat(this.#dependencies.scheduler, () => {
       this.#idleMs += intervalMs;
-      if (this.#idleMs > maxIdleMs && this.#transfers === 0 && !this.hasCalls(connection)) {
-        this.#retryMs = retryMs.min;
+      if (this.#idleMs > maxIdleMs && this.#transfers === 0 && !this.hasCalls(connection))
         return this.#end("idle");
-      }
       frames.write(new Uint8Array(0));
       // On a slow link, the acknowledgements wait behind large responses.
       const { bytesReceived } = connection.stats();
@@ -183,12 +194,14 @@ export class BulkConnection {
       isAcknowledged = false;
     });
     signal.addEventListener("abort", stop);
+    const healthyAt = this.#dependencies.clock.now() + healthyMs;
     for (const expected = encodeIncarnation(incarnation); ; ) {
       const frame = await frames.read();
       signal.throwIfAborted();
       if (frame === null || !expected.equals(frame))
         throw new Error("Another process has the member's address.");
       isAcknowledged = true;
+      if (this.#dependencies.clock.now() >= healthyAt) this.#forgetFailures();
       this.#connection = connection;
       onReady();
     }
@@ -202,6 +215,26 @@ export class BulkConnection {
     this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
     if (this.#connection !== null) this.#reportAbandoned();
     this.#end(reason);
+    this.#failingSince ??= clock.now();
+    if (clock.now() - this.#failingSince >= warnAfterMs) this.#warnOnce(fields);
+  }
+
+  #forgetFailures(): void {
+    this.#retryMs = retryMs.min;
+    this.#failingSince = null;
+    this.#hasWarned = false;
+  }
+
+  /** A member that has crashed also refuses TCP, so this warns only if it responds over QUIC. */
+  #warnOnce(fields: Record<string, unknown>): void {
+    this.#member.ping((hasResponded) => {
+      if (!hasResponded || this.#hasWarned) return;
+      this.#hasWarned = true;
+      this.#dependencies.logger.warn(
+        fields,
+        "TCP to a peer keeps failing under load, and a busy process reads QUIC slowly; allow TCP between the members, or set transportOptions.socketThread to true on each",
+      );
+    });
   }
 
   /**
