@@ -407,6 +407,9 @@ importers:
       bullmq:
         specifier: 'catalog:'
         version: 6.9.0(ioredis@6.2.0(supports-color@8.1.1))(pg@8.23.1)
+      etcd3:
+        specifier: 'catalog:'
+        version: 1.1.2
       graphile-worker:
         specifier: 'catalog:'
         version: 0.17.3(supports-color@8.1.1)(typescript@6.0.3)

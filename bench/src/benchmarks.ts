@@ -47,7 +47,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async (progress) => (await import("./load/backup.js")).benchBackup(progress),
   },
   busy: {
-    summary: "busy nodes, a failover under a burst, overload and firewalls",
+    summary: "a busy application against etcd, a failover under a burst, overload and firewalls",
     run: async (progress) => (await import("./load/busy.js")).benchBusy(progress),
   },
   raft: {

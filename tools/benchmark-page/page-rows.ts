@@ -10,6 +10,13 @@ export const pageRows: Readonly<Record<string, string>> = {
   "cluster/node/put-64KiB-vs-etcd": "Write 64 KiB, 32 at a time, to `octopii node`",
   "cluster/embedded/put-64KiB-vs-etcd": "Write 64 KiB, 32 at a time, to `startNode()`",
   "busy/follower-writes-auto": "Write 4 KiB, 200 per second, from busy followers",
+  "busy/application-embedded-write": "Write 4 KiB in a busy application",
+  "busy/application-worker-write": "Write 4 KiB in a busy application, node on a worker thread",
+  "busy/application-embedded-read": "Linearizable read in a busy application",
+  "busy/application-worker-read":
+    "Linearizable read in a busy application, node on a worker thread",
+  "busy/application-embedded-cpu": "CPU time per call in a busy application",
+  "busy/application-worker-cpu": "CPU time per call in a busy application, node on a worker thread",
   "cluster/node/get-1000-in-flight-vs-etcd": "Linearizable read, 1,000 at a time",
   "cluster/embedded/transfer-one-at-a-time-vs-redis": "Transaction on two rows, one at a time",
   "cluster/embedded/transfer-one-at-a-time-vs-postgres": "Transaction on two rows, one at a time",

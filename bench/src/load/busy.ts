@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { measureBusyApplication } from "../application/busy-application.js";
 import { isSelected } from "../cluster/settings.js";
 import { createRow, expectNone, type Row } from "../row.js";
 import { measureBusyFollowers } from "./busy-followers.js";
@@ -31,6 +32,7 @@ async function busyLeader({ nodes: [leader, other], client }: LoadCluster): Prom
 /** Measures a cluster whose nodes are busy or get too many calls, and one behind firewalls. */
 export async function benchBusy(progress: Progress): Promise<Row[]> {
   const rows: Row[] = [];
+  if (isSelected("application")) rows.push(...(await measureBusyApplication(progress)));
   if (isSelected("leader")) rows.push(...(await withLoadCluster({}, busyLeader)));
   if (isSelected("followers")) rows.push(...(await measureBusyFollowers(progress)));
   if (isSelected("burst")) rows.push(...(await withLoadCluster({}, measureFailoverBurst)));

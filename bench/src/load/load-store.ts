@@ -24,6 +24,7 @@ export const loadStore = defineStore({
     echo: (_context, value: number) => value,
   },
   queries: {
+    get: ({ db }, key: number) => db.rows.get(key),
     has: ({ db }, key: number) => db.rows.get(key) !== undefined,
   },
   jobs: {

@@ -1,0 +1,7 @@
+/** A node on a worker thread, as in `docs/guides/worker-thread.md`. */
+import { parentPort, workerData } from "node:worker_threads";
+import { startNode } from "@octopii/store";
+import { loadStore } from "../load/load-store.js";
+
+await startNode(loadStore, workerData);
+parentPort?.postMessage("started");

@@ -1,0 +1,53 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Worker } from "node:worker_threads";
+import { connect, type StartOptions, type Store, startNode } from "@octopii/store";
+import { readNodeOptions } from "../cluster/node-options.js";
+import { loadStore } from "../load/load-store.js";
+
+/** How an application reaches its data. `home` has the certificates and a node's options. */
+export type DatabaseOptions =
+  | { readonly system: "embedded" | "worker"; readonly home: string }
+  | { readonly system: "etcd"; readonly home: string; readonly address: string };
+
+export type Database = Record<"write" | "read", (key: number) => Promise<unknown>>;
+
+const document = crypto.getRandomValues(Buffer.alloc(4_096));
+
+export async function openDatabase(options: DatabaseOptions): Promise<Database> {
+  if (options.system === "etcd") return connectEtcd(options.home, options.address);
+  const node = readNodeOptions(options.home);
+  const store = await (options.system === "worker"
+    ? startThread(node)
+    : startNode(loadStore, node));
+  return {
+    write: (key) => store.commands.save({ key, document }),
+    read: (key) => store.queries.get(key),
+  };
+}
+
+async function startThread(workerData: StartOptions): Promise<Store<typeof loadStore>> {
+  // A worker does not inherit the loader of tsx.
+  const tsx = JSON.stringify(import.meta.resolve("tsx/esm/api"));
+  const file = JSON.stringify(new URL("node-thread.ts", import.meta.url));
+  const source = `import(${tsx}).then((tsx) => tsx.register()).then(() => import(${file}))`;
+  await once(new Worker(source, { eval: true, execArgv: [], workerData }), "message");
+  return connect<typeof loadStore>({ directory: workerData.directory as string });
+}
+
+async function connectEtcd(home: string, address: string): Promise<Database> {
+  const { Etcd3 } = await import("etcd3");
+  const certChain = readFileSync(join(home, "tls.crt"));
+  const privateKey = readFileSync(join(home, "tls.key"));
+  const client = new Etcd3({
+    hosts: `https://${address}`,
+    credentials: { rootCertificate: certChain, certChain, privateKey },
+    // TLS forbids an IP address as the server's name.
+    grpcOptions: { "grpc.ssl_target_name_override": "bench" },
+  });
+  return {
+    write: (key) => client.put(String(key)).value(document).exec(),
+    read: (key) => client.get(String(key)).buffer(),
+  };
+}
