@@ -53,7 +53,8 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Run in production",
     items: [
       ...linkTo("operations", "security"),
-      ...linkToGuides("docker", "backups", "erase-user", "schema-changes", "large-data", "tracing"),
+      ...linkToGuides("docker", "backups", "erase-user", "schema-changes", "large-data"),
+      ...linkToGuides("worker-thread", "tracing"),
     ],
   },
   {

@@ -44,7 +44,7 @@ async function start() {
 
 describe("a busy leader", { timeout: 60_000 }, () => {
   it("hands over to an idle voter within 5 s, and no call fails", async () => {
-    const { world, leader, load, callFor, lock } = await start();
+    const { world, leader, load, callFor, lock, logs } = await start();
     const busy = leader();
     load(busy.cluster.id);
     let idleLeads = false;
@@ -53,6 +53,7 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     });
     expect(await callFor(8_000)).toEqual([]);
     expect([idleLeads, lock.signal.aborted]).toEqual([true, false]);
+    expect(logs.join()).toContain("docs/guides/worker-thread.md");
   });
 
   it("keeps the leadership and a lock, and serves every call, if all nodes are busy", async () => {

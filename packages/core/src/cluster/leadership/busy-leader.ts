@@ -115,7 +115,10 @@ export class BusyLeaderRelief implements Feature {
       onTransfer: (target) => {
         this.#handedOverAt = clock.now();
         this.postpone(minIntervalMs);
-        logger.warn({ target }, "Event loop is busy; handing the leadership to an idle voter");
+        logger.warn(
+          { target },
+          'Event loop is busy; handing the leadership to an idle voter. See the guide "Run the node on a worker thread" (docs/guides/worker-thread.md)',
+        );
       },
       // Every step is slow in a busy process. The probes and the transfer have their own timeouts.
       timeoutMs: Infinity,
