@@ -118,7 +118,7 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
     [{ transport: "quic", transportOptions: { socketThread: false } }, true],
     [{ transport: "auto" }, true],
     [{ transport: "auto", transportOptions: { socketThread: true } }, false],
-  ] as const)("with %j, binds UDP on the main thread: %s", async (options, isOnMainThread) => {
+  ] as const)("with %j, binds QUIC on the main thread: %s", async (options, isOnMainThread) => {
     const members = await createMembers();
     const node = await create(1, { db1: "127.0.0.1" }, { members, ...options });
     const bind = vi.spyOn(Socket.prototype, "bind");
