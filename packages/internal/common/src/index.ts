@@ -108,3 +108,4 @@ export { shareAcrossCopies } from "./share-across-copies.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
 export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";
+export { TurnShortcut } from "./turn-shortcut.js";
