@@ -7,6 +7,11 @@ import type { TlsFailure, TlsSocket } from "../dependencies.js";
 
 /** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;
+/**
+ * Further writes are accepted below this many queued bytes. Node.js completes writes only at the
+ * end of a turn, so small messages would otherwise wait for extra turns on an idle link.
+ */
+const minBackpressureBytes = 64 * 1024;
 /** Below this average size, joining chunks costs less than passing each one to Node.js. */
 const joinBelowBytes = 2 * 1024;
 const maxChain = 10;
@@ -109,7 +114,7 @@ export class NodeTlsSocket implements TlsSocket {
         tls.write(chunk, i === chunks.length - 1 ? this.#written : undefined);
       tls.uncork();
     }
-    this.#needsDrain = this.#writes >= maxWrites;
+    this.#needsDrain = this.#writes >= maxWrites && tls.writableLength >= minBackpressureBytes;
     return !this.#needsDrain;
   }
 
