@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, TurnShortcut } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
 import { FrameKind, segmentName } from "../format/format.js";
@@ -60,6 +60,7 @@ export interface LogWriterDependencies {
  */
 export class LogWriter {
   readonly #context: LogWriterDependencies;
+  readonly #shortcut: TurnShortcut;
   #active: ActiveSegment;
   #scheduled = false;
   #isMicrotaskQueued = false;
@@ -81,6 +82,7 @@ export class LogWriter {
   constructor(context: LogWriterDependencies, active: ActiveSegment) {
     this.#context = context;
     this.#active = active;
+    this.#shortcut = new TurnShortcut(context, () => this.#start());
     // The first ownership check records which file the segment is, so that later ones detect a
     // replacement. A failure is ignored here, because the first write repeats the check.
     this.findOwnershipError("failed");
@@ -127,6 +129,8 @@ export class LogWriter {
 
   #startLater(): void {
     if (this.#scheduled) return;
+    // In a busy process, the disk then works during the rest of the turn.
+    if (this.#context.overlaps) this.#shortcut.request();
     this.#scheduled = true;
     this.#context.scheduler.nextTurn(this.#onTurn);
   }
