@@ -1,3 +1,4 @@
+import { TurnShortcut } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { appendItem } from "../append-item.js";
 import type {
@@ -35,8 +36,8 @@ const nothing: readonly never[] = [];
 
 /** The driver's callbacks into its node. */
 export interface DriverCallbacks {
-  /** Builds the input of the next turn. */
-  takeInput(): RaftInput;
+  /** Builds the input of the next turn. An early turn leaves the proposals queued. */
+  takeInput(isEarly: boolean): RaftInput;
   proposed(result: ProposalResult): void;
   changed(result: ChangeResult): void;
   read(ready: ReadReady): void;
@@ -51,8 +52,8 @@ export interface DriverCallbacks {
 /**
  * Steps the core and performs its output: one write to storage, one batch per peer and one range
  * for the state machine. Messages and completed writes are processed as they arrive, and calls are
- * gathered until the next event loop turn. It is the only code that steps the core, so no term is
- * held across an `await` (invariant: single writer).
+ * gathered until the next event loop turn (but see {@link hurry}). It is the only code that steps
+ * the core, so no term is held across an `await` (invariant: single writer).
  */
 export class Driver<Result> {
   readonly #core: RaftCore;
@@ -67,11 +68,15 @@ export class Driver<Result> {
   readonly #writes: WriteQueue;
   readonly #commitDelay: CommitDelay;
   readonly #outbox = new Outbox();
+  readonly #shortcut: TurnShortcut;
   #turnPending = false;
+  /** No early turn may precede the pending one. */
+  #mustYield = false;
   #directTurns = 0;
   /** Shared by all turns to avoid an allocation. */
   readonly #onTurn = (): void => {
     this.#turnPending = false;
+    this.#mustYield = false;
     this.#directTurns = 0;
     if (!this.#stopped) this.#turn();
   };
@@ -104,7 +109,10 @@ export class Driver<Result> {
     this.#applier = parts.applier;
     this.#snapshots = parts.snapshots;
     this.#snapshotCalls = parts.snapshotCalls;
-    this.#commitDelay = new CommitDelay(parts.dependencies, () => this.wake());
+    this.#commitDelay = new CommitDelay(parts.dependencies, () => this.hurry());
+    this.#shortcut = new TurnShortcut(parts.dependencies, () => {
+      if (!this.#mustYield && !this.#stopped) this.#turn(true);
+    });
     this.#writes = new WriteQueue(parts.dependencies.storage, parts.group, {
       durable: (sequence) => {
         this.#inbox.durableSequence = sequence;
@@ -120,12 +128,28 @@ export class Driver<Result> {
    * turn it adds a step if `hasFollowUpWork`; otherwise the completion waits for the next input.
    */
   completed(hasFollowUpWork: boolean): void {
-    if (!this.#inTurn) this.wake();
+    if (!this.#inTurn) this.hurry();
     else if (hasFollowUpWork) this.#needsStep = true;
   }
 
-  /** Schedules a turn unless one is pending. */
+  /** Schedules a turn, and makes all input wait for it, so that timers and I/O run first. */
   wake(): void {
+    this.#mustYield = true;
+    this.schedule();
+  }
+
+  /**
+   * Schedules a turn. In a busy process, an early turn also runs in a microtask. It takes no
+   * proposals: Node.js reports an unhandled rejection only after the microtasks, and a process that
+   * dies of one in the code that built an entry must not have sent or written that entry.
+   */
+  hurry(): void {
+    this.schedule();
+    if (!this.#mustYield && !this.#stopped) this.#shortcut.request();
+  }
+
+  /** Schedules a turn unless one is pending. */
+  schedule(): void {
     if (this.#turnPending || this.#stopped) return;
     this.#turnPending = true;
     this.#dependencies.scheduler.nextTurn(this.#onTurn);
@@ -133,12 +157,12 @@ export class Driver<Result> {
 
   /**
    * Processes the input now, unless a turn is already scheduled. Queuing a call always schedules
-   * one, so this never splits a batch of calls. Writes and messages that complete without I/O could
+   * one, so this never splits the proposals. Writes and messages that complete without I/O could
    * trigger each other in microtasks forever and starve the timers, so the driver waits for the
    * event loop after `maxDirectTurns`.
    */
   run(): void {
-    if (this.#turnPending || this.#inTurn || this.#stopped) this.wake();
+    if (this.#turnPending || this.#inTurn || this.#stopped) this.hurry();
     else if (++this.#directTurns > maxDirectTurns) this.wake();
     else this.#turn();
   }
@@ -269,11 +293,11 @@ export class Driver<Result> {
     return this.#writes.sync();
   }
 
-  #turn(): void {
+  #turn(isEarly = false): void {
     this.#inTurn = true;
     try {
       if (this.#deferredApply !== null) this.#startDeferredApply(this.#deferredApply);
-      if (!this.#stopped) this.#step(this.#callbacks.takeInput());
+      if (!this.#stopped) this.#step(this.#callbacks.takeInput(isEarly));
       // Writes that need no fsync and synchronous state machines complete immediately, so continue
       // in the same turn.
       const { clock } = this.#dependencies;
@@ -328,7 +352,7 @@ export class Driver<Result> {
       write !== null && write.entries.length > 0 && this.#inbox.durableSequence !== write.sequence;
     if (isWriting && !this.#needsStep && this.#core.leaderId !== this.#id) {
       this.#deferredApply = range;
-      return this.wake();
+      return this.hurry();
     }
     if (range.to - range.from >= longApply) this.#outbox.sendAll(this.#dependencies.network);
     this.#applier.start(range);

@@ -170,13 +170,13 @@ export class RaftNodeContext<Result> {
   #createDriver(group: GroupId): Driver<Result> {
     const calls = this.calls;
     const callbacks: DriverCallbacks = {
-      takeInput: () => {
+      takeInput: (isEarly) => {
         this.#defaultDeadline = null;
         if (this.#ticksLeft > 1) this.#countElapsedTicks();
         // Only leases need the time, in ticks.
         const { leaseReads, tickMs } = this.config;
         const now = leaseReads ? this.dependencies.clock.now() / tickMs : undefined;
-        return calls.takeInput(this.inbox, now);
+        return calls.takeInput(this.inbox, now, isEarly);
       },
       proposed: (result) => calls.proposed(result),
       changed: (result) => calls.changed(result),

@@ -75,11 +75,13 @@ export class PendingCalls<Result> {
   /**
    * Builds the input of the next turn.
    * @param now - in ticks.
+   * @param isEarly - leaves the proposals queued.
    */
-  takeInput(inbox: Inbox, now: number | undefined): RaftInput {
+  takeInput(inbox: Inbox, now: number | undefined, isEarly: boolean): RaftInput {
     inbox.change = this.changes.submit();
     const reads = this.reads.hasInput ? this.reads.takeInput() : noReads;
-    return inbox.take(now, this.proposals.submit(), reads.queued, reads.abandoned);
+    const proposals = isEarly ? [] : this.proposals.submit();
+    return inbox.take(now, proposals, reads.queued, reads.abandoned);
   }
 
   proposed(result: ProposalResult): void {
