@@ -77,7 +77,8 @@ process.on("message", (message) => {
     offsetMs = now() - performance.now();
     stoppedAtMs = null;
   }
-  // Commands are 50 ms apart on the stopped clock.
+  // Commands are 50 ms apart on the stopped clock. Turns take no time on it, so these are the costs
+  // in a process that is not busy. test/turns.test.ts covers a busy one.
   if (message === "stop time" || stoppedAtMs !== null) stoppedAtMs = now() + 50;
   void takeCounts().then((counts) => {
     const report: Report = { isLeader: node.isExecuting, counts, packages: [...countedPackages] };

@@ -1,4 +1,4 @@
-import { describeCause, isObject, toHex } from "@octopii/common";
+import { describeCause, isObject, TurnShortcut, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
 import {
@@ -94,7 +94,7 @@ interface PendingEntry extends StoreEntry {
 
 /**
  * Runs transactions on the leader, and proposes the writes of each event-loop turn as one log
- * entry.
+ * entry. In a busy process, it also runs them before the turn ends; see `TurnShortcut`.
  *
  * It does not wait for an entry to commit before it runs more transactions. They read the pending
  * writes through an overlay. An entry is therefore correct only on top of the state that it read,
@@ -116,6 +116,7 @@ export class Executor implements Submitter {
   runMs = 0;
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
+  readonly #shortcut: TurnShortcut;
   readonly #queue = new FairQueue<QueuedTransaction>();
   readonly #inFlight: PendingEntry[] = [];
   /** The prefix of this leadership's entry IDs. Null unless the executor is started. */
@@ -134,6 +135,12 @@ export class Executor implements Submitter {
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
     this.#overlay = new Overlay(dependencies.machine);
+    this.#shortcut = new TurnShortcut(dependencies, () => {
+      // A backlog gets one slice per turn. Early entries are small, so they must leave room in
+      // flight for those that gather a whole turn.
+      if (this.#pausedAt === null && this.#inFlight.length < maxEntriesInFlight * 0.75)
+        this.#runTimedTurn();
+    });
     dependencies.machine.subscribe({
       onApplied: (entry) => this.#onApplied(entry),
       onRestored: () => this.#abandon(0, "unknown", "the node installed a snapshot"),
@@ -215,19 +222,24 @@ export class Executor implements Submitter {
         hasThrown: false,
       });
       this.#schedule();
+      this.#shortcut.request();
     }
   }
 
   #schedule(): void {
     if (this.#isScheduled || this.#queue.length === 0) return;
     this.#isScheduled = true;
-    const { clock, scheduler } = this.#dependencies;
-    scheduler.nextTurn(() => {
+    this.#dependencies.scheduler.nextTurn(() => {
       this.#isScheduled = false;
-      const startedAt = clock.now();
-      this.#runTurn();
-      this.runMs += clock.now() - startedAt;
+      this.#runTimedTurn();
     });
+  }
+
+  #runTimedTurn(): void {
+    const { clock } = this.#dependencies;
+    const startedAt = clock.now();
+    this.#runTurn();
+    this.runMs += clock.now() - startedAt;
   }
 
   #hasRoom(): boolean {

@@ -1,4 +1,11 @@
-import { getErrorMessage, isObject, onAbort, PendingWork, toHex } from "@octopii/common";
+import {
+  getErrorMessage,
+  isObject,
+  onAbort,
+  PendingWork,
+  TurnShortcut,
+  toHex,
+} from "@octopii/common";
 import { RetryState } from "@octopii/core/client";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
 import {
@@ -147,6 +154,9 @@ export class Batcher {
   /** The groups that still accept calls, by timeout. */
   readonly #open = new Map<number, Group>();
   readonly #groups = new Set<Group>();
+  /** The groups that wait for further calls of this turn, in order. */
+  readonly #gathering = new Set<Group>();
+  readonly #shortcut: TurnShortcut;
   /** The groups that wait for room among the batches in flight, in order. */
   readonly #waiting = new Set<Group>();
   /** The groups in flight, oldest first, with their share of `#sendingBytes`. */
@@ -187,6 +197,9 @@ export class Batcher {
     this.#maxSendingBytes = Math.min(maxSendingBytes, frameBytes);
     this.#clock = clock;
     this.#scheduler = scheduler;
+    this.#shortcut = new TurnShortcut({ clock, scheduler }, () => {
+      for (const group of [...this.#gathering]) this.#stopGathering(group);
+    });
     this.#idPrefix = idPrefix;
     this.#timeOffset = clock.wallTime() - clock.now();
   }
@@ -258,8 +271,15 @@ export class Batcher {
     // the first one's group and overtake the second, so close the earlier groups.
     if (this.#kind === "background") this.#open.clear();
     this.#open.set(timeoutMs, group);
-    this.#scheduler.nextTurn(() => this.#enqueue(group));
+    this.#gathering.add(group);
+    this.#scheduler.nextTurn(() => this.#stopGathering(group));
+    // Only one background batch is in flight, so an early one would delay the turn's other calls.
+    if (this.#kind !== "background") this.#shortcut.request();
     return group;
+  }
+
+  #stopGathering(group: Group): void {
+    if (this.#gathering.delete(group)) this.#enqueue(group);
   }
 
   #createGroup(timeoutMs: number, onTimeout: (group: Group) => void): Group {
