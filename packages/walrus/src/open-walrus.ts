@@ -1,9 +1,13 @@
 import { aFunction, checkDependencies, toHex } from "@octopii/common";
-import type { FileLock, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type { FileLock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
   blockingFileSystem,
+  DirectLogFiles,
+  isRealFileSystem,
+  type LogFiles,
   nodeFileSystem,
   resolvePath,
+  startLogThread,
   systemClock,
   systemRandom,
   systemScheduler,
@@ -28,11 +32,7 @@ import { LogState } from "./state/log-state.js";
 import { Replayer } from "./tools/replay.js";
 import type { Corruption, Walrus, WalrusDependencies } from "./types.js";
 import { WalrusLog, type WalrusLogDependencies } from "./walrus-log.js";
-import {
-  type DirectoryDependencies,
-  DirectorySyncer,
-  writeCleanShutdownMarker,
-} from "./write/atomic-file.js";
+import { type DirectoryDependencies, writeCleanShutdownMarker } from "./write/atomic-file.js";
 import { SegmentWriter } from "./write/segment-writer.js";
 
 const deadCorruptionWarning =
@@ -57,29 +57,35 @@ export async function openWalrus(
   const fileSystem =
     dependencies.fileSystem ?? (given.blocking ? blockingFileSystem : nodeFileSystem);
   const config = { ...given, directory: resolvePath(given.directory, fileSystem) };
+  const hasher = await openHasher();
+  const logger = dependencies.logger ?? null;
+  const logFiles = await openLogFiles(config, fileSystem, logger);
   const context: OpenDependencies = {
+    logFiles,
     config,
     fileSystem,
     directory: config.directory,
-    directorySyncer: new DirectorySyncer(fileSystem, config.directory),
     expectedLogId: config.expectedLogId,
-    hasher: await openHasher(),
+    hasher,
     random: dependencies.random ?? systemRandom,
-    logger: dependencies.logger ?? null,
+    logger,
   };
-  const lock = await takeLock(context);
+  const lock = await takeLock(context).catch(async (error: unknown) => {
+    await logFiles.stop?.();
+    throw error;
+  });
   try {
     const { state, logId, segments, active, loss, recovery } = await openLocked(context, lock);
     const scheduler: Scheduler = dependencies.scheduler ?? systemScheduler;
     return new WalrusLog({
       lock,
+      logFiles,
       clock: dependencies.clock ?? systemClock,
       scheduler,
       onSync: dependencies.onSync ?? null,
       config,
       fileSystem,
       directory: config.directory,
-      directorySyncer: context.directorySyncer,
       hasher: context.hasher,
       logger: context.logger,
       state,
@@ -90,6 +96,7 @@ export async function openWalrus(
       recovery,
     });
   } catch (error) {
+    await logFiles.stop?.();
     await lock.release().catch((failure: unknown) => {
       context.logger?.warn(
         { directory: config.directory, error: failure },
@@ -105,6 +112,21 @@ interface OpenDependencies extends DirectoryDependencies {
   readonly expectedLogId: string | null;
   readonly random: Random;
   readonly logger: Logger | null;
+}
+
+async function openLogFiles(
+  { thread, directory }: WalrusConfig,
+  fileSystem: FileSystem,
+  logger: Logger | null,
+): Promise<LogFiles> {
+  const direct = new DirectLogFiles(fileSystem);
+  if (!thread || !isRealFileSystem(fileSystem)) return direct;
+  try {
+    return (await startLogThread()) ?? direct;
+  } catch (error) {
+    logger?.warn({ directory, error }, "Failed to start the WAL's thread; using the thread pool");
+    return direct;
+  }
 }
 
 async function takeLock({
@@ -129,7 +151,7 @@ type Opened = Pick<
  * open leaves even a stale lock file in place.
  */
 async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Opened> {
-  const { fileSystem, directory, directorySyncer, hasher, random } = context;
+  const { fileSystem, directory, logFiles, hasher, random } = context;
   const files = await readLogDirectory(fileSystem, directory);
   checkNoPendingRepair(files);
   const deadCorruption =
@@ -144,7 +166,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     new SegmentWriter({
       fileSystem,
       directory,
-      directorySyncer,
+      logFiles,
       logId,
       hasher,
       segmentBytes: context.config.segmentBytes,
@@ -154,8 +176,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     const logId = random.bytes(logIdBytes);
     const segments = createSegmentWriter(logId);
     const state = new LogState();
-    // Segment 1 has no predecessor, so the checksum of the previous seal is 0.
-    const active = await segments.create(1, 0n, state);
+    const active = await segments.create(state);
     return {
       state,
       logId,
@@ -227,10 +248,10 @@ function checkLogId(
 async function removeShutdownMarker({
   fileSystem,
   directory,
-  directorySyncer,
+  logFiles,
 }: OpenDependencies): Promise<void> {
   await fileSystem.remove(`${directory}/${shutdownMarkerName}`);
-  await directorySyncer.sync();
+  await logFiles.run([["syncDirectory", directory]]);
 }
 
 /**

@@ -112,6 +112,14 @@ export interface WalrusOptions {
    * worker threads. Default false.
    */
   readonly blocking?: boolean | undefined;
+  /**
+   * Writes on a worker thread, so that appends do not wait for other users of libuv's thread pool,
+   * and a new segment takes at most three turns of the event loop. It costs about 9 MiB and a copy
+   * of each write. Reads are unaffected. Ignored with an injected file system, on Windows, and
+   * under Node's permission model. If the thread cannot start, the log warns and works without it.
+   * Cannot be combined with `whenFull: "evict"`. Default false.
+   */
+  readonly thread?: boolean | undefined;
 }
 
 type Nullable = "expectedLogId" | "maxDiskBytes";
@@ -155,6 +163,7 @@ const table: OptionTable<WalrusConfig> = {
   // Reads are verified anyway, so opening a long log need not read all of it.
   verifyOnOpen: ["tail", oneOf("tail", "all")],
   blocking: [false, boolean],
+  thread: [false, boolean],
 };
 
 /** The defaults of {@link WalrusOptions}. */
@@ -178,6 +187,12 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
     );
   if (maxDiskBytes !== null && maxDiskBytes < 4 * segmentBytes)
     validator.add("maxDiskBytes", `must be at least ${4 * segmentBytes} (four segments)`);
+  // Eviction never delays appends, and removes files in the pool. A thread would outpace it.
+  if (given.thread && given.whenFull === "evict")
+    validator.add(
+      "thread",
+      'must be false with whenFull: "evict", or the log could outgrow its limit',
+    );
   validator.throwIfInvalid("log", createOptionsError);
   return { ...given, maxQueuedBytes };
 }

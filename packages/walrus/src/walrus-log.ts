@@ -91,7 +91,7 @@ export class WalrusLog implements Walrus {
 
   constructor(context: WalrusLogDependencies) {
     const { config, fileSystem, hasher, scheduler, state, segments } = context;
-    const { logger, directorySyncer, loss } = context;
+    const { logger, logFiles, loss } = context;
     const seed = (number: number): bigint => segments.seed(number);
     const wakeWriter = (): void => this.#writer.wakeWriter();
     this.#context = context;
@@ -133,7 +133,7 @@ export class WalrusLog implements Walrus {
     this.#reclaimer = new Reclaimer({
       config,
       fileSystem,
-      directorySyncer,
+      logFiles,
       logger,
       state,
       admission: this.#admission,
@@ -491,6 +491,7 @@ export class WalrusLog implements Walrus {
     } finally {
       this.#policy.stop();
       this.#closed = true;
+      await this.#context.logFiles.stop?.();
       await this.#context.lock.release().catch((error: unknown) => {
         throw ioError("unlock the directory", directory, error, "unknown");
       });

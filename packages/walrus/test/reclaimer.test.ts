@@ -21,7 +21,7 @@ test("removes a segment that became dead while there was nothing to rewrite", as
     },
     state: { segments },
     budget: { lackingBytes: 0, admitWaiters: () => undefined },
-    directorySyncer: { sync: async () => undefined },
+    logFiles: { sync: async () => undefined },
     fileSystem: {
       rename: async () => undefined,
       remove: async (path: string) => removed.push(path),

@@ -18,8 +18,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/atomic-file.ts",
     patches: [
       {
-        find: "await fileSystem.rename(temporary, path); await directorySyncer.sync();",
-        replace: "await fileSystem.rename(temporary, path);",
+        find: '["syncDirectory", directory]',
+        replace: "",
       },
     ],
     profile: "swarm",
@@ -29,9 +29,8 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/atomic-file.ts",
     patches: [
       {
-        find: 'await writeAndSync(fileSystem, temporary, "create", (file) => file.write(buffers, 0));',
-        replace:
-          'const file = await fileSystem.open(temporary, { mode: "create" }); await file.write(buffers, 0); await file.close();',
+        find: '["sync", temporary],',
+        replace: "",
       },
     ],
     profile: "swarm",
@@ -156,21 +155,19 @@ export const walrusMutants: readonly Mutant[] = [
     file: "packages/walrus/src/write/active-segment.ts",
     patches: [
       {
-        find: "return this.#durable.write(frame.buffers, this.#end);",
+        find: "return this.#files.write(this.#durable, frame.buffers, this.#end);",
         replace:
-          "this.#durable.write(frame.buffers, this.#end).catch(() => undefined); return Promise.resolve();",
+          "this.#files.write(this.#durable, frame.buffers, this.#end).catch(() => undefined); return Promise.resolve();",
       },
     ],
     profile: "swarm",
   },
   {
     name: "neither sync nor trim a sealed segment",
-    file: "packages/walrus/src/write/segment-writer.ts",
+    file: "packages/walrus/src/write/active-segment.ts",
     patches: [
-      {
-        find: "write(seal, true); segment.advance(seal, true); await segment.trim();",
-        replace: "write(seal, false); segment.advance(seal, false);",
-      },
+      { find: '["write", this.#durable, buffers', replace: '["write", this.#plain, buffers' },
+      { find: "if (this.#fill.end > end) steps.push(...this.#planTrim(end));", replace: "" },
     ],
     profile: "swarm",
   },

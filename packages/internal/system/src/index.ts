@@ -1,5 +1,7 @@
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
 export type { FileJob, FileStep, StepResult } from "./file-system/file-steps.js";
+export { DirectLogFiles, type LogFiles, type LogStep } from "./file-system/log-files.js";
+export { startLogThread } from "./file-system/log-thread.js";
 export {
   rename,
   renameSync,

@@ -1,7 +1,7 @@
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { type FileJob, runSteps, type StepResult } from "./file-system/file-steps.js";
-import { FileThread } from "./file-system/file-thread.js";
+import { FileThread, supportsFileThreads } from "./file-system/file-thread.js";
 import { isRealFileSystem } from "./file-system.js";
 
 /** Bounds the memory, since each thread has its own heap. */
@@ -32,9 +32,7 @@ export async function runFileJob(fileSystem: FileSystem, job: FileJob): Promise<
 }
 
 function startThread(root: string): FileThread | null {
-  if (threads.size >= maxThreads) return null;
-  // The thread is untested on Windows, and would not inherit Node's permission model.
-  if (process.platform === "win32" || process.permission !== undefined) return null;
+  if (threads.size >= maxThreads || !supportsFileThreads()) return null;
   try {
     const thread = new FileThread(() => threads.delete(root));
     threads.set(root, thread);

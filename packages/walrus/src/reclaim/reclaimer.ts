@@ -1,5 +1,6 @@
 import { getErrorCode } from "@octopii/common";
 import type { FileSystem, Logger } from "@octopii/interfaces";
+import type { LogFiles } from "@octopii/system";
 import { ioError, isWalrusError, type WalrusError } from "../errors.js";
 import { frameHeaderBytes, segmentName, temporarySuffix } from "../format/format.js";
 import type { WalrusConfig } from "../options.js";
@@ -8,7 +9,7 @@ import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
 import type { Segment, SegmentTable } from "../state/segment-table.js";
 import type { AppendAdmission } from "../write/append-admission.js";
-import { type DirectorySyncer, isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
+import { isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
 import type { DiskBudget } from "../write/disk-budget.js";
 import { type Rewriter, stepBytes } from "./rewriter.js";
 
@@ -45,7 +46,7 @@ const minForcedBytes = 64 * 1024;
 export interface ReclaimerDependencies {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
-  readonly directorySyncer: DirectorySyncer;
+  readonly logFiles: LogFiles;
   readonly state: LogState;
   readonly files: SegmentFiles;
   readonly findOwnershipError: () => WalrusError | null;
@@ -383,7 +384,7 @@ class SegmentRemover {
    * failure poisoned the log.
    */
   async removeOldest(): Promise<boolean> {
-    const { config, directorySyncer, files, state, poison } = this.#context;
+    const { config, logFiles, files, state, poison } = this.#context;
     const number = state.segments.first;
     await files.retire(number);
     const lost = this.#context.findOwnershipError();
@@ -393,7 +394,7 @@ class SegmentRemover {
     }
     const removed = await this.#renameToTemporary(number);
     try {
-      await directorySyncer.sync();
+      await logFiles.run([["syncDirectory", config.directory]]);
     } catch (error) {
       if (isOutOfDescriptors(error)) throw error;
       poison(ioError("sync the directory", config.directory, error, "failed"));

@@ -1,4 +1,4 @@
-import type { File, FileSystem } from "@octopii/interfaces";
+import type { LogFiles, LogStep } from "@octopii/system";
 import type { FinishedFrame, FrameLocation } from "./frame-builder.js";
 import { Preallocator } from "./preallocator.js";
 
@@ -6,7 +6,7 @@ import { Preallocator } from "./preallocator.js";
 const smallFrameBytes = 64 * 1024;
 
 export interface ActiveSegmentDependencies {
-  readonly fileSystem: FileSystem;
+  readonly files: LogFiles;
   readonly number: number;
   readonly path: string;
   /** Seeds the checksums. It differs by log and segment, so a misdirected write is invalid. */
@@ -25,23 +25,29 @@ export class ActiveSegment {
   readonly number: number;
   readonly path: string;
   readonly seed: bigint;
+  readonly #files: LogFiles;
   readonly #fill: Preallocator;
   /** A handle whose writes are durable on return (`O_DSYNC`). */
-  readonly #durable: File;
+  readonly #durable: string;
   /** A handle whose writes need an explicit fsync. */
-  readonly #plain: File;
+  readonly #plain: string;
   #end: number;
   #durableEnd: number;
   #previous: bigint;
   #used: boolean;
 
-  private constructor(context: ActiveSegmentDependencies, durable: File, plain: File) {
+  /** The segment is usable once the steps of {@link planOpen} have run. */
+  constructor(context: ActiveSegmentDependencies) {
     this.number = context.number;
     this.path = context.path;
     this.seed = context.seed;
-    this.#durable = durable;
-    this.#plain = plain;
-    this.#fill = new Preallocator(context.preallocateBytes, context.segmentBytes, plain);
+    this.#files = context.files;
+    this.#durable = `durable segment ${context.number}`;
+    this.#plain = `segment ${context.number}`;
+    this.#fill = new Preallocator(context.preallocateBytes, context.segmentBytes, {
+      write: (buffers, position) => this.#files.write(this.#plain, buffers, position),
+      sync: () => this.#files.run([["sync", this.#plain]]),
+    });
     this.#end = context.end;
     this.#durableEnd = context.end;
     this.#previous = context.previous;
@@ -49,22 +55,14 @@ export class ActiveSegment {
   }
 
   /**
-   * Opens both handles up front, so that running out of file descriptors later cannot poison the
-   * log.
+   * Returns the steps that open both handles up front, so that running out of file descriptors
+   * later cannot poison the log.
    */
-  static async open(context: ActiveSegmentDependencies): Promise<ActiveSegment> {
-    const { fileSystem, path } = context;
-    const durable = await fileSystem.open(path, { mode: "readWrite", durableWrites: true });
-    try {
-      return new ActiveSegment(
-        context,
-        durable,
-        await fileSystem.open(path, { mode: "readWrite" }),
-      );
-    } catch (error) {
-      await durable.close();
-      throw error;
-    }
+  planOpen(): LogStep[] {
+    return [
+      ["open", this.#durable, this.path, { mode: "readWrite", durableWrites: true }],
+      ["open", this.#plain, this.path, { mode: "readWrite" }],
+    ];
   }
 
   /** The offset of the next frame: the file length without preallocated zeros. */
@@ -106,7 +104,7 @@ export class ActiveSegment {
     if (!durable || this.#durableEnd < this.#end || this.#fill.isUnsettled)
       return this.#writeInSteps(frame, durable);
     try {
-      return this.#durable.write(frame.buffers, this.#end);
+      return this.#files.write(this.#durable, frame.buffers, this.#end);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -116,11 +114,11 @@ export class ActiveSegment {
     if (this.#fill.overlaps(this.#end + byteLength)) await this.#fill.settled();
     // An `O_DSYNC` write makes only its own bytes durable. Earlier unsynced frames need an fsync.
     if (durable && this.#durableEnd === this.#end) {
-      await this.#durable.write(buffers, this.#end);
+      await this.#files.write(this.#durable, buffers, this.#end);
       // As in `#syncPlain`: a concurrent preallocation fsync may still fail and drop this write.
       if (this.#fill.isUnsettled) await this.#fill.settled();
     } else {
-      await this.#plain.write(buffers, this.#end);
+      await this.#files.write(this.#plain, buffers, this.#end);
       if (durable) await this.#syncPlain();
     }
   }
@@ -148,26 +146,43 @@ export class ActiveSegment {
    */
   async #syncPlain(): Promise<void> {
     await this.#fill.settled();
-    await this.#plain.sync();
+    await this.#files.run([["sync", this.#plain]]);
   }
 
   /** Removes the preallocated zeros and makes all writes durable. */
   async trim(): Promise<void> {
     await this.#fill.settled();
-    const cuts = this.#fill.end > this.#end;
-    if (cuts) {
-      await this.#plain.truncate(this.#end);
-      await this.#plain.sync();
-      this.#durableEnd = this.#end;
-    } else await this.sync();
+    if (this.#fill.end <= this.#end) return this.sync();
+    await this.#files.run(this.#planTrim(this.#end));
+    this.#durableEnd = this.#end;
+  }
+
+  #planTrim(end: number): LogStep[] {
+    return [
+      ["truncate", this.#plain, end],
+      ["sync", this.#plain],
+    ];
+  }
+
+  /** Waits for preallocation, and returns the steps that append `seal` and close the segment. */
+  async planSeal({ buffers, byteLength }: FinishedFrame): Promise<LogStep[]> {
+    await this.#fill.settled();
+    const steps: LogStep[] = [];
+    // Sync first, so that a torn seal cannot affect the frames before it.
+    if (this.unsyncedBytes > 0) steps.push(["sync", this.#plain]);
+    steps.push(["write", this.#durable, buffers, this.#end]);
+    const end = this.#end + byteLength;
+    if (this.#fill.end > end) steps.push(...this.#planTrim(end));
+    steps.push(["close", this.#durable], ["close", this.#plain]);
+    return steps;
   }
 
   async close(): Promise<void> {
     await this.#fill.settled().catch(() => undefined);
     try {
-      await this.#durable.close();
+      await this.#files.run([["close", this.#durable]]);
     } finally {
-      await this.#plain.close();
+      await this.#files.run([["close", this.#plain]]);
     }
   }
 }

@@ -302,8 +302,8 @@ export class LogWriter {
   async #roll(): Promise<void> {
     const { segments, state, logger, onSealed } = this.#context;
     const full = this.#active;
-    const { checksum, tables } = await segments.seal(full, state);
-    this.#active = await segments.create(full.number + 1, checksum, state);
+    const { segment, tables } = await segments.roll(full, state);
+    this.#active = segment;
     onSealed(tables);
     logger?.debug(
       { segment: this.#active.number, sealedBytes: full.end },

@@ -23,7 +23,7 @@ export class Preallocator {
   /** Filling starts when this much is left. */
   readonly #quarter: number;
   readonly #limit: number;
-  readonly #file: File;
+  readonly #file: Pick<File, "write" | "sync">;
   #end = 0;
   #start = 0;
   #filling: Promise<void> | null = null;
@@ -36,7 +36,7 @@ export class Preallocator {
    * @param aheadBytes - how much to fill at a time. 0 disables preallocation.
    * @param limit - the offset at which to stop filling.
    */
-  constructor(aheadBytes: number, limit: number, file: File) {
+  constructor(aheadBytes: number, limit: number, file: Pick<File, "write" | "sync">) {
     this.#aheadBytes = aheadBytes;
     this.#quarter = Math.floor(aheadBytes / 4);
     this.#limit = limit;

@@ -1,9 +1,10 @@
+import type { LogStep } from "@octopii/system";
 import { FrameKind, segmentHeaderBytes, segmentPath } from "../format/format.js";
 import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import { ActiveSegment } from "./active-segment.js";
-import { type DirectoryDependencies, writeFileAtomically } from "./atomic-file.js";
+import { type DirectoryDependencies, planAtomicFile } from "./atomic-file.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 
@@ -34,11 +35,17 @@ export class SegmentWriter {
    * If `used` is false, the segment has only its checkpoint, and takes the next frame however
    * large.
    */
-  open(number: number, end: number, previous: bigint, used: boolean): Promise<ActiveSegment> {
-    const { fileSystem, preallocateBytes, segmentBytes } = this.#context;
+  async open(number: number, end: number, previous: bigint, used: boolean): Promise<ActiveSegment> {
+    const segment = this.#describe(number, end, previous, used);
+    await this.#context.logFiles.run(segment.planOpen());
+    return segment;
+  }
+
+  #describe(number: number, end: number, previous: bigint, used: boolean): ActiveSegment {
+    const { logFiles, preallocateBytes, segmentBytes } = this.#context;
     const path = this.path(number);
-    return ActiveSegment.open({
-      fileSystem,
+    return new ActiveSegment({
+      files: logFiles,
       number,
       path,
       seed: this.seed(number),
@@ -50,12 +57,48 @@ export class SegmentWriter {
     });
   }
 
+  /** Creates the first segment of a log, with a checkpoint of `state`. */
+  async create(state: LogState): Promise<ActiveSegment> {
+    // Segment 1 has no predecessor, so the checksum of the previous seal is 0.
+    const { segment, steps } = this.#planSegment(1, 0n, state);
+    await this.#context.logFiles.run(steps);
+    addSegment(state, segment);
+    return segment;
+  }
+
   /**
-   * Creates a segment with a checkpoint of `state`. The file gets its final name only once the
-   * checkpoint is durable, so an invalid checkpoint is never a torn write.
+   * Seals `full` durably and creates its successor. Appends wait meanwhile, so all steps form one
+   * job, which costs one turn of the event loop if the log has a thread.
+   * @returns the successor, and the entry tables that the seal stores.
    */
-  async create(number: number, previousSeal: bigint, state: LogState): Promise<ActiveSegment> {
-    const { fileSystem, directorySyncer, hasher, logId } = this.#context;
+  async roll(
+    full: ActiveSegment,
+    state: LogState,
+  ): Promise<{ segment: ActiveSegment; tables: EntryTable[] }> {
+    const { logFiles, hasher } = this.#context;
+    // The job makes all earlier frames durable before it writes the seal.
+    const seal = buildSeal(state, full.number, { ...full.location, durable: full.end }, hasher);
+    const sealSteps = await full.planSeal(seal);
+    const { segment, steps } = this.#planSegment(full.number + 1, seal.checksum, state);
+    await logFiles.run([...sealSteps, ...steps]);
+    state.segments.lengthen(seal.byteLength);
+    state.segments.countOverhead(full.number, seal.byteLength);
+    const tables = seal.apply();
+    addSegment(state, segment);
+    return { segment, tables };
+  }
+
+  /**
+   * Returns a segment with a checkpoint of `state`, and the steps that create and open it. The file
+   * gets its final name only once the checkpoint is durable, so an invalid checkpoint is never a
+   * torn write.
+   */
+  #planSegment(
+    number: number,
+    previousSeal: bigint,
+    state: LogState,
+  ): { segment: ActiveSegment; steps: LogStep[] } {
+    const { directory, hasher, logId } = this.#context;
     const { bytes: header, checksum } = encodeSegmentHeader(
       { number, logId, previous: previousSeal },
       hasher,
@@ -69,31 +112,15 @@ export class SegmentWriter {
       durable: segmentHeaderBytes,
     };
     const head = builder.finish(FrameKind.checkpoint, location, hasher);
-    await writeFileAtomically(fileSystem, directorySyncer, this.path(number), [
-      header,
-      ...head.buffers,
-    ]);
     const end = segmentHeaderBytes + head.byteLength;
-    // The segment has no seal yet, so its only overhead is its head: the header and checkpoint.
-    state.segments.add(number, end, 0);
-    state.segments.countHead(number, end);
-    return this.open(number, end, head.checksum, false);
+    const segment = this.#describe(number, end, head.checksum, false);
+    const creation = planAtomicFile(directory, segment.path, [header, ...head.buffers]);
+    return { segment, steps: [...creation, ...segment.planOpen()] };
   }
+}
 
-  /** Seals a segment durably. Returns the seal's checksum and the entry tables that it stores. */
-  async seal(
-    segment: ActiveSegment,
-    state: LogState,
-  ): Promise<{ checksum: bigint; tables: EntryTable[] }> {
-    // Sync first, so that a torn seal cannot affect the frames before it.
-    await segment.sync();
-    const seal = buildSeal(state, segment.number, segment.location, this.#context.hasher);
-    await segment.write(seal, true);
-    segment.advance(seal, true);
-    await segment.trim();
-    state.segments.lengthen(seal.byteLength);
-    state.segments.countOverhead(segment.number, seal.byteLength);
-    await segment.close();
-    return { checksum: seal.checksum, tables: seal.apply() };
-  }
+/** A new segment has no seal yet, so its only overhead is its head: the header and checkpoint. */
+function addSegment(state: LogState, { number, end }: ActiveSegment): void {
+  state.segments.add(number, end, 0);
+  state.segments.countHead(number, end);
 }

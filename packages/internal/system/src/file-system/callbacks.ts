@@ -14,3 +14,9 @@ export const errnoCode = (error: unknown): string | undefined =>
 /** Creates an error like those of `node:fs`. */
 export const createSystemError = (code: string, message: string): NodeJS.ErrnoException =>
   Object.assign(new Error(`${code}: ${message}`), { code });
+
+/** Prepares an error for another thread. JSON omits its message, and cloning its code. */
+export const describeError = (error: unknown): object => ({
+  ...(error as object),
+  message: (error as Error | null | undefined)?.message,
+});

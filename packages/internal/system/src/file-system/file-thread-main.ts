@@ -1,15 +1,17 @@
 /**
  * The program of a `FileThread`. It runs `runSteps()`, as the simulator does, on blocking calls.
+ * With `workerData`, it serves a `LogThread` instead.
  * `test/file-job.test.ts` bundles it into `file-thread-source.ts`.
  */
 import { fsync, lstatSync, openSync, statSync } from "node:fs";
-import { parentPort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { toFileStats } from "./attributes.js";
 import { BlockingFile } from "./blocking-file.js";
-import { callAsync, createSystemError } from "./callbacks.js";
+import { callAsync, createSystemError, describeError } from "./callbacks.js";
 import { runSteps, type StepFileSystem } from "./file-steps.js";
 import { accessFlags } from "./node-file.js";
 import { renameSync } from "./retry-while-busy.js";
+import { serveLog } from "./serve-log.js";
 
 /** A job for the thread. JSON is faster than a structured clone for many small objects. */
 export interface ThreadRequest {
@@ -75,12 +77,6 @@ function reportProgress(): void {
   parentPort?.postMessage(null);
 }
 
-/** JSON omits the message of an `Error`. */
-const describeError = (error: unknown): object => ({
-  ...(error as object),
-  message: (error as Error | null | undefined)?.message,
-});
-
 async function runRequest({ id, sequences, content, abortFlag }: ThreadRequest): Promise<void> {
   let slowCalls = 0;
   const fileSystem = createFileSystem(() => {
@@ -106,5 +102,6 @@ async function runRequest({ id, sequences, content, abortFlag }: ThreadRequest):
 }
 
 Error.stackTraceLimit = 0;
-parentPort?.on("message", (request: ThreadRequest) => void runRequest(request));
+if (parentPort && workerData) serveLog(parentPort, workerData);
+else parentPort?.on("message", (request: ThreadRequest) => void runRequest(request));
 parentPort?.postMessage(null);

@@ -3,8 +3,8 @@
  * string, so that an application's bundler can neither omit nor rewrite it.
  */
 export const fileThreadSource = `"use strict";
-const { fsync: fsync2, lstatSync: lstatSync2, openSync: openSync2, statSync } = process.getBuiltinModule("node:fs");
-const { parentPort } = process.getBuiltinModule("node:worker_threads");
+const { fsync: fsync2, lstatSync: lstatSync2, openSync: openSync3, statSync } = process.getBuiltinModule("node:fs");
+const { parentPort, workerData } = process.getBuiltinModule("node:worker_threads");
 const { setTimeout: sleep } = process.getBuiltinModule("node:timers/promises");
 function callAsync(call) {
   return new Promise((resolve, reject) => {
@@ -13,6 +13,10 @@ function callAsync(call) {
 }
 var errnoCode = (error) => error?.code;
 var createSystemError = (code, message) => Object.assign(new Error(\`\${code}: \${message}\`), { code });
+var describeError = (error) => ({
+  ...error,
+  message: error?.message
+});
 var permissionMask = process.platform === "win32" ? 493 : 511;
 function toFileStats(stats) {
   return {
@@ -100,6 +104,16 @@ function createZeroWriteError(path) {
 function checkPosition(position) {
   if (!Number.isSafeInteger(position) || position < 0)
     throw new RangeError(\`File position must be a non-negative integer, not \${position}.\`);
+}
+async function openBlockingFile(path, options) {
+  const durable = options.durableWrites === true && options.mode !== "read";
+  const descriptor = openSync(
+    path,
+    accessFlags[options.mode] | (durable ? durableFlags : 0),
+    options.permissions ?? 420
+  );
+  if (!durable && options.mode !== "read") bufferedFiles.add(descriptor);
+  return new BlockingFile(path, descriptor, durable && !supportsDsync);
 }
 var BlockingFile = class {
   #path;
@@ -291,6 +305,99 @@ function renameSync(from, to) {
     }
   });
 }
+const { closeSync: closeSync2, fsyncSync: fsyncSync2, openSync: openSync2 } = process.getBuiltinModule("node:fs");
+var DirectLogFiles = class {
+  #fileSystem;
+  #files = /* @__PURE__ */ new Map();
+  #lastDirectorySync = Promise.resolve();
+  constructor(fileSystem) {
+    this.#fileSystem = fileSystem;
+  }
+  async run(steps) {
+    try {
+      for (const step of steps) await this.#runStep(step);
+    } catch (error) {
+      for (const [name, handle] of steps)
+        if (name === "open") await this.#close(handle).catch(() => void 0);
+      throw error;
+    }
+  }
+  write(handle, buffers, position) {
+    return this.#getFile(handle).write(buffers, position);
+  }
+  #runStep(step) {
+    switch (step[0]) {
+      case "open":
+        return this.#open(step[1], step[2], step[3]);
+      case "write":
+        return this.write(step[1], step[2], step[3]);
+      case "truncate":
+        return this.#getFile(step[1]).truncate(step[2]);
+      case "sync":
+        return this.#getFile(step[1]).sync();
+      case "close":
+        return this.#close(step[1]);
+      case "rename":
+        return this.#fileSystem.rename(step[1], step[2]);
+      case "syncDirectory":
+        return this.#syncDirectory(step[1]);
+    }
+  }
+  #syncDirectory(path) {
+    const synced = this.#lastDirectorySync.then(() => this.#fileSystem.syncDirectory(path));
+    this.#lastDirectorySync = synced.catch((error) => {
+      if (errnoCode(error) !== "EMFILE" && errnoCode(error) !== "ENFILE") throw error;
+    });
+    this.#lastDirectorySync.catch(() => void 0);
+    return synced;
+  }
+  #getFile(handle) {
+    const file = this.#files.get(handle);
+    if (file === void 0) throw createSystemError("EBADF", \`\${handle} is closed. Reopen it.\`);
+    return file;
+  }
+  async #open(handle, path, options) {
+    this.#files.set(handle, await this.#fileSystem.open(path, options));
+  }
+  async #close(handle) {
+    const file = this.#files.get(handle);
+    this.#files.delete(handle);
+    await file?.close();
+  }
+};
+async function syncDirectory(path) {
+  const descriptor = openSync2(path, accessFlags.read);
+  try {
+    fsyncSync2(descriptor);
+  } finally {
+    closeSync2(descriptor);
+  }
+}
+function serveLog(port, { range, bytes }) {
+  const files = new DirectLogFiles({
+    open: openBlockingFile,
+    rename: async (from, to) => renameSync(from, to),
+    syncDirectory
+  });
+  const serve = async (request) => {
+    let reply = null;
+    try {
+      if (typeof request === "string")
+        await files.write(request, [bytes.subarray(0, range[1])], range[0]);
+      else {
+        await files.run(request);
+        reply = { buffered: [...bufferedFiles] };
+      }
+    } catch (error) {
+      reply = { error: describeError(error), buffered: [...bufferedFiles] };
+    }
+    port.postMessage(reply);
+  };
+  let last = Promise.resolve();
+  port.on("message", (request) => {
+    last = last.then(() => serve(request));
+  });
+}
 var progressIntervalMs = 20;
 var slowCallMs = 0.5;
 var reportedAt = 0;
@@ -314,7 +421,7 @@ function createFileSystem(onSlowCall) {
     }
   };
   return {
-    open: (path, { mode, permissions }) => time(() => new ThreadFile(path, openSync2(path, accessFlags[mode], permissions))),
+    open: (path, { mode, permissions }) => time(() => new ThreadFile(path, openSync3(path, accessFlags[mode], permissions))),
     rename: (from, to) => time(() => renameSync(from, to)),
     stat: async (path, options) => {
       const call = options?.followLinks === false ? lstatSync2 : statSync;
@@ -329,10 +436,6 @@ function reportProgress() {
   reportedAt = Date.now();
   parentPort?.postMessage(null);
 }
-var describeError = (error) => ({
-  ...error,
-  message: error?.message
-});
 async function runRequest({ id, sequences, content, abortFlag }) {
   let slowCalls = 0;
   const fileSystem = createFileSystem(() => {
@@ -357,6 +460,7 @@ async function runRequest({ id, sequences, content, abortFlag }) {
   parentPort?.postMessage(reply, [content.buffer]);
 }
 Error.stackTraceLimit = 0;
-parentPort?.on("message", (request) => void runRequest(request));
+if (parentPort && workerData) serveLog(parentPort, workerData);
+else parentPort?.on("message", (request) => void runRequest(request));
 parentPort?.postMessage(null);
 `;

@@ -1,4 +1,4 @@
-import type { Worker } from "node:worker_threads";
+import type { Worker, WorkerOptions } from "node:worker_threads";
 import { onAbort } from "@octopii/common";
 import { createSystemError } from "./callbacks.js";
 import type { FileJob, StepResult } from "./file-steps.js";
@@ -11,6 +11,19 @@ const quietMs = 1_000;
 interface PendingJob {
   readonly job: FileJob;
   readonly resolve: (results: StepResult[]) => void;
+}
+
+/** The threads are untested on Windows, and would not inherit Node's permission model. */
+export function supportsFileThreads(): boolean {
+  return process.platform !== "win32" && process.permission === undefined;
+}
+
+/** Starts `file-thread-main.ts`, which sends a message once it runs. */
+export function startFileWorker(options?: WorkerOptions): Worker {
+  // Bundlers try to resolve the argument of an imported `Worker` as a file.
+  const threads = process.getBuiltinModule("node:worker_threads");
+  // The application's preloaded modules must not run again, so the thread inherits no options.
+  return new threads.Worker(fileThreadSource, { ...options, eval: true, execArgv: [], env: {} });
 }
 
 /** A worker thread that runs file jobs. It keeps the process alive only while it has one. */
@@ -27,11 +40,7 @@ export class FileThread {
 
   /** @throws if the process cannot start a thread. */
   constructor(onExit: () => void) {
-    // Bundlers try to resolve the argument of an imported `Worker` as a file.
-    const threads = process.getBuiltinModule("node:worker_threads");
-    // The application's preloaded modules must not run again, so the thread inherits no options.
-    const options = { eval: true, execArgv: [], env: {} };
-    this.#worker = new threads.Worker(fileThreadSource, options);
+    this.#worker = startFileWorker();
     this.started = new Promise((resolve) => {
       this.#worker.once("message", resolve).once("exit", resolve);
     });

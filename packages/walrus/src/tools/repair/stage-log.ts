@@ -1,3 +1,4 @@
+import { DirectLogFiles } from "@octopii/system";
 import { WalrusError } from "../../errors.js";
 import { writeAndSync } from "../../files.js";
 import {
@@ -12,7 +13,6 @@ import { encodeCleanShutdownMarker } from "../../format/marker.js";
 import type { LogDirectory } from "../../recovery/directory.js";
 import { encodeLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
 import { LogState } from "../../state/log-state.js";
-import { DirectorySyncer } from "../../write/atomic-file.js";
 import { FrameBuilder } from "../../write/frame-builder.js";
 import { SegmentWriter } from "../../write/segment-writer.js";
 import type { LogContents } from "./types.js";
@@ -42,10 +42,10 @@ export async function stageLog(
   { contents, logId, lostData, loss, segmentBytes }: NewLog,
 ): Promise<void> {
   const { fileSystem, directory, hasher } = log;
-  const directorySyncer = new DirectorySyncer(fileSystem, directory);
+  const logFiles = new DirectLogFiles(fileSystem);
   const writer = new StagedSegmentWriter({
     ...log,
-    directorySyncer,
+    logFiles,
     logId,
     segmentBytes,
     preallocateBytes: 0,
@@ -54,14 +54,11 @@ export async function stageLog(
   // Topic IDs start at 1. Each topic is declared empty, and the frames below append its entries.
   for (const [at, { name, first }] of contents.topics.entries())
     rejectInvalid(state.declare({ id: at + 1, name, first, next: first }));
-  // Segment 1 has no predecessor, so the checksum of the previous seal is 0.
-  let active = await writer.create(1, 0n, state);
+  let active = await writer.create(state);
   try {
     for await (const frame of buildFrames(contents, Math.min(maxFrameBytes, segmentBytes >>> 2))) {
-      if (active.used && active.end + frame.byteLength > segmentBytes) {
-        const { checksum } = await writer.seal(active, state);
-        active = await writer.create(active.number + 1, checksum, state);
-      }
+      if (active.used && active.end + frame.byteLength > segmentBytes)
+        active = (await writer.roll(active, state)).segment;
       const finished = frame.finish(FrameKind.commit, active.location, hasher);
       // No frame needs its own fsync, because sealing or the `sync()` below covers it.
       await active.write(finished, false);
