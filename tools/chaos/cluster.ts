@@ -125,10 +125,8 @@ async function configure(
     ...(id > size && { join: true }),
     directory: data,
     certificates: home,
-    // Small segments make faults coincide with rotation and compaction. A rotation takes about 15
-    // turns, so under `slow-turns` the writes that wait for it would fill a much smaller segment,
-    // and the log would do nothing but rotate.
-    tuning: { logSegmentBytes: 256 * 1024 },
+    // Small segments make faults coincide with rotation and compaction.
+    tuning: { logSegmentBytes: 64 * 1024 },
   };
   node.update({ options, usesLmdb: id % 2 === 1 });
 }

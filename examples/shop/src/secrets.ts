@@ -9,7 +9,7 @@ const cost = { N: 2 ** 15, r: 8, p: 3, maxmem: 2 ** 26 };
 let previous: Promise<unknown> = Promise.resolve();
 let waiting = 0;
 
-/** Derives one key at a time, because scrypt shares a thread pool with the node's fsync. */
+/** Derives one key at a time, because scrypt shares a thread pool with the node's snapshots. */
 function deriveKey(password: string, salt: string): Promise<Buffer> {
   // Without a limit, a burst of sign-ups would block every login long after it has ended.
   if (waiting === 8) throw new StoreRejection("RATE_LIMITED", { retryAfterMs: 3_000 });

@@ -82,6 +82,7 @@ async function openWalrusLog(
     ...(config.logSegmentBytes !== undefined && { segmentBytes: config.logSegmentBytes }),
     // "all" detects corruption before anything is modified.
     verifyOnOpen: mayResume ? "tail" : "all",
+    thread: true,
     ...limits,
   } as const;
   const open = (one: WalrusOptions): Promise<Walrus> =>
