@@ -390,8 +390,9 @@ export class RaftNodeContext<Result> {
       this.#scheduleTick();
       // After a pause of the process, timers run before sockets are read. A follower that counted
       // its ticks now could campaign although a heartbeat has arrived, so it waits for the next
-      // turn.
+      // turn. Far from its election timeout, it need not hold back reads and messages for that.
       if (this.core.leaderId === this.id) this.driver.run();
+      else if (this.core.hasRecentLeader(this.inbox.ticks)) this.driver.schedule();
       else this.driver.wake();
     });
   }
