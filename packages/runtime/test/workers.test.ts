@@ -114,8 +114,12 @@ describe("Runtime.run()", () => {
     type Json = string | Json[] | { [key: string]: Json };
     type Message<Bytes> = { parts: Bytes[]; json?: Json };
     const echo = defineWorkerTask<(value: Message<Buffer>) => Message<Buffer>>(module, "echo");
-    // @ts-expect-error The function would not receive a Buffer.
-    const result = await open().run(echo, { parts: [Buffer.of(1)] });
+    const runtime = open();
+    const input = { parts: [Buffer.of(1)] };
+    // The function would not receive a Buffer, so this call needs a cast.
+    type Accepted = typeof echo extends WorkerTask<infer Input, unknown> ? Input : unknown;
+    expectTypeOf(input).not.toExtend<Accepted>();
+    const result = await runtime.run(echo, input as never);
     expectTypeOf(result.parts).toEqualTypeOf<Uint8Array[]>();
     expect(result satisfies Message<Uint8Array>).toStrictEqual({ parts: [Uint8Array.of(1)] });
   });

@@ -469,12 +469,8 @@ class Lane implements ShippingLane {
       sendRules,
       send: ({ name, path, takeStream }, options) => {
         const open = (limits: SourceLimits) => openFileSource(this.#dependencies, path, limits);
-        const pending = {
-          name,
-          open,
-          takeStream,
-          onActivity: () => this.#incoming.reportProgress(),
-        };
+        const onActivity = () => this.#incoming.reportProgress();
+        const pending = { name, open, takeStream, onActivity };
         return this.#withSignal(options, (signal) =>
           this.#sendNow(connection, pending, options, signal),
         );

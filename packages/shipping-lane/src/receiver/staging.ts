@@ -79,8 +79,11 @@ async function hashTree(context: BatchContext, root: string): Promise<string> {
       }
     } else if (stats.isFile) {
       const file = await fileSystem.open(location, { mode: "read" });
-      const checksum = await hashFile(context, file, stats.size).finally(() => file.close());
-      digest.add({ path, checksum });
+      try {
+        digest.add({ path, checksum: await hashFile(context, file, stats.size) });
+      } finally {
+        await file.close();
+      }
     } else {
       // A special file gets the empty target, which no accepted link has.
       const target = stats.isSymbolicLink ? await fileSystem.readSymbolicLink?.(location) : "";
