@@ -21,7 +21,7 @@ test("removes a segment that became dead while there was nothing to rewrite", as
     },
     state: { segments },
     budget: { lackingBytes: 0, admitWaiters: () => undefined },
-    logFiles: { sync: async () => undefined },
+    logFiles: { run: async () => undefined },
     fileSystem: {
       rename: async () => undefined,
       remove: async (path: string) => removed.push(path),
