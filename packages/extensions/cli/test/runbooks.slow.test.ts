@@ -16,7 +16,7 @@ import {
   type Counter,
   handWrittenCounter,
   operate,
-  patience,
+  pollOptions,
   Service,
   typedCounter,
 } from "./support/service.js";
@@ -69,7 +69,7 @@ describe.each(counters)("the members of a %s machine", (_kind, counter) => {
             .getNode(1)
             .status()
             .members.map((one) => one.membership),
-        patience,
+        pollOptions,
       )
       .toEqual(["voter", "voter"]);
     expect(await service.add(1)).toBe(6);
@@ -122,15 +122,15 @@ describe.each(counters)("the members of a %s machine", (_kind, counter) => {
       (await createHttpHandler(service.getNode(id)).fetch(new Request("http://localhost/readyz")))
         .status;
     await expect
-      .poll(() => all.flatMap((id) => service.getNode(id).status().alarms), patience)
+      .poll(() => all.flatMap((id) => service.getNode(id).status().alarms), pollOptions)
       .toMatchObject(all.map(() => ({ minorityNodes: [3] })));
-    await expect.poll(() => Promise.all(all.map(probe)), patience).toEqual([200, 200, 503]);
+    await expect.poll(() => Promise.all(all.map(probe)), pollOptions).toEqual([200, 200, 503]);
     await operate("backup", service.locate("today.backup"));
     await operate("snapshot");
     await service.loseDisks(3);
     await service.start([3]);
     expect(await service.read(3)).toBe(5);
-    await expect.poll(() => octopii("status"), patience).toMatchObject({ code: 0 });
+    await expect.poll(() => octopii("status"), pollOptions).toMatchObject({ code: 0 });
   });
 });
 
@@ -141,7 +141,7 @@ async function backUpContinuously(counter: Counter) {
   mkdirSync(destination);
   vi.stubEnv("OCTOPII_BACKUP", destination);
   await service.start([1]);
-  await expect.poll(() => service.getNode(1).status().lastBackupAt, patience).not.toBeNull();
+  await expect.poll(() => service.getNode(1).status().lastBackupAt, pollOptions).not.toBeNull();
   await service.add(5);
   const revision = service.getNode(1).status().lastIndex;
   await service.add(2);
@@ -186,7 +186,7 @@ describe.each(counters)("a single node of a %s machine", (_kind, counter) => {
     vi.stubEnv("OCTOPII_BACKUP", undefined);
     await service.start([1]);
     await operate("backup", "off");
-    await expect.poll(() => octopii("status"), patience).toMatchObject({ code: 0 });
+    await expect.poll(() => octopii("status"), pollOptions).toMatchObject({ code: 0 });
   });
 
   it("needs the private key for an encrypted backup", async () => {
@@ -211,7 +211,7 @@ describe.each(counters)("a single node of a %s machine", (_kind, counter) => {
     await service.add(5);
     await service.start([1], { minFreeBytes: 2 ** 52 });
     await expect
-      .poll(() => service.getNode(1).status().alarms, patience)
+      .poll(() => service.getNode(1).status().alarms, pollOptions)
       .toMatchObject([{ type: "diskLow" }]);
     await expect(service.add(1)).rejects.toMatchObject({ code: "OCTOPII_NO_SPACE" });
     expect(await service.read(1)).toBe(5);

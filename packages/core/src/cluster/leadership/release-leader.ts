@@ -44,7 +44,7 @@ interface Parts extends HandoverParts {
  * Such a leader refuses calls (see `checkCaller`), so this class affects only how long they wait. A
  * leader that can serve hands over only to newer code, so handovers cannot form a cycle.
  *
- * A migration locks older code out for good. The members' reports may predate a rollback, so they
+ * A migration excludes older code forever. The members' reports may predate a rollback, so they
  * only start a poll of the voters, and the responses to that poll decide.
  */
 export class ReleaseLeader implements Feature {

@@ -113,7 +113,7 @@ export function defineStateMachine<
   /**
    * The version of the state's shape. Raise it, and add a migration, to rename, convert or derive a
    * field. The leader migrates once a majority of the voters has the version, and its commands wait
-   * until then. Callers of older versions then get `SCHEMA_MISMATCH`, for good. Default: 1.
+   * until then. Callers of older versions then always get `SCHEMA_MISMATCH`. Default: 1.
    */
   readonly version?: number;
   /**

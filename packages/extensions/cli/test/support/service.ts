@@ -67,7 +67,7 @@ export const handWrittenCounter: Counter = {
 };
 
 const directory = temporaryDirectory();
-export const patience = { timeout: 60_000 };
+export const pollOptions = { timeout: 60_000 };
 
 /** Runs a command that must succeed, and returns its stdout. */
 export async function operate(...args: string[]): Promise<string> {
@@ -126,8 +126,8 @@ export class Service {
   async start(ids: number[], options: Partial<NodeOptions> = {}): Promise<void> {
     await Promise.all(ids.map((id) => this.launch(id, options)));
     for (const id of ids) {
-      await expect.poll(() => this.read(id), patience).toBeTypeOf("number");
-      await expect.poll(() => this.getNode(id).status().isRecovering, patience).toBe(false);
+      await expect.poll(() => this.read(id), pollOptions).toBeTypeOf("number");
+      await expect.poll(() => this.getNode(id).status().isRecovering, pollOptions).toBe(false);
     }
   }
 
