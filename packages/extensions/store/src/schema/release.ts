@@ -1,7 +1,8 @@
-import type { Release } from "@octopii/common";
-
 /** The release that a caller sends with its calls. A remote client may leave out either part. */
-export type CallerRelease = { readonly [Key in keyof Release]?: Release[Key] | undefined };
+export interface CallerRelease {
+  readonly version?: number | undefined;
+  readonly number?: number | undefined;
+}
 
 /** Whether a decoded value is a {@link CallerRelease}, or undefined. */
 export function isCallerRelease(value: unknown): boolean {
