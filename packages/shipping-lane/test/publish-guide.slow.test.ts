@@ -29,7 +29,8 @@ async function setUp() {
   const transport = createTcpTransport({ credentials, identify: identifyForCluster({ cluster }) });
   onTestFinished(() => transport.close());
   const start = (...args: string[]) => {
-    const child = fork(resolve("support/publish-process.ts"), [directory, ...args], {
+    const script = new URL("./support/publish-process.ts", import.meta.url);
+    const child = fork(script, [directory, ...args], {
       execArgv: ["--import", "tsx"],
       env: { ...process.env, TSX_TSCONFIG_PATH: tsconfig },
     });
