@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { bytes, TestCluster, TestReplica } from "./cluster.js";
+import { bytes, change, TestCluster, TestReplica } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import {
   accepted,
@@ -237,6 +237,19 @@ describe("the leader lease on voters", () => {
     expect(() => new TestReplica(1, { options: { leaseReads: true, checkQuorum: false } })).toThrow(
       /leaseReads needs checkQuorum/,
     );
+  });
+
+  it("ends a lease that only the previous configuration has confirmed", () => {
+    const cluster = new TestCluster(3, options);
+    cluster.tick(11);
+    const replica = cluster.elect(1);
+    cluster.stop(2);
+    cluster.tick(12);
+    cluster.run(1, { reads: [read(1)] });
+    cluster.change(1, change("r3"));
+    cluster.run(1, { reads: [read(2)] });
+    expect(replica.status.configuration.voters).toEqual([1, 2]);
+    expect(replica.reads).toMatchObject([{ id: 1, rejection: null }]);
   });
 
   it("serves no stale lease read when a partitioned leader is replaced", () => {
