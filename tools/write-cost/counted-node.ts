@@ -6,16 +6,16 @@
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
 import {
-  type Counts,
   countCalls,
   countedPackages,
+  type Sample,
   startCounting,
   takeAllocatedBytes,
 } from "./counters.js";
 
 export interface Report {
   readonly isLeader: boolean;
-  readonly counts: Counts;
+  readonly counts: Sample;
   /** See {@link countedPackages}. */
   readonly packages: readonly string[];
 }

@@ -7,8 +7,6 @@ import { runInNewContext } from "node:vm";
 
 /** The work of one process. It does not depend on the machine's speed. */
 export interface Counts {
-  /** Calls of functions in the built packages, which include cbor-x. */
-  calls: number;
   promises: number;
   /**
    * Calls of `setImmediate`. Node.js adds one of its own for each write to an accepted TCP
@@ -22,13 +20,17 @@ export interface Counts {
   rows: number;
 }
 
+export interface Sample extends Counts {
+  /** Calls of functions in the built packages, which include cbor-x, by file and position. */
+  readonly callsByFunction: Record<string, number>;
+}
+
 export const payloadBytes = 1_500;
 
 /** The directory names of the packages whose calls have been counted. */
 export const countedPackages: Set<string> = new Set();
 
 const createCounts = (): Counts => ({
-  calls: 0,
   promises: 0,
   immediates: 0,
   copies: 0,
@@ -72,7 +74,7 @@ export function countCalls(
  * it compiles afterwards.
  * @returns A function that returns the counts since its previous call.
  */
-export async function startCounting(): Promise<() => Promise<Counts>> {
+export async function startCounting(): Promise<() => Promise<Sample>> {
   const session = new Session();
   session.connect();
   await session.post("Profiler.enable");
@@ -100,13 +102,16 @@ export async function startCounting(): Promise<() => Promise<Counts>> {
   return async () => {
     // Reading the calls creates promises.
     hook.disable();
-    const taken = { ...counts };
+    const taken: Sample = { ...counts, callsByFunction: {} };
     const { result } = await session.post("Profiler.takePreciseCoverage");
     for (const { url, functions } of result) {
       const name = /\/packages\/(?:extensions\/)?([^/]+)\/dist\//.exec(url)?.[1];
       if (name === undefined) continue;
       countedPackages.add(name);
-      for (const { ranges } of functions) taken.calls += ranges[0]?.count ?? 0;
+      for (const { startOffset, endOffset, count } of functions.flatMap(({ ranges }) =>
+        ranges.slice(0, 1),
+      ))
+        taken.callsByFunction[`${url}:${startOffset}-${endOffset}`] = count;
     }
     counts = createCounts();
     setTimeout(() => hook.enable());

@@ -5,14 +5,17 @@ import { expect, it, onTestFinished } from "vitest";
 import { connect } from "../../../packages/extensions/store/src/index.js";
 import { createRealCluster } from "../../suite/real-cluster.js";
 import type { CountedStore, Report } from "../counted-node.js";
-import { type Counts, payloadBytes, takeAllocatedBytes } from "../counters.js";
+import { type Counts, payloadBytes, type Sample, takeAllocatedBytes } from "../counters.js";
 
 /**
  * Every user pays for this work on every write. If a change exceeds a limit, remove other work from
  * the path instead of raising the limit. Two copies on each node are into the memory of
  * xxhash-wasm, which hashes the row and its history faster than JavaScript does in place.
+ *
+ * A node makes 9 more calls for each member's connection that it has accepted instead of dialed,
+ * and which node dials is a race. Leave room for a leader that has accepted both.
  */
-const limits: Record<"leader" | "follower", Counts> = {
+const limits: Record<"leader" | "follower", Counts & { calls: number }> = {
   leader: { calls: 1_825, promises: 13, immediates: 3, copies: 11, stats: 2, rows: 3 },
   follower: { calls: 825, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
 };
@@ -72,6 +75,25 @@ async function receive(node: ChildProcess, count: number): Promise<void> {
   for await (const _ of on(node, "message")) if (--left === 0) return;
 }
 
+function getQuantile(values: number[], fraction: number): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length * fraction)] as number;
+}
+
+/**
+ * Returns the calls that a usual command makes. Nearly every command also does some occasional work,
+ * such as splitting a page, or an extra Raft step after late I/O. No single command is therefore
+ * typical, so each function is judged by its own 20th percentile.
+ */
+function countUsualCalls(samples: readonly Sample[]): number {
+  const all = samples.map(({ callsByFunction }) => callsByFunction);
+  let total = 0;
+  for (const name of new Set(all.flatMap(Object.keys))) {
+    const counts = all.map((calls) => calls[name] ?? 0);
+    total += getQuantile(counts, 0.2);
+  }
+  return total;
+}
+
 it("does no more work for one remote command than its budget allows", async () => {
   const { nodes, members, credentials } = await startNodes();
   const readReports = () => Promise.all(nodes.map((node) => readReport(node)));
@@ -82,7 +104,7 @@ it("does no more work for one remote command than its budget allows", async () =
   const client = connect<CountedStore>({ addresses, credentials, transport: "tcp" });
   onTestFinished(() => client.close());
 
-  const samples: Record<keyof typeof limits, Counts[]> = { leader: [], follower: [] };
+  const samples: Record<keyof typeof limits, Sample[]> = { leader: [], follower: [] };
   for (let i = 0; i < commands; i++) {
     if (i === 1) await Promise.all(nodes.map((node) => readReport(node, "stop time")));
     const stored = nodes.map((node) => once(node, "message"));
@@ -98,13 +120,15 @@ it("does no more work for one remote command than its budget allows", async () =
   for (const { packages } of await readReports())
     expect(packages, "counted packages").toEqual(expect.arrayContaining(packagesOnPath));
 
-  // The median ignores the first commands, and an unusual order of acknowledgements. The calls also
-  // depend on the timing of I/O, which adds some to most commands on a busy machine, so they are
-  // judged by their tenth percentile.
+  // The median ignores the first commands, and an unusual order of acknowledgements.
   for (const role of ["leader", "follower"] as const) {
-    for (const kind of Object.keys(limits[role]) as (keyof Counts)[]) {
-      const sorted = samples[role].map((counts) => counts[kind]).sort((a, b) => a - b);
-      const count = sorted[Math.floor(sorted.length * (kind === "calls" ? 0.1 : 0.5))];
+    const getMedian = (kind: keyof Counts): number =>
+      getQuantile(
+        samples[role].map((counts) => counts[kind]),
+        0.5,
+      );
+    for (const kind of Object.keys(limits[role]) as (keyof Counts | "calls")[]) {
+      const count = kind === "calls" ? countUsualCalls(samples[role]) : getMedian(kind);
       expect.soft(count, `${kind} on the ${role}`).toBeLessThanOrEqual(limits[role][kind]);
       if (limits[role][kind] > 0) expect(count, `${kind} are counted`).toBeGreaterThan(0);
     }

@@ -21,6 +21,8 @@ const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
  * owner.
  */
 export function freeBytes(bytes: Uint8Array): void {
+  // Every chunk of an accepted connection comes here, and nearly all of them are small.
+  if (bytes.length < minFreedBytes) return;
   if (!fillsLargeBuffer(bytes) || Channel === undefined) return;
   if (closedPort === undefined) {
     closedPort = new Channel().port1;
