@@ -113,6 +113,16 @@ groups:
             Node {{ $labels.node }} of {{ $labels.cluster }} has detected two processes with one ID.
           runbook: docs/operations.md#octopiiduplicatenode
 
+      - alert: OctopiiRotationUnfinished
+        expr: octopii_alarm_active{type="rotationUnfinished"} == 1
+        for: 45m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} still accepts a second secret.
+          runbook: docs/operations.md#octopiirotationunfinished
+
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
         for: 5m

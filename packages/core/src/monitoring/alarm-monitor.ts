@@ -1,3 +1,4 @@
+import { findPemCertificates } from "@octopii/common";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Settings } from "../options/settings.js";
 import type { Alarms } from "../replication/alarms.js";
@@ -9,7 +10,7 @@ const overloadRounds = 3;
 
 type Context = Settings<"logger" | "stateMachine" | "measureMemory" | "findAlarms">;
 
-/** Updates the alarms about overload, memory and peers' identities, and the application's. */
+/** Updates the alarms about overload, memory and identities, and the application's. */
 export class AlarmMonitor implements Feature {
   readonly #context: Context;
   readonly #alarms: Alarms;
@@ -40,6 +41,18 @@ export class AlarmMonitor implements Feature {
     this.#checkMemory();
     this.#checkOtherClusters();
     this.#checkDuplicates();
+  }
+
+  /**
+   * Raises `rotationUnfinished`. A node loads its secret only when it starts, so one check is
+   * enough. With separate certificates, several authorities can be permanent, and raise no alarm.
+   */
+  checkRotation(authorities: string): void {
+    const { id, secret, secretFile } = this.#context.config;
+    if (secret === null && secretFile === null) return;
+    if (findPemCertificates(authorities).length === 1) return;
+    const message = `Node ${id} still accepts a second secret or CA, as it must during a rotation. Finish the steps of "Rotate the secret" in the operations guide on every node.`;
+    this.#alarms.raise({ type: "rotationUnfinished", message });
   }
 
   #checkDuplicates(): void {

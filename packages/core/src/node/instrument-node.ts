@@ -12,6 +12,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   otherCluster: true,
   duplicateNode: true,
+  rotationUnfinished: true,
   logDiverged: true,
   stateDamaged: true,
   stateDiverged: true,

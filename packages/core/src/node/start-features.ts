@@ -51,6 +51,8 @@ export function startFeatures(
     backup,
   });
   const alarmMonitor = new AlarmMonitor(context, group.alarms, parts.bootstrap);
+  if (parts.managedTransport !== null)
+    alarmMonitor.checkRotation(parts.managedTransport.credentials.authorities);
   // These run in order. `reports` sends the results of earlier features, so it must come after
   // them.
   const features: readonly Feature[] = [

@@ -27,6 +27,7 @@ export interface AlarmChanged {
  */
 export type Alarm =
   | IdentityAlarm
+  | RotationAlarm
   | LogDivergedAlarm
   | StateDamagedAlarm
   | StateDivergedAlarm
@@ -51,6 +52,18 @@ export type Alarm =
  */
 export interface IdentityAlarm {
   readonly type: "otherCluster" | "duplicateNode";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * The node keeps serving and stays ready. The alarm is expected during a rotation of the secret.
+ * - `rotationUnfinished`: The node's secret also trusts another secret or CA, whose holders can
+ *   still act as any member or as an admin. Remedy: Finish the rotation. Its last step restarts
+ *   each node with the new secret alone.
+ */
+export interface RotationAlarm {
+  readonly type: "rotationUnfinished";
   /** The cause and the remedy. */
   readonly message: string;
 }

@@ -30,6 +30,11 @@ const counters = [
   ["hand-written", handWrittenCounter],
 ] as const;
 
+async function probeReadiness(service: Service, id: number): Promise<number> {
+  const handler = createHttpHandler(service.getNode(id));
+  return (await handler.fetch(new Request("http://localhost/readyz"))).status;
+}
+
 describe.each(counters)("the members of a %s machine", (_kind, counter) => {
   it("grow from one to three, are replaced, and recover from a lost quorum", async () => {
     const service = await Service.create(counter, [1]);
@@ -96,7 +101,15 @@ describe.each(counters)("the members of a %s machine", (_kind, counter) => {
       );
     for (const step of ["step-1", "step-2", "new"]) {
       vi.stubEnv("OCTOPII_SECRET_FILE", secret(step));
-      for (const id of all) await service.start([id]);
+      for (const id of all) {
+        await service.start([id]);
+        await expect.poll(() => probeReadiness(service, id), pollOptions).toBe(200);
+        const alarms = service
+          .getNode(id)
+          .status()
+          .alarms.map(({ type }) => type);
+        expect(alarms.includes("rotationUnfinished")).toBe(step !== "new");
+      }
       await service.add(1);
     }
     await operate("certs", "revoke", "--serial", "0123456789abcdef0123456789abcdef");
@@ -118,9 +131,7 @@ describe.each(counters)("the members of a %s machine", (_kind, counter) => {
       service.launch(3, {}, diverged),
     ]);
     await service.add(5);
-    const probe = async (id: number): Promise<number> =>
-      (await createHttpHandler(service.getNode(id)).fetch(new Request("http://localhost/readyz")))
-        .status;
+    const probe = (id: number) => probeReadiness(service, id);
     await expect
       .poll(() => all.flatMap((id) => service.getNode(id).status().alarms), pollOptions)
       .toMatchObject(all.map(() => ({ minorityNodes: [3] })));

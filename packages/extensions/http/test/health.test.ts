@@ -126,6 +126,7 @@ describe("/livez and /readyz", () => {
     "backupLate",
     "otherCluster",
     "duplicateNode",
+    "rotationUnfinished",
   ] as const)("stay ready with %s, which the dashboard lists as a problem", async (type) => {
     const [{ node, get }] = await createHosts().start();
     const alarms = [{ type, message: "Why." }];

@@ -56,6 +56,7 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   [{ 'alarm_active{type="digestFailed"}': 1 }, "DigestFailed"],
   [{ 'alarm_active{type="otherCluster"}': 1 }, "OtherCluster"],
   [{ 'alarm_active{type="duplicateNode"}': 1 }, "DuplicateNode"],
+  [{ 'alarm_active{type="rotationUnfinished"}': 1 }, "RotationUnfinished"],
   [{ 'alarm_active{type="snapshotSlow"}': 1 }, "ReplicaImpaired"],
   [{ 'alarm_active{type="logUnreadable"}': 1 }, "ReplicaImpaired"],
   [{ 'alarm_active{type="quotaExceeded"}': 1 }, "QuotaExceeded"],
