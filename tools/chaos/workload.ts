@@ -126,7 +126,7 @@ export class Workload {
         const entries: KeyValueEntry[] = [];
         let cursor: string | undefined;
         do {
-          const page = await kv.range({ prefix, cursor }, { timeoutMs: 60_000 });
+          const page = await kv.page({ prefix, cursor }, { timeoutMs: 60_000 });
           entries.push(...page.entries);
           cursor = page.cursor;
         } while (cursor !== undefined);

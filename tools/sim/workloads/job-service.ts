@@ -293,7 +293,7 @@ export function jobService(): SimulatedService<Order, null> {
 
 /** Competes with the other operations for the next messages of the topic. */
 async function consume(store: Store<Jobs>): Promise<void> {
-  const { messages } = await events.read(store, { consumer, limit: 2 });
+  const { messages } = await events.page(store, { consumer, limit: 2 });
   try {
     for (const { offset, value } of messages) {
       await store.commands.consume({ offset, value });

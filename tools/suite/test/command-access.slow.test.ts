@@ -23,7 +23,7 @@ const expected = {
     $jobs.complete $jobs.enqueue $jobs.poll $jobs.renew $jobs.sync
     adapterClear adapterDecrement adapterExpire adapterIncrement adapterSet
     etcd.deleteTxn etcd.grantLease etcd.keepLeaseAlive etcd.revokeLease etcd.txn
-    kvDelete kvDeleteRange kvPut kvTransaction
+    kvDelete kvDeletePage kvPut kvTransaction
     leaseGrant leaseKeepAlive leasePark leaseRevoke lockEnqueue
     rateLimit.a.reset rateLimit.a.take
     topic.a.append topic.a.commit topic.a.seek

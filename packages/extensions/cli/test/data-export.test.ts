@@ -105,7 +105,7 @@ describe("an export without the admin role", () => {
       const lines: string[] = [];
       for (const table of tables)
         for (let cursor: string | undefined, isFirst = true; isFirst || cursor; isFirst = false) {
-          const page = await client.scan({ table, cursor, limit: 1_000 });
+          const page = await client.page({ table, cursor, limit: 1_000 });
           lines.push(...page.rows.map((row) => formatLine(table, row)));
           cursor = page.cursor;
         }
@@ -113,8 +113,8 @@ describe("an export without the admin role", () => {
     }
     const busy: AdminClient = {
       ...client,
-      scan: (selection) => client.scan(selection).then((page) => write().then(() => page)),
-      readChanges: (table, after) => write().then(() => client.readChanges(table, after)),
+      page: (selection) => client.page(selection).then((page) => write().then(() => page)),
+      changePage: (table, after) => write().then(() => client.changePage(table, after)),
     };
     const config = {
       credentials: { certificate: readFileSync(`${app.reader[3]}/tls.crt`, "utf8") },

@@ -35,7 +35,7 @@ const data = (line: string, ...more: string[]) =>
 const failure = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
 const write = (table: string, ...rows: [key: string | number, value?: unknown][]) =>
   client.edit(rows.map(([key, value]) => ({ table, key, value })));
-const scan = async (table: string) => (await client.scan({ table })).rows;
+const scan = async (table: string) => (await client.page({ table })).rows;
 
 it('follows the runbook "I deleted the wrong rows"', async () => {
   await write("counts", [6, 60], [7, 70], [8, 80], [9, 90]);

@@ -41,7 +41,7 @@ beforeEach(() => {
 async function clear(): Promise<void> {
   for (const table of Object.keys(application.tables))
     for (let { length } = [0]; length > 0; ) {
-      const { rows } = await client.scan({ table, limit: 1_000 });
+      const { rows } = await client.page({ table, limit: 1_000 });
       length = rows.length;
       if (length > 0) await client.edit(rows.map(({ key }) => ({ table, key })));
     }
@@ -198,7 +198,7 @@ describe("octopii data export", () => {
       { table: "things", key: ["1", 1], value: new Map([["\u2028", new Set([undefined])]]) },
     ];
     await client.edit(rows);
-    const scan = () => Promise.all(["sessions", "things"].map((table) => client.scan({ table })));
+    const scan = () => Promise.all(["sessions", "things"].map((table) => client.page({ table })));
     const [before, file] = [await scan(), newPath()];
     const exported = await data("export", file, "things", "sessions", "unused");
     expect(exported.stdout).toMatch(/^Exported 6 rows/);
@@ -220,8 +220,8 @@ describe("octopii data export", () => {
   it("leaves no complete output if it cannot read one revision", async () => {
     await client.edit(counts(1));
     const call = createCall({
-      scan: (one) => app.node.commands.add(1).then(() => client.scan(one)),
-      readChanges: () => Promise.reject(new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", "")),
+      page: (one) => app.node.commands.add(1).then(() => client.page(one)),
+      changePage: () => Promise.reject(new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", "")),
     });
     const file = write(["old"]);
     for (const target of [file, "-"])

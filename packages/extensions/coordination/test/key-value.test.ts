@@ -34,12 +34,30 @@ it("pages and deletes ranges", async () => {
   const { run, kv } = await start();
   await run(Promise.all(["a", "b/1", "b/2", "b/3", "c"].map((key) => kv.put(key, key))));
   const range = { prefix: "b/", limit: 2, reverse: true };
-  const first = await run(kv.range(range));
-  const second = await run(kv.range({ ...range, cursor: first.cursor }));
+  const first = await run(kv.page(range));
+  const second = await run(kv.page({ ...range, cursor: first.cursor }));
   expect([...first.entries, ...second.entries].map((e) => e.key)).toEqual(["b/3", "b/2", "b/1"]);
   expect(await run(kv.deleteRange(range))).toEqual({ deleted: 2, more: true });
   expect(await run(kv.deleteRange(range))).toEqual({ deleted: 1, more: false });
   expect((await run(kv.range())).entries.map((e) => e.key)).toEqual(["a", "c"]);
+});
+
+it("reads and deletes a range of several pages, up to its limit", async () => {
+  const { run, kv } = await start();
+  // About 60 of these values fit in one deletion.
+  const value = "v".repeat(2_000);
+  const keys = ["a", "c", ...Array.from({ length: 250 }, (_, n) => `b/${n}`)];
+  await run(Promise.all(keys.map((key) => kv.put(key, value))));
+  const prefix = "b/";
+  expect((await run(kv.page({ prefix }))).entries).toHaveLength(100);
+  expect((await run(kv.range({ prefix }))).entries).toHaveLength(250);
+  expect(await run(kv.deleteRange({ prefix, limit: 90 }))).toEqual({ deleted: 90, more: true });
+
+  const deleteOnce = () => run(kv.deleteRange({ prefix }, { idempotencyKey: "k".repeat(256) }));
+  expect(await deleteOnce()).toEqual({ deleted: 160, more: false });
+  await run(kv.put("b/later", value));
+  expect(await deleteOnce()).toEqual({ deleted: 160, more: false });
+  expect((await run(kv.range())).entries.map(({ key }) => key)).toEqual(["a", "b/later", "c"]);
 });
 
 it("lets one compare-and-swap win, and rolls back a transaction with an unknown lease", async () => {

@@ -28,7 +28,7 @@ function define(options: TopicOptions<string> = {}) {
     queries: {
       applied: ({ db }) => db.applied.range().map(({ value }) => value),
       revision: ({ revision }) => revision,
-      firstValue: (context) => events.read(context).messages[0]?.value,
+      firstValue: (context) => events.page(context).messages[0]?.value,
     },
   });
   return { events, app };
@@ -55,7 +55,7 @@ it("appends in a command, on a node and from a client, with consecutive offsets"
   expect(await run(events.append(follower(), "c"))).toBe(2);
   for (const _ of count(2))
     expect(await run(events.append(client, "d", { idempotencyKey: "d" }))).toBe(3);
-  const page = await run(events.read(client, { from: 1, limit: 2 }));
+  const page = await run(events.page(client, { from: 1, limit: 2 }));
   expectTypeOf(page.messages[0]?.value).toEqualTypeOf<string | undefined>();
   const time = expect.closeTo(Date.UTC(2030, 0, 1), -5);
   expect(page).toEqual({
@@ -65,7 +65,7 @@ it("appends in a command, on a node and from a client, with consecutive offsets"
     ],
     next: 3,
   });
-  expect(await run(events.read(client, { from: 4 }))).toEqual({ messages: [], next: 4 });
+  expect(await run(events.page(client, { from: 4 }))).toEqual({ messages: [], next: 4 });
   expect(await run(follower().queries.firstValue())).toBe("a");
 });
 
@@ -86,7 +86,7 @@ it("runs the appends of one turn together, and fails only the bad ones", async (
     "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED",
     ...count(88, 160),
   ]);
-  const { messages } = await run(events.read(client, { limit: 1_000 }));
+  const { messages } = await run(events.page(client, { limit: 1_000 }));
   const stored = count(250).filter((i) => i !== 150 && i !== 161);
   expect(messages.map(({ value }) => value)).toEqual(stored.map((i) => `m${i}`));
   const before = await run(leader().queries.revision());
@@ -106,7 +106,7 @@ it("stores each of many concurrent appends once while leaders crash", async () =
     await crashLeader();
   }
   await run(Promise.all(appending));
-  const { messages } = await run(events.read(client, { limit: 1_000 }));
+  const { messages } = await run(events.page(client, { limit: 1_000 }));
   expect(values).toHaveLength(600);
   expect(messages.map(({ value }) => value)).toEqual(values);
 });
@@ -151,8 +151,8 @@ it("fails the readers of messages that a restore has lost, and no others", async
   expect((await publish(3, "new"))[0]).toBeGreaterThan(3);
   await expect(run(paused.next())).rejects.toMatchObject(error);
   await expect(run(events.follow(client, { after: lost }).next())).rejects.toMatchObject(error);
-  const page = await run(events.read(client, { after: kept }));
-  const rest = await run(events.read(client, { from: page.next }));
+  const page = await run(events.page(client, { after: kept }));
+  const rest = await run(events.page(client, { from: page.next }));
   const messages = [...page.messages, ...rest.messages];
   expect(messages.map(({ value }) => value)).toEqual(["kept", "new", "new", "new"]);
   for (const message of messages) expect((await run(behind.next())).value).toEqual(message);
@@ -174,11 +174,11 @@ it("lets no consumer commit a lost message, or skip a new one, after each restor
     await run(events.commit(client, { consumer, offset: 0 }));
     for (const offset of lost) {
       await expect(run(events.commit(client, { consumer, offset }))).rejects.toMatchObject(isLost);
-      await expect(run(events.read(client, { from: offset + 1 }))).rejects.toMatchObject(isLost);
+      await expect(run(events.page(client, { from: offset + 1 }))).rejects.toMatchObject(isLost);
     }
     const early = events.commit(client, { consumer, offset: added[1] as number });
     await expect(run(early)).rejects.toMatchObject({ code: "OFFSET_CONFLICT" });
-    const { messages } = await run(events.read(client, { consumer }));
+    const { messages } = await run(events.page(client, { consumer }));
     expect(messages.map(({ offset }) => offset)).toEqual(added);
     await run(events.commit(client, { consumer, offset: added[0] as number, count: 3 }));
     const { end, position } = await getOffsets(consumer);
@@ -210,7 +210,7 @@ it("trims across the offsets that it skipped after a restore", async () => {
   await world.runFor(20_000);
   const [offset] = (await publish(2)) as [number];
   await world.runFor(45_000);
-  expect((await run(events.read(client, { from: 1 }))).next).toBe(offset + 2);
+  expect((await run(events.page(client, { from: 1 }))).next).toBe(offset + 2);
   await world.runFor(20_000);
   expect(await getOffsets()).toMatchObject({ first: offset + 2, end: offset + 2 });
 });
@@ -321,8 +321,8 @@ it("trims by size, and rejects a reader of a trimmed offset", async () => {
   expect(end - first).toBeLessThanOrEqual(107);
   const trimmed = { code: "OFFSET_TRIMMED", data: { topic: "events", first } };
   await expect(run(slow.next())).rejects.toMatchObject(trimmed);
-  await expect(run(events.read(client, { from: first - 1 }))).rejects.toMatchObject(trimmed);
-  expect((await run(events.read(client))).messages[0]?.offset).toBe(first);
+  await expect(run(events.page(client, { from: first - 1 }))).rejects.toMatchObject(trimmed);
+  expect((await run(events.page(client))).messages[0]?.offset).toBe(first);
 });
 
 it("trims while one command appends far more than the topic keeps", async () => {
@@ -380,10 +380,10 @@ it("rejects bad input, and changes nothing", async () => {
     ["STORE_INVALID_VALUE", () => events.append(client, 1 as never)],
     ["TOO_LARGE", () => events.append(client, "x".repeat(2 ** 20))],
     ["TOO_LARGE", () => events.append(client, deep as never)],
-    ["STORE_INVALID_INPUT", () => events.read(client, { from: -1 })],
-    ["STORE_INVALID_INPUT", () => events.read(client, { form: 1 } as never)],
-    ["STORE_INVALID_INPUT", () => events.read(client, { from: 0, consumer: "c" })],
-    ["STORE_INVALID_INPUT", () => events.read(client, { after: 1 } as never)],
+    ["STORE_INVALID_INPUT", () => events.page(client, { from: -1 })],
+    ["STORE_INVALID_INPUT", () => events.page(client, { form: 1 } as never)],
+    ["STORE_INVALID_INPUT", () => events.page(client, { from: 0, consumer: "c" })],
+    ["STORE_INVALID_INPUT", () => events.page(client, { after: 1 } as never)],
     ["STORE_INVALID_INPUT", () => events.seek(client, { consumer: "c" } as never)],
     ["STORE_INVALID_INPUT", () => leader().commands.apply(0.5)],
     ["INVALID_ARGUMENT", () => events.follow(client, { from: Number.NaN }).next()],

@@ -55,7 +55,7 @@ it.each([1, 2, 3])(
         replayBackup({ destination }, "/past", { createStateMachine, revision }, host),
       );
       const past = await run(openBackup("/past", host));
-      const { rows } = await run(past.scan({ table: "rows" }));
+      const { rows } = await run(past.page({ table: "rows" }));
       const expected = changes
         .filter((one) => one <= revision)
         .map((one) => [one % 5, one] as const);

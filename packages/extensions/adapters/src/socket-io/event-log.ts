@@ -106,7 +106,7 @@ export class EventLog {
   async *replay(after: Position): AsyncGenerator<[Envelope, Position], void> {
     const end = this.#next;
     for (let [from] = after; isBefore([from, 0], end); ) {
-      const { messages, next } = await events.read(this.#backend, { from, limit: 1_000 });
+      const { messages, next } = await events.page(this.#backend, { from, limit: 1_000 });
       for (const { offset, value } of messages)
         for (const [index, envelope] of value[1].entries())
           if (isBefore(after, [offset, index]) && isBefore([offset, index], end))
@@ -203,7 +203,7 @@ export class EventLog {
       if (!isStoreError(error, "OCTOPII_CLOSED")) throw error;
     }
     while (!signal.aborted) {
-      const { messages } = await events.read(this.#backend, { from: this.#next[0], limit: 1_000 });
+      const { messages } = await events.page(this.#backend, { from: this.#next[0], limit: 1_000 });
       yield* messages;
       if (messages.length === 0) await sleep(pollIntervalMs, undefined, { ref: false });
     }

@@ -203,7 +203,7 @@ async function listKeys(
       ...(next !== undefined && { gt: next }),
       limit: Math.min(remaining, maxPageKeys),
     };
-    const page = await runQuery((limits) => client.queries.kvKeys(range, limits), {
+    const page = await runQuery((limits) => client.queries.kvKeyPage(range, limits), {
       timeoutMs,
     });
     const { keys } = page;

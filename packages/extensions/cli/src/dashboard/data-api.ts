@@ -29,7 +29,7 @@ export function createReads(admin: AdminClient): Served<DataReads> {
     measure: ({ table, index }, signal) => admin.measure(table, index, { signal }),
     jobTypes: (_, signal) => admin.jobs.status({ signal }),
     async jobs(selection, signal) {
-      const { jobs, cursor } = await admin.jobs.list({ ...selection, limit }, { signal });
+      const { jobs, cursor } = await admin.jobs.page({ ...selection, limit }, { signal });
       return { jobs: jobs.map(toJobJson), cursor };
     },
     async job({ id }, signal) {
@@ -38,7 +38,7 @@ export function createReads(admin: AdminClient): Served<DataReads> {
     },
     timerCommands: (_, signal) => admin.timers.status({ signal }),
     async timers(selection, signal) {
-      const { timers, cursor } = await admin.timers.list({ ...selection, limit }, { signal });
+      const { timers, cursor } = await admin.timers.page({ ...selection, limit }, { signal });
       return {
         timers: timers.map((one) => ({ ...one, input: toOptionalJson(one.input) })),
         cursor,
@@ -115,15 +115,15 @@ function toJobJson(job: Job): Job {
  * each, which this function joins with the tables of holders and leases.
  */
 async function listClaims(admin: AdminClient, cursor: string | undefined, signal: AbortSignal) {
-  const page = await admin.scan({ table: "lockClaims", cursor, limit }, { signal });
+  const page = await admin.page({ table: "lockClaims", cursor, limit }, { signal });
   const keys = page.rows.map(({ key }) => key as [lockName: string, position: number]);
   if (keys.length === 0) return { claims: [], cursor: undefined };
   const names = { gte: keys[0]?.slice(0, 1), lte: keys.at(-1)?.slice(0, 1) };
   // Leases cannot be looked up by claim, so read the newest 1,000. A claim with an older lease is
   // shown without it.
   const [holders, leases] = await Promise.all([
-    admin.scan({ table: "lockHolders", ...names }, { signal }),
-    admin.scan({ table: "leases", reverse: true, limit: 1_000 }, { signal }),
+    admin.page({ table: "lockHolders", ...names }, { signal }),
+    admin.page({ table: "leases", reverse: true, limit: 1_000 }, { signal }),
   ]);
   const holderByName = new Map(
     holders.rows.map(({ key, value }) => [String(key), objectOrEmpty(value)]),

@@ -13,7 +13,7 @@ export async function readRows(
   const { table, index, reverse, cursor } = query;
   const bounds = await parseTerms(admin, query, signal);
   const selection = { table, index, reverse, cursor, limit: pageRows, ...bounds };
-  const page = await admin.scan(selection, { signal });
+  const page = await admin.page(selection, { signal });
   const rows = page.rows.map((row) => ({
     ...row,
     key: showKey(row.key),
@@ -33,7 +33,7 @@ async function parseTerms(
 ): Promise<Partial<RowSelection>> {
   if (terms.length === 0) return {};
   // Take the last row as the sample, because rows that lack an indexed field sort first.
-  const [sample] = (await admin.scan({ table, index, reverse: true, limit: 1 }, { signal })).rows;
+  const [sample] = (await admin.page({ table, index, reverse: true, limit: 1 }, { signal })).rows;
   if (index === undefined) {
     const key = parseKeyLike(terms[0] as string, sample);
     const isExact = operator === "equal" || (operator === "prefix" && typeof key === "number");

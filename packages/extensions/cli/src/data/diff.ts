@@ -39,7 +39,7 @@ async function* readLiveRows(range: TableRange, call: AdminCall): AsyncGenerator
   let cursor: string | undefined;
   do {
     const request = { ...range, cursor, limit: 1_000 };
-    const page = await runQuery((limits) => call.client.scan(request, limits), call);
+    const page = await runQuery((limits) => call.client.page(request, limits), call);
     yield* page.rows;
     cursor = page.cursor;
   } while (cursor !== undefined);

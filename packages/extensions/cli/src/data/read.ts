@@ -103,7 +103,7 @@ export async function scanRows(table: string, options: ScanOptions, call: ReadCa
   let { cursor, limit: left } = options;
   do {
     const request = { ...selection, cursor, limit: Math.min(left, maxPageRows) };
-    const page = await runQuery((limits) => client.scan(request, limits), call);
+    const page = await runQuery((limits) => client.page(request, limits), call);
     cursor = page.cursor;
     left -= page.rows.length;
     if (!json) shown.push(...page.rows);

@@ -68,7 +68,7 @@ export class TableCopier {
       let cursor: string | undefined;
       do {
         const selection = { table: name, cursor, limit: 1_000 };
-        const page = await runQuery((limits) => call.client.scan(selection, limits), call);
+        const page = await runQuery((limits) => call.client.page(selection, limits), call);
         await this.#append(table.rowPages, page.rows);
         cursor = page.cursor;
         rows += page.rows.length;
@@ -118,7 +118,7 @@ export class TableCopier {
   async #readChanges({ name, position }: TableCopy): Promise<RowChangePage> {
     const call = this.#call;
     try {
-      return await runQuery((limits) => call.client.readChanges(name, position, limits), call);
+      return await runQuery((limits) => call.client.changePage(name, position, limits), call);
     } catch (cause) {
       if (!isStoreError(cause, "OCTOPII_STORE_REVISION_UNAVAILABLE")) throw cause;
       const message = `Table ${name} changed during the export, and its history no longer has those changes. ${remedy}, or raise maxHistoryBytes.`;

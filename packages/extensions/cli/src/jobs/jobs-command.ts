@@ -164,7 +164,7 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
     for (const selected of select(state)) {
       const more = await readPages(filter.limit + 1 - found.length, async (limit, cursor) => {
         const selection = { ...selected, limit, cursor };
-        const page = await runQuery((options) => jobs.list(selection, options), call);
+        const page = await runQuery((options) => jobs.page(selection, options), call);
         return { items: page.jobs, cursor: page.cursor };
       });
       found = found.concat(more);

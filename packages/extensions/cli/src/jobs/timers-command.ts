@@ -109,7 +109,7 @@ async function list(
   const dueBefore = filter.within === undefined ? undefined : Date.now() + filter.within * 1_000;
   const found = await readPages(filter.limit + 1, async (limit, cursor) => {
     const selection = { command, dueBefore, limit, cursor };
-    const page = await runQuery((options) => call.client.timers.list(selection, options), call);
+    const page = await runQuery((options) => call.client.timers.page(selection, options), call);
     return { items: page.timers, cursor: page.cursor };
   });
   const columns = {

@@ -55,7 +55,7 @@ async function expectEveryNodeToHoldEverything(): Promise<void> {
     const keys: string[] = [];
     let cursor: string | undefined;
     do {
-      const page = await createCoordinator(node).kv.range({ cursor }, { consistency: "stale" });
+      const page = await createCoordinator(node).kv.page({ cursor }, { consistency: "stale" });
       for (const { key, value } of page.entries) {
         keys.push(key);
         expect(

@@ -16,8 +16,15 @@ import { systemClock, systemScheduler } from "@octopii/system";
 import { CoordinationError } from "../errors.js";
 import { aClaimValue, aName, aSemaphoreSize, aTtl } from "../module/inputs.js";
 import { toEntry } from "../module/keys.js";
-import type { ClaimInput, CoordinationTypes, Leader } from "../module/types.js";
+import type {
+  ClaimInput,
+  CoordinationTypes,
+  KeyValueEntry,
+  Leader,
+  RowPage,
+} from "../module/types.js";
 import { acquire } from "./acquire.js";
+import { deleteRange } from "./delete-range.js";
 import { type CoordinationStore, followClaim, type Host, linkSignals } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type {
@@ -205,6 +212,9 @@ async function* observe(
   }
 }
 
+const toEntries = ({ keys, rows }: Pick<RowPage, "keys" | "rows">): KeyValueEntry[] =>
+  rows.map((row, index) => toEntry(keys[index] as string, row));
+
 /** Maps the key-value API to the module's handlers, whose schemas validate the arguments. */
 function createKeyValue(store: CoordinationStore): KeyValue {
   const { commands, queries } = store;
@@ -218,11 +228,14 @@ function createKeyValue(store: CoordinationStore): KeyValue {
     },
     delete: (key, options) => commands.kvDelete(key, options),
     async range(range, options) {
-      const { keys, rows, cursor, revision } = await queries.kvRange(range ?? {}, options);
-      const entries = rows.map((row, index) => toEntry(keys[index] as string, row));
-      return { entries, cursor, revision };
+      const found = await queries.kvRange(range ?? {}, options);
+      return { entries: toEntries(found), revision: found.revision };
     },
-    deleteRange: (range, options) => commands.kvDeleteRange(range, options),
+    async page(range, options) {
+      const found = await queries.kvPage(range ?? {}, options);
+      return { entries: toEntries(found), cursor: found.cursor, revision: found.revision };
+    },
+    deleteRange: (range, options) => deleteRange(store, range, options),
     transaction: (transaction, options) => commands.kvTransaction(transaction, options),
     watch(options?: WatchOptions<boolean>) {
       const changes = store.watch("kv", options);

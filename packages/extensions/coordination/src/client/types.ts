@@ -55,9 +55,20 @@ export interface KeyValue {
   ): Promise<number>;
   /** Deletes a key, and returns whether it existed. */
   delete(key: string, options?: CommandOptions): Promise<boolean>;
-  /** Returns one page of keys, in order. */
-  range(range?: KeyRange, options?: QueryOptions): Promise<KeyPage>;
-  /** Atomically deletes up to one page of keys. Repeat the call while `more` is true. */
+  /**
+   * Returns all selected keys in order, as they were at one revision.
+   * @throws {StoreError} `TOO_LARGE` if they exceed what one query may read. Use {@link page} then.
+   */
+  range(range?: KeyRange, options?: QueryOptions): Promise<Omit<KeyPage, "cursor">>;
+  /** Returns one page of keys, in order. A page ends after `limit` keys or 1 MiB. */
+  page(range?: KeyRange, options?: QueryOptions): Promise<KeyPage>;
+  /**
+   * Deletes all keys of the range, or at most `limit`. `more` is true if the limit left some.
+   *
+   * This is not one transaction. Readers can see a partly deleted range, and a key that is written
+   * meanwhile may be deleted too. After an error, whatever its `outcome`, some keys may already be
+   * deleted, so repeat the call. `timeoutMs` limits each transaction, and `signal` the whole call.
+   */
   deleteRange(
     range: KeyRange,
     options?: CommandOptions,

@@ -19,7 +19,15 @@ import {
   checkTransaction,
   toSchema,
 } from "./inputs.js";
-import { deleteKey, deleteRange, getKey, getRange, putKey, runTransaction } from "./keys.js";
+import {
+  deleteKey,
+  deletePage,
+  getKey,
+  getPage,
+  getRange,
+  putKey,
+  runTransaction,
+} from "./keys.js";
 import { checkpointLeaseTime, resumeLeaseTime } from "./lease-clock.js";
 import { expireLease, grantLease, renewLease, revokeLease } from "./leases.js";
 import { enqueueClaim, grantWaiters } from "./locks.js";
@@ -71,7 +79,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     commands: {
       kvPut: { input: toSchema<PutInput>(checkPut), run: putKey },
       kvDelete: { input: key, run: (context, name) => deleteKey(context, name) !== undefined },
-      kvDeleteRange: { input: toSchema<KeyRange>(checkBoundedRange), run: deleteRange },
+      kvDeletePage: { input: toSchema<KeyRange>(checkBoundedRange), run: deletePage },
       kvTransaction: { input: toSchema<Transaction>(checkTransaction), run: runTransaction },
       leaseGrant: { input: toSchema<number>(aTtl), run: grantLease },
       leaseKeepAlive: { input: lease, run: renewLease },
@@ -89,7 +97,8 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     queries: {
       kvGet: { input: key, run: getKey },
       kvRange: { input: toSchema<KeyRange>(checkRange), run: getRange },
-      kvKeys: {
+      kvPage: { input: toSchema<KeyRange>(checkRange), run: getPage },
+      kvKeyPage: {
         input: toSchema<KeyRange>(checkRange),
         run: ({ db }, range) => db.kv.keyPage(range),
       },

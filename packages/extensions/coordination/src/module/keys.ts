@@ -35,7 +35,12 @@ export function getKey({ db }: ReadContext, key: string): KeyValueEntry | undefi
   return row && toEntry(key, row);
 }
 
-export function getRange({ db, revision }: ReadContext, range: KeyRange): RowPage {
+export function getRange({ db, revision }: ReadContext, range: KeyRange): Omit<RowPage, "cursor"> {
+  const entries = db.kv.range(range);
+  return { keys: entries.map(({ key }) => key), rows: entries.map(({ value }) => value), revision };
+}
+
+export function getPage({ db, revision }: ReadContext, range: KeyRange): RowPage {
   const { entries, cursor } = db.kv.page(range);
   const keys = entries.map(({ key }) => key);
   return { keys, rows: entries.map(({ value }) => value), cursor, revision };
@@ -83,7 +88,7 @@ export function deleteKeys(context: Context, keys: readonly string[]): number {
   return keys.length;
 }
 
-export function deleteRange(context: Context, range: KeyRange): { deleted: number; more: boolean } {
+export function deletePage(context: Context, range: KeyRange): { deleted: number; more: boolean } {
   const { keys, cursor } = context.db.kv.keyPage(range);
   const deleted = deleteKeys(context, keys);
   return { deleted, more: deleted < keys.length || cursor !== undefined };

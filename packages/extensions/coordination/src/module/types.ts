@@ -38,7 +38,7 @@ export interface KeyRange {
   readonly lte?: string;
   /** Whether to start with the highest key. Default: false. */
   readonly reverse?: boolean | undefined;
-  /** The most keys in a page, from 1 to 1,000. Default: 100. A page also ends after 1 MiB. */
+  /** The most keys, from 1 to 1,000. Default: all of them, or 100 for a page. */
   readonly limit?: number | undefined;
   /** The `cursor` of the previous page. */
   readonly cursor?: string | undefined;
@@ -233,7 +233,7 @@ export interface CoordinationTypes {
   readonly commands: {
     readonly kvPut: Signature<PutInput, number | LeaseNotFound>;
     readonly kvDelete: Signature<string, boolean>;
-    readonly kvDeleteRange: Signature<KeyRange, { deleted: number; more: boolean }>;
+    readonly kvDeletePage: Signature<KeyRange, { deleted: number; more: boolean }>;
     readonly kvTransaction: Signature<Transaction, TransactionResult | LeaseNotFound>;
     readonly leaseGrant: Signature<number, number>;
     readonly leaseKeepAlive: Signature<number, Renewal | LeaseNotFound>;
@@ -246,8 +246,9 @@ export interface CoordinationTypes {
   };
   readonly queries: {
     readonly kvGet: Signature<string, KeyValueEntry | undefined>;
-    readonly kvRange: Signature<KeyRange, RowPage>;
-    readonly kvKeys: Signature<KeyRange, Pick<RowPage, "keys" | "cursor">>;
+    readonly kvRange: Signature<KeyRange, Omit<RowPage, "cursor">>;
+    readonly kvPage: Signature<KeyRange, RowPage>;
+    readonly kvKeyPage: Signature<KeyRange, Pick<RowPage, "keys" | "cursor">>;
     readonly lockClaim: Signature<ClaimKey, { claim: Claim | undefined; revision: number }>;
     readonly lockHolder: Signature<string, { claim: HolderRow | undefined; revision: number }>;
   };

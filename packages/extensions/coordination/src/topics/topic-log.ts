@@ -126,7 +126,7 @@ export class TopicLog {
     return offsets;
   }
 
-  read(context: QueryContext, range: TopicRange = {}): TopicPage<unknown> {
+  page(context: QueryContext, range: TopicRange = {}): TopicPage<unknown> {
     const { first, end, position } = this.getOffsets(context, range.consumer);
     const { after } = range;
     // Verify that the message at this offset is the one that the reader saw.
@@ -149,7 +149,7 @@ export class TopicLog {
   }
 
   follow(context: QueryContext, range?: TopicRange): FollowedPage<unknown> {
-    const page = this.read(context, range);
+    const page = this.page(context, range);
     const offset = page.next - 1;
     const time = page.messages.at(-1)?.time ?? this.#getTime(context, offset);
     return {

@@ -72,7 +72,7 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
   const append = { input: anyInput, run: log.append.bind(log) };
   const commit = { input: commitSchema, run: log.commit.bind(log) };
   const seek = { input: seekSchema, run: log.seek.bind(log) };
-  const read = { input: rangeSchema, run: log.read.bind(log) };
+  const page = { input: rangeSchema, run: log.page.bind(log) };
   const getOffsets = { input: consumerSchema, run: log.getOffsets.bind(log) };
   const module = defineModule({
     tables: log.tables,
@@ -89,7 +89,7 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
       },
     },
     queries: {
-      [`${id}.read`]: read,
+      [`${id}.page`]: page,
       [`${id}.follow`]: { input: rangeSchema, run: log.follow.bind(log) },
       [`${id}.getOffsets`]: getOffsets,
       [`${id}.getTail`]: { input: anyInput, run: log.getTail.bind(log) },
@@ -101,7 +101,7 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
     append: toOperation(id, "commands", "append", append),
     commit: toOperation(id, "commands", "commit", commit),
     seek: toOperation(id, "commands", "seek", seek),
-    read: toOperation(id, "queries", "read", read),
+    page: toOperation(id, "queries", "page", page),
     getOffsets: toOperation(id, "queries", "getOffsets", getOffsets),
     follow: (store, start = {}) => follow<Value>(id, store, start),
   };

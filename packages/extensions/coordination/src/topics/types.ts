@@ -111,12 +111,12 @@ export interface Topic<Value> extends ModuleDefinition<TopicTypes> {
    * Returns a page, which is empty at the end of the topic.
    * @throws {StoreRejection} `OFFSET_TRIMMED`, `OFFSET_AHEAD` or `OFFSET_LOST`.
    */
-  read(context: AnyContext, range?: TopicRange): TopicPage<Value>;
-  read(store: AnyStore, range?: TopicRange, options?: CallOptions): Promise<TopicPage<Value>>;
+  page(context: AnyContext, range?: TopicRange): TopicPage<Value>;
+  page(store: AnyStore, range?: TopicRange, options?: CallOptions): Promise<TopicPage<Value>>;
   /**
    * Yields the stored messages and then each new one, in order. It holds one page in memory, and
    * continues across failover. To end it while it waits for a message, abort the `signal`.
-   * @throws as `read`; `UNAVAILABLE` or `TIMEOUT` after about `requestTimeoutMs` without a quorum.
+   * @throws as `page`; `UNAVAILABLE` or `TIMEOUT` after about `requestTimeoutMs` without a quorum.
    */
   follow(
     store: AnyStore & { readonly live: object },

@@ -82,7 +82,7 @@ export interface DataReader {
   /** Returns undefined if the row does not exist. */
   get(table: string, key: Key, options?: CallOptions): Promise<Row | undefined>;
   /** Reads one page. Pass its cursor with the same selection to get the next. */
-  scan(selection: RowSelection, options?: CallOptions): Promise<RowPage>;
+  page(selection: RowSelection, options?: CallOptions): Promise<RowPage>;
 }
 
 /** The rows of a backup file, which is read again for each call and never held in memory. */
@@ -139,7 +139,7 @@ export interface AdminClient extends DataReader {
    * @throws {StoreError} `REVISION_UNAVAILABLE` if the history starts later, or, for every role, if
    *   the next change is older than the store's `resumeWindowMs`.
    */
-  readChanges(table: string, after: ChangePosition, options?: CallOptions): Promise<RowChangePage>;
+  changePage(table: string, after: ChangePosition, options?: CallOptions): Promise<RowChangePage>;
   /**
    * Applies up to 1,000 edits in one transaction on the leader, which validates them with the
    * tables' schemas and maintains the indexes. It needs the `admin` role, and is logged with the

@@ -194,7 +194,7 @@ export type JobSelection = (
       readonly state?: JobState | undefined;
     }
 ) & {
-  /** From 1 to 1,000. A page also ends after 1 MiB. Default: 100. */
+  /** The most jobs, from 1 to 1,000. Default: all of them, or 100 for a page. */
   readonly limit?: number | undefined;
   readonly cursor?: string | undefined;
 };
@@ -213,7 +213,13 @@ export interface JobPage {
 export interface ReadonlyJobTable {
   /** Returns undefined if the job does not exist, or is no longer kept. */
   get<Result = unknown>(id: JobId<Result>): Job<Result> | undefined;
-  list(selection: JobSelection): JobPage;
+  /**
+   * Returns all selected jobs, or the first `limit`.
+   * @throws {StoreError} `TOO_LARGE` beyond 1,000 jobs or 1 MiB. Use {@link page} then.
+   */
+  list(selection: JobSelection): Pick<JobPage, "jobs">;
+  /** Returns one page, which ends after `limit` jobs or 1 MiB. */
+  page(selection: JobSelection): JobPage;
   /** Returns each type that is defined or has had jobs, in order of name. */
   status(): JobTypeStatus[];
 }

@@ -55,7 +55,7 @@ export interface TimerStatus {
 export interface TimerClient {
   /** Returns each command that has timers or is paused, in order of name. */
   status(options?: QueryOptions): Promise<TimerStatus[]>;
-  list(selection?: TimerSelection, options?: QueryOptions): Promise<TimerPage>;
+  page(selection?: TimerSelection, options?: QueryOptions): Promise<TimerPage>;
   get(key: string, options?: QueryOptions): Promise<PendingTimer | undefined>;
   /** Deletes a timer, and returns whether it existed. */
   cancel(key: string, options?: CommandOptions): Promise<boolean>;

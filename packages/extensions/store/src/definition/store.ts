@@ -170,7 +170,13 @@ export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
     id: JobId<Result>,
     options?: QueryOptions,
   ): Promise<Job<Result> | undefined>;
-  list(selection: JobSelection, options?: QueryOptions): Promise<JobPage>;
+  /**
+   * Returns all selected jobs, or the first `limit`.
+   * @throws {StoreError} `TOO_LARGE` beyond 1,000 jobs or 1 MiB. Use {@link page} then.
+   */
+  list(selection: JobSelection, options?: QueryOptions): Promise<Pick<JobPage, "jobs">>;
+  /** Returns one page, which ends after `limit` jobs or 1 MiB. */
+  page(selection: JobSelection, options?: QueryOptions): Promise<JobPage>;
   status(options?: QueryOptions): Promise<JobTypeStatus[]>;
   cancel(id: string, options?: CommandOptions): Promise<boolean>;
   retry(id: string, options?: CommandOptions): Promise<boolean>;

@@ -107,7 +107,7 @@ describe("an operator's edit", () => {
       expect(await run(client.mayEdit())).toBe(false);
       await expect(run(client.edit([addUser(1)]))).rejects.toMatchObject(denied);
       await expect(run(client.query("$data.edit", [addUser(1)]))).rejects.toThrow(/no query/);
-      expect(await run(client.scan({ table: "users" }))).toEqual({ rows: [], cursor: undefined });
+      expect(await run(client.page({ table: "users" }))).toEqual({ rows: [], cursor: undefined });
     }
     expect(audits).toContainEqual(
       expect.objectContaining({ operation: "edit", role: "read-write" }),
@@ -136,16 +136,16 @@ describe("an operator's reads", () => {
     const names = (await run(admin.describe())).tables.map(({ name }) => name);
     expect(names.filter((name) => name[0] !== "$")).toEqual(["sessions", "users"]);
     for (const name of names)
-      expect(JSON.stringify(await run(admin.scan({ table: name })))).not.toContain("secret");
+      expect(JSON.stringify(await run(admin.page({ table: name })))).not.toContain("secret");
     for (const name of ["$requests", "$idempotencyKeys", "$history", "users\0"])
-      await expect(run(admin.scan({ table: name }))).rejects.toThrow(/has no table/);
+      await expect(run(admin.page({ table: name }))).rejects.toThrow(/has no table/);
   });
 
   it("end a page before it has more items than a response can hold", async () => {
     const { run, admin } = await start();
     const value = new Array(500_000).fill(0);
     for (const at of [1, 2]) await run(admin.edit([{ table: "sessions", key: ["a", at], value }]));
-    const { rows, cursor } = await run(admin.scan({ table: "sessions", limit: 2 }));
+    const { rows, cursor } = await run(admin.page({ table: "sessions", limit: 2 }));
     expect([rows.length, typeof cursor]).toEqual([1, "string"]);
   });
 
@@ -168,7 +168,7 @@ describe("an operator's reads", () => {
       const pages: unknown[] = [];
       for (const selection of selections)
         for (let cursor: string | undefined, isFirst = true; isFirst || cursor; isFirst = false) {
-          const page = await reader.scan({ table: "users", ...selection, cursor });
+          const page = await reader.page({ table: "users", ...selection, cursor });
           pages.push(page.rows.map(({ key }) => key));
           cursor = page.cursor;
         }
@@ -199,7 +199,7 @@ it("scans the rows that lack an indexed field only if they are asked for by name
   const admin = connectAdmin({ addresses: [members[0]?.address as string] }, getSystem(process));
   await run(admin.edit([addUser(1), addUser(2, { note: "a" })]));
   const scan = async (bounds: object) =>
-    (await run(admin.scan({ table: "users", index: "note", ...bounds }))).rows.map(
+    (await run(admin.page({ table: "users", index: "note", ...bounds }))).rows.map(
       ({ key }) => key,
     );
   expect(await scan({ prefix: [null] })).toEqual([]);

@@ -67,7 +67,7 @@ describe("an import", () => {
     const { run, admin, write, touch } = await start();
     await run(admin.edit([{ table: "sessions", key: "a", value: {}, ttlMs }]));
     const original = await run(admin.get("sessions", "a"));
-    const { changes } = await run(admin.readChanges("sessions", { revision: 0 }));
+    const { changes } = await run(admin.changePage("sessions", { revision: 0 }));
     expect(changes).toEqual([{ ...original, revision: 1 }]);
     const row = { table: "sessions", value: {}, expiresAt: Infinity, ...original };
     await write([{ ...row, key: "imported" }]);

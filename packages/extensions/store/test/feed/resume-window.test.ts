@@ -44,8 +44,8 @@ it.for(["read-only", "read-write"])("shows only recent changes to the role %s", 
     ...tooOld,
     details: { oldestRevision: deletedAt },
   });
-  await expect(run(client.readChanges("notes", { revision: 0 }))).rejects.toMatchObject(tooOld);
-  await expect(run(client.scan({ table: "$history" }))).rejects.toThrow("no table named");
+  await expect(run(client.changePage("notes", { revision: 0 }))).rejects.toMatchObject(tooOld);
+  await expect(run(client.page({ table: "$history" }))).rejects.toThrow("no table named");
   expect(await readFirst(client, deletedAt)).toBe("recent");
   // An old position stays valid for keys that have no old change.
   expect(await readFirst(client, 0, "b")).toBe("recent");

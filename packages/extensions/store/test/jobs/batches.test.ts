@@ -36,7 +36,7 @@ async function start(options: { maxEntryBytes?: number } = {}) {
   node.jobs.startWorker(definition);
   await cluster.run(node.jobs.pause("work"));
   const list = (state: JobState, limit: number, cursor?: string) =>
-    cluster.run(node.jobs.list({ name: "work", state, limit, cursor }));
+    cluster.run(node.jobs.page({ name: "work", state, limit, cursor }));
   return { ...cluster, node, started, list };
 }
 

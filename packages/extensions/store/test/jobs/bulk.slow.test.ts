@@ -21,7 +21,7 @@ async function start(settings: Parameters<typeof startShop>[0] = {}) {
       const { counts = {} } = (await run(jobs.status())).find(({ name }) => name === "work") ?? {};
       const entries = Object.entries<number>(counts);
       for (const [state, count] of entries) {
-        const page = await run(jobs.list({ name: "work", state: state as never, limit: 1_000 }));
+        const page = await run(jobs.page({ name: "work", state: state as never, limit: 1_000 }));
         expect(page.jobs).toHaveLength(count);
       }
       return Object.fromEntries(entries.filter(([, count]) => count > 0));
@@ -72,7 +72,7 @@ describe("a bulk change", () => {
     expect(await run(jobs.get(newer))).toMatchObject({ state: "delayed" });
     await run(jobs.wait(await add("again", { group: "g0", deduplicationKey: "k0" })));
     expect(await run(jobs.deleteAll("work", ["cancelled", "completed"]))).toBe(201);
-    expect((await run(jobs.list({ group: "g0" }))).jobs).toEqual([]);
+    expect((await run(jobs.page({ group: "g0" }))).jobs).toEqual([]);
   });
 
   it("cancels only the selected state, with the jobs that this unblocks", async () => {

@@ -75,7 +75,7 @@ describe("groups", () => {
     await add("elsewhere", { group: "g2" });
     await world.runFor(500);
     const list = async (selection: JobSelection, cursor?: string): Promise<Job["input"][]> => {
-      const page = await run(jobs.list({ ...selection, limit: 1, cursor }));
+      const page = await run(jobs.page({ ...selection, limit: 1, cursor }));
       const rest = page.cursor === undefined ? [] : await list(selection, page.cursor);
       return [...page.jobs.map(({ input, state }) => input ?? state), ...rest];
     };

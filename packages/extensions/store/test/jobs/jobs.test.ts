@@ -46,13 +46,26 @@ describe("a job", () => {
     expect(status).toMatchObject({ isPaused: true, counts: { waiting: 4, delayed: 1 } });
     expect(status?.oldestWaitingMs).toBeGreaterThanOrEqual(1_000);
     const selection = { name: "work", state: "waiting", limit: 3 } as const;
-    const { cursor } = await run(jobs.list(selection));
-    expect((await run(jobs.list({ ...selection, cursor }))).jobs).toMatchObject([{ input: "low" }]);
+    const { cursor } = await run(jobs.page(selection));
+    expect((await run(jobs.page({ ...selection, cursor }))).jobs).toMatchObject([{ input: "low" }]);
     await run(jobs.resume("work"));
     await world.runFor(3_000);
     expect(inputs()).toEqual(["urgent", "first", "second", "low", "late"]);
     expect(starts.at(-1)?.at).toBeGreaterThanOrEqual(addedAt + 3_000);
     expect(await add("again", { deduplicationKey: "k" })).not.toBe(id);
+  });
+
+  it("is listed with all other selected jobs, or the list fails", async () => {
+    const { run, jobs, add } = await startShop();
+    await run(jobs.pause("work"));
+    const selection = { name: "work", state: "waiting" } as const;
+    for (let n = 0; n < 101; n++) await add(`${n}`);
+    expect((await run(jobs.page(selection))).jobs).toHaveLength(100);
+    expect((await run(jobs.list(selection))).jobs).toHaveLength(101);
+    for (let n = 0; n < 20; n++) await add("x".repeat(60_000));
+    for (const limit of [undefined, 1_000])
+      await expect(run(jobs.list({ ...selection, limit }))).rejects.toThrow("Use jobs.page()");
+    expect((await run(jobs.list({ ...selection, limit: 2 }))).jobs).toHaveLength(2);
   });
 
   it("holds its group through its retries, and delays no other group", async () => {

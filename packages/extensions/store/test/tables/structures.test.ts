@@ -227,7 +227,7 @@ describe("shared structures", () => {
     await run(follower.backup("/a.backup"));
     const { fileSystem, scheduler } = world.process(`n${id}`);
     const backup = await run(openBackup("/a.backup", { fileSystem, scheduler }));
-    const { rows } = await run(backup.scan({ table: "orders" }));
+    const { rows } = await run(backup.page({ table: "orders" }));
     expect(rows.map(({ value }) => value)).toEqual(orders);
 
     await run(follower.cluster.snapshot());

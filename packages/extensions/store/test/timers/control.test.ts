@@ -50,7 +50,7 @@ describe("an operator", () => {
       [{ key: "d", afterMs: 15_000 }, "other"],
     );
     const listPages = async (selection: TimerSelection): Promise<string> => {
-      const { timers: found, cursor } = await run(timers.list(selection));
+      const { timers: found, cursor } = await run(timers.page(selection));
       const keys = found.map(({ key }) => key).join("");
       return cursor === undefined ? keys : `${keys} ${await listPages({ ...selection, cursor })}`;
     };
@@ -67,7 +67,7 @@ describe("an operator", () => {
     ]);
     for (const key of "abc") await set([{ key, afterMs: 9_000 }, "note", "x".repeat(400_000)]);
     expect(await listPages({ command: "note" })).toBe("ab c");
-    await expect(run(timers.list({ cursor: "x" }))).rejects.toThrow("the cursor of a page");
+    await expect(run(timers.page({ cursor: "x" }))).rejects.toThrow("the cursor of a page");
   });
 
   it("cancels a timer, or runs it at once", async () => {
@@ -111,7 +111,7 @@ describe("an operator", () => {
     const before = await fired();
     const count = before.length - 1;
     expect([before.at(-1), count < keys.length]).toEqual(["paused", true]);
-    const { timers: left } = await run(timers.list({ limit: 1_000 }));
+    const { timers: left } = await run(timers.page({ limit: 1_000 }));
     expect(left.map(({ key, attempts }) => [key, attempts])).toEqual(
       keys.slice(count).map((key) => [key, 0]),
     );
@@ -140,7 +140,7 @@ describe("an operator", () => {
     await set([{ key: "a", afterMs: 60_000 }, "refuse", "new"]);
     const [letter] = (await run(jobs.list({ name: "timer:refuse", state: "failed" }))).jobs;
     await run(jobs.retry(String(letter?.id)));
-    expect((await run(timers.list())).timers.map(({ key, input }) => [key, input])).toEqual([
+    expect((await run(timers.page())).timers.map(({ key, input }) => [key, input])).toEqual([
       [undefined, "old"],
       ["a", "new"],
     ]);

@@ -80,7 +80,7 @@ async function start(options: TimerRetryOptions = {}, seed = 1) {
     names: async () => (await fired()).map(({ name }) => name),
     dead: () => run(leader().queries.dead()),
     listRefused: (page: { limit?: number; cursor?: string | undefined } = {}) =>
-      run(leader().jobs.list({ name: "timer:refuse", state: "failed", ...page })),
+      run(leader().jobs.page({ name: "timer:refuse", state: "failed", ...page })),
   };
 }
 

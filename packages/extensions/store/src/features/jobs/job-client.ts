@@ -54,6 +54,7 @@ export class JobService {
         command("$jobs.enqueue", [name, input, options], callOptions),
       get: bind(query, "get"),
       list: bind(query, "list"),
+      page: bind(query, "page"),
       status: bind(query, "status").bind(null, undefined),
       cancel: bind(command, "cancel"),
       retry: bind(command, "retry"),

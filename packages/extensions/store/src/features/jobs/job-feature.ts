@@ -82,6 +82,7 @@ export function createJobFeature(
     queries: {
       "$jobs.get": (view, id: string) => new JobQueries(view, host).get(id),
       "$jobs.list": (view, selection: JobSelection) => new JobQueries(view, host).list(selection),
+      "$jobs.page": (view, selection: JobSelection) => new JobQueries(view, host).page(selection),
       "$jobs.status": (view) => new JobQueries(view, host).status(),
       "$jobs.input": (view, id: string) => new JobReader(view).getInput(id),
       /** Null until the job has finished, so that a live query sends nothing before. */

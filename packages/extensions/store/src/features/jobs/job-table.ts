@@ -74,6 +74,7 @@ export interface JobHost extends TimerHost, WriterHost {
 }
 
 const defaultPageJobs = 100;
+const maxPageJobs = 1_000;
 const maxPageBytes = 1024 * 1024;
 /** Ends a page of a group whose jobs are mostly of other types than the selected one. */
 const maxScannedJobs = 2_000;
@@ -97,7 +98,7 @@ const selectionRules = {
   name: aString,
   state: aState,
   group: aKey,
-  limit: integer(1, 1_000),
+  limit: integer(1, maxPageJobs),
   cursor: aCursor,
 };
 
@@ -223,13 +224,26 @@ export class JobQueries implements ReadonlyJobTable {
     return row && (describeJob(reader, id, row).job as Job<Result>);
   }
 
-  list(selection: JobSelection): JobPage {
-    checkOptions("jobs.list()", selection, selectionRules, "selection");
+  list(selection: JobSelection): Pick<JobPage, "jobs"> {
+    const { jobs, cursor } = this.#readPage("jobs.list()", selection, maxPageJobs);
+    if (cursor === undefined || jobs.length === selection.limit) return { jobs };
+    throw new StoreError(
+      "OCTOPII_TOO_LARGE",
+      `jobs.list() cannot read the whole selection in one call, and stopped after ${jobs.length} jobs. Use jobs.page() with its cursor.`,
+    );
+  }
+
+  page(selection: JobSelection): JobPage {
+    return this.#readPage("jobs.page()", selection, defaultPageJobs);
+  }
+
+  #readPage(method: string, selection: JobSelection, defaultLimit: number): JobPage {
+    checkOptions(method, selection, selectionRules, "selection");
     if (selection?.group === undefined) {
-      checkArgument("jobs.list()", "selection.name", selection?.name, aString);
-      checkArgument("jobs.list()", "selection.state", selection.state, aState);
+      checkArgument(method, "selection.name", selection?.name, aString);
+      checkArgument(method, "selection.state", selection.state, aState);
     }
-    const { name, state, group, limit = defaultPageJobs, cursor } = selection;
+    const { name, state, group, limit = defaultLimit, cursor } = selection;
     const reader = new JobReader(this.view);
     const jobs: Job[] = [];
     let last: string | undefined;

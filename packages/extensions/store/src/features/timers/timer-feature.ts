@@ -114,7 +114,7 @@ export function createTimerFeature(
     },
     queries: {
       "$timers.status": (view) => readStatus(view, commands),
-      "$timers.list": listTimers,
+      "$timers.page": listTimers,
       "$timers.get"(view, key: string) {
         const queued = findTimer(view, key);
         return queued && describeTimer(view, queued).timer;
@@ -156,7 +156,7 @@ function readStatus(view: ReadTransaction, commands: Commands): TimerStatus[] {
 }
 
 function listTimers(view: ReadTransaction, selection: TimerSelection = {}): TimerPage {
-  checkOptions("timers.list()", selection, selectionRules, "selection");
+  checkOptions("timers.page()", selection, selectionRules, "selection");
   const { command, dueBefore = Infinity, limit = defaultPageTimers, cursor } = selection;
   const timers: PendingTimer[] = [];
   const start = cursor?.split(",").map((part, index) => (index === 1 ? Number(part) : part));

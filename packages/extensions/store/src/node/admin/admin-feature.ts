@@ -53,8 +53,8 @@ export function createAdminFeature({
       "$data.measure": (view, [table, index, start]: [string, string?, string?]) =>
         read(view).measure(table, index, start),
       "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),
-      "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
-      "$data.readChanges": (view, request: [string, ChangePosition]) =>
+      "$data.page": (view, selection: RowSelection) => read(view).page(selection),
+      "$data.changePage": (view, request: [string, ChangePosition]) =>
         readRowChanges(view, { definition, machine }, request, executor.maxEntryBytes),
       "$data.checkImport": (view, batch: ImportBatch) =>
         checkImport(view, { tables: getTables(view), version }, batch, executor.maxEntryBytes),

@@ -25,10 +25,10 @@ export function connectAdmin(
     timers: createTimerClient(command, query),
     describe: (limits) => query("$data.describe", undefined, limits) as never,
     get: (table, key, limits) => query("$data.get", [table, key], limits) as never,
-    async scan(selection, limits) {
+    async page(selection, limits) {
       for (let request = selection; ; ) {
         try {
-          return (await query("$data.scan", encodeMissing(request), limits)) as RowPage;
+          return (await query("$data.page", encodeMissing(request), limits)) as RowPage;
         } catch (error) {
           // Rows that each fit in a response may together exceed its bytes or its items.
           const limit = (request?.limit ?? defaultPageRows) >> 1;
@@ -40,8 +40,8 @@ export function connectAdmin(
         }
       }
     },
-    async readChanges(table, after, limits) {
-      const page = await query("$data.readChanges", [table, after], limits);
+    async changePage(table, after, limits) {
+      const page = await query("$data.changePage", [table, after], limits);
       return decodeChangePage(page as EncodedChangePage);
     },
     edit: (edits, limits) => command(editCommand, edits, limits) as never,
@@ -73,7 +73,7 @@ function createTimerClient(command: Call, query: Call): TimerClient {
   const bind = (call: Call, method: string) => call.bind(null, `$timers.${method}`);
   const client: Record<keyof TimerClient, unknown> = {
     status: bind(query, "status").bind(null, undefined),
-    list: bind(query, "list"),
+    page: bind(query, "page"),
     get: bind(query, "get"),
     cancel: bind(command, "cancel"),
     retry: bind(command, "retry"),

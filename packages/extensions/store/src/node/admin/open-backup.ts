@@ -56,7 +56,7 @@ export async function openBackup(
       return backup.sizes.get(getTableName(from)) ?? { rows: 0, bytes: 0 };
     },
     get: (table, key) => backup.get(table, key),
-    scan: (selection) => backup.scan(selection),
+    page: (selection) => backup.page(selection),
     rows: (tables) => backup.rows(tables),
   };
 }
@@ -120,7 +120,7 @@ class Backup {
     return this.reader(this.#load(rows)).get(table, key);
   }
 
-  async scan(selection: RowSelection): Promise<RowPage> {
+  async page(selection: RowSelection): Promise<RowPage> {
     // A run without rows validates the selection, and shows which row keys it covers.
     const empty = this.#load([]);
     let range: Parameters<EngineReader["range"]> | undefined;
@@ -131,7 +131,7 @@ class Backup {
         return [];
       },
     };
-    const page = this.reader(probe).scan(selection);
+    const page = this.reader(probe).page(selection);
     if (range === undefined) return page;
     const { table, index, limit = 100 } = selection;
     const rows = await this.#readWindow(range, limit + 1);
@@ -141,7 +141,7 @@ class Backup {
       for await (const batch of this.#readRows())
         for (const [key, stored] of batch) if (wanted.has(key)) rows.push([key, stored.slice()]);
     }
-    return this.reader(this.#load(rows)).scan(selection);
+    return this.reader(this.#load(rows)).page(selection);
   }
 
   async *rows(tables?: readonly string[]): ReturnType<BackupReader["rows"]> {

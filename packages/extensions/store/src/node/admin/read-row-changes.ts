@@ -25,7 +25,7 @@ const maxSteps = 32;
 const aTableName = text("the name of a table without $", /^[a-zA-Z][\w.-]{0,63}$/);
 
 /**
- * Implements `AdminClient.readChanges` on a node. Only the `admin` role may read changes older than
+ * Implements `AdminClient.changePage` on a node. Only the `admin` role may read changes older than
  * `resumeWindowMs`. A query does not know its caller, so here that limit applies to all roles.
  */
 export function readRowChanges(
@@ -35,8 +35,8 @@ export function readRowChanges(
   maxEntryBytes: number,
 ): EncodedChangePage {
   const { head } = parts.machine;
-  checkArgument("readChanges()", "table", table, aTableName);
-  checkArgument("readChanges()", "after.revision", after?.revision, integer(0, head.revision));
+  checkArgument("changePage()", "table", table, aTableName);
+  checkArgument("changePage()", "after.revision", after?.revision, integer(0, head.revision));
   const selection = { table, prefix: getPrefixRange(table)[0] };
   const maxBytes = Math.min(maxPageBytes, maxEntryBytes / 2);
   const changes: EncodedChangePage["changes"] = [];

@@ -114,8 +114,8 @@ export class RowReader {
     return value === undefined ? undefined : this.#toRow(table, key, value);
   }
 
-  scan(selection: RowSelection): RowPage {
-    checkOptions("scan()", selection, selectionRules, "selection");
+  page(selection: RowSelection): RowPage {
+    checkOptions("page()", selection, selectionRules, "selection");
     const { table, index, cursor, ...bounds } = decodeMissing(selection);
     this.validateTable(table);
     // Bound the rows read, because expired rows that await deletion do not count towards `limit`.
