@@ -1,5 +1,6 @@
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import { loadSecret, readCertificate } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
@@ -184,7 +185,7 @@ it("refuses a misplaced, foreign or replaced secret without quoting it", async (
 });
 
 // During a rolling restart, members of two consecutive steps run together. One node shows that they
-// accept each other, and needs no election that a busy machine could delay.
+// accept each other.
 it("trusts the previous step from certificates to a secret, to another and back", async () => {
   const authority = ["--authority", at("ca")];
   await succeed("certs", "init", "--cluster", cluster, ...authority);
@@ -233,4 +234,70 @@ it("trusts the previous step from certificates to a secret, to another and back"
   const ofB = await restart({ secretFile: await combine("b-ca", b, ca) });
   await restart(await copyTrusting(at("b-ca")));
   await restart({ certificates: at("tls") }, ofB);
+}, 300_000);
+
+it("keeps every write of three busy members while it rotates the secret", async () => {
+  const [old, next] = [await writeSecret("old"), await writeSecret("next")];
+  const first = await writeSecret("step-1", ["--from", old, "--trust", next]);
+  const second = await writeSecret("step-2", ["--from", next, "--trust", old]);
+  const addresses = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const members = addresses.map((address, i) => ({ id: i + 1, address }));
+  // The three members share one event loop. On a busy machine, their heartbeats and writes can fill
+  // it, and a start or the bootstrap then takes a minute. They therefore tick less often, pause
+  // between writes, and have long timeouts.
+  const timeouts = {
+    tickMs: 300,
+    transportOptions: { connectTimeoutMs: 60_000, handshakeTimeoutMs: 60_000 },
+    requestTimeoutMs: 240_000,
+  };
+  let acknowledged = 0;
+  const errors: unknown[] = [];
+  /** Starts a member that writes until it is stopped. */
+  const startMember = async (id: number, secretFile: string) => {
+    const directory = at(`member-${id}`);
+    const node = await start({ cluster, id, members, secretFile, directory, ...timeouts });
+    const write = async (): Promise<void> => {
+      await node.commands.kvPut({ key: "a", value });
+      acknowledged++;
+    };
+    let isStopping = false;
+    const writeUntilStopped = async (): Promise<void> => {
+      while (!isStopping) {
+        const startedAt = performance.now();
+        await write();
+        await sleep(Math.min(performance.now() - startedAt, 1_000));
+      }
+    };
+    const writing = writeUntilStopped().catch((error: unknown) => errors.push(error));
+    const stopWriting = async (): Promise<void> => {
+      isStopping = true;
+      await writing;
+    };
+    return { node, write, stopWriting };
+  };
+  const running = await Promise.all(members.map(({ id }) => startMember(id, old)));
+  onTestFinished(async () => void (await Promise.all(running.map(({ node }) => node.close()))));
+  const writeOn = (some: typeof running) => Promise.all(some.map(({ write }) => write()));
+  await writeOn(running);
+
+  for (const secretFile of [first, second, next])
+    for (const [i, member] of running.entries()) {
+      await member.stopWriting();
+      await member.node.close();
+      await writeOn(running.filter((other) => other !== member));
+      running[i] = await startMember(i + 1, secretFile);
+      await writeOn(running);
+      const alarms = running[i].node.cluster.status().alarms.map(({ type }) => type);
+      expect(alarms.includes("rotationUnfinished")).toBe(secretFile !== next);
+    }
+
+  await Promise.all(running.map(({ stopWriting }) => stopWriting()));
+  expect(errors).toEqual([]);
+  for (const { node } of running)
+    expect(await node.queries.kvGet("a")).toMatchObject({ version: acknowledged });
+  const flags = ["--addresses", addresses.join(), "--timeout", "60"];
+  const read = (secretFile: string) =>
+    octopii("kv", "get", "a", "--secret-file", secretFile, ...flags);
+  expect((await read(next)).code).toBe(0);
+  expect((await read(first)).stderr).toContain("certificate");
 }, 300_000);
