@@ -50,7 +50,8 @@ describe("commands", () => {
         .catch((one: unknown) => one),
     );
     if (!isStoreRejection<typeof shop>(error)) throw error;
-    expectTypeOf(error.code).toEqualTypeOf<"OUT_OF_STOCK">();
+    expectTypeOf(error.code).toEqualTypeOf<"OUT_OF_STOCK" | "KEY_EXISTS">();
+    if (error.code === "KEY_EXISTS") throw error;
     expectTypeOf(error.data).toEqualTypeOf<{ available: number }>();
     expect(error).toMatchObject({ code: "OUT_OF_STOCK", data: { available: 0 } });
     expect(await run(leader().queries.available("tea"))).toBe(0);

@@ -128,14 +128,18 @@ function write(context: Context, input: Write, build: Build): void {
   const parsed = objectOrEmpty(createSchema(shape, build.isStrict)["~standard"].validate(value));
   const options = ttlMs ? { ttlMs } : undefined;
   const subject = `build ${build.number}`;
+  const isPermanent = old?.ttlMs === Infinity && build.tables[name] === Infinity;
+  const needsTtl = stored && old?.isExplicit && !isPermanent && style !== "update" && !ttlMs;
   try {
     if (stored && style === "update") rows.update(key, getChanges(stored, value), options);
     else rows.set(key, value, options);
   } catch (error) {
     if (isStoreRejection(error)) return;
-    if (parsed.issues && getErrorCode(error) === "OCTOPII_STORE_INVALID_VALUE") return;
+    if ((parsed.issues || needsTtl) && getErrorCode(error) === "OCTOPII_STORE_INVALID_VALUE")
+      return;
     return db.violations.set("update", `${subject} cannot write ${key}: ${error}`);
   }
+  if (needsTtl) db.violations.set("expiry", `${subject} replaced the expiry of ${key}`);
   if (parsed.issues) db.violations.set("update", `${subject} wrote the invalid row ${key}`);
   if (style === "rebuild" && !isDeepStrictEqual(rows.get(key), parsed.value))
     db.violations.set("field", `${subject} left a field out of ${key}, which still has it`);

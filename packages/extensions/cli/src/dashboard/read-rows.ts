@@ -37,7 +37,8 @@ async function parseTerms(
   if (index === undefined) {
     const key = parseKeyLike(terms[0] as string, sample);
     const isExact = operator === "equal" || (operator === "prefix" && typeof key === "number");
-    return isExact ? { gte: key, lte: key } : { [operator]: key };
+    if (isExact) return { gte: key, lte: key };
+    return { ...(Array.isArray(key) && { prefix: [] }), [operator]: key };
   }
   const { indexes } = (await admin.describe({ signal })).tables.find(
     ({ name }) => name === table,
@@ -55,7 +56,7 @@ async function parseTerms(
     );
   });
   if (operator === "equal" || operator === "prefix") return { prefix: values };
-  return { ...(values.length > 1 && { prefix: values.slice(0, -1) }), [operator]: values };
+  return { prefix: values.slice(0, -1), [operator]: values };
 }
 
 function parseKeyLike(text: string, sample: Row | undefined): unknown {

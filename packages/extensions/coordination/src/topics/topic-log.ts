@@ -135,7 +135,8 @@ export class TopicLog {
     const from = after ? after.offset + 1 : (range.from ?? position ?? first);
     if (from < first) throw context.reject("OFFSET_TRIMMED", { topic: this.#topic, first });
     this.#checkPosition(context, from, end);
-    const { entries } = this.#messages(context).page({ gte: [from], limit: range.limit });
+    const { limit } = range;
+    const { entries } = this.#messages(context).page({ prefix: [], gte: [from], limit });
     const rows = entries.map(({ key, value }) => ({ header: decodeHeader(key), value }));
     const maxTotalBytes = (rows[0]?.header.totalBytes ?? 0) + maxMessageBytes;
     const start = rows[0]?.header.offset ?? from;
@@ -265,7 +266,7 @@ export class TopicLog {
 
   /** Whether only skipped offsets lie between a position and the message at `offset`. */
   #isNext(context: QueryContext, position: number, offset: number): boolean {
-    const [key] = this.#messages(context).keys({ gte: [position], limit: 1 });
+    const [key] = this.#messages(context).keys({ prefix: [], gte: [position], limit: 1 });
     return position >= this.#getFirst(context) && key?.[0] === offset;
   }
 
@@ -313,7 +314,7 @@ export class TopicLog {
 function* iterateKeys(messages: Table<unknown, MessageKey>, from: number): Generator<MessageKey> {
   let cursor: MessageKey | undefined;
   do {
-    const page = messages.keyPage({ gte: [from], cursor, limit: 32 });
+    const page = messages.keyPage({ prefix: [], gte: [from], cursor, limit: 32 });
     yield* page.keys;
     cursor = page.cursor;
   } while (cursor !== undefined);

@@ -196,7 +196,7 @@ export class History {
       to === undefined ? { gte: [from] as const } : { gte: [from] as const, lt: [to] as const };
     const keys = new Set<string>();
     const maxRows = Math.min(maxStepChanges, 16 * limit);
-    const rows = this.#replaced.keys({ ...bounds, limit: maxRows });
+    const rows = this.#replaced.keys({ prefix: [], ...bounds, limit: maxRows });
     for (const [key, replacedAt] of rows) if (replacedAt > revision) keys.add(key);
     const [lastKey] = rows[maxRows - 1] ?? [];
     // If the row limit was reached, `lastKey` may have any number of unread rows. Include it as a
@@ -258,7 +258,8 @@ export class History {
     const changes: Change[] = [];
     let next = from;
     for (let pages = 0; pages < maxStepChanges / maxStepKeys; pages++) {
-      const { keys, cursor } = this.#log.keyPage({ gte: encodePosition(next), limit: maxStepKeys });
+      const gte = encodePosition(next);
+      const { keys, cursor } = this.#log.keyPage({ prefix: [], gte, limit: maxStepKeys });
       for (const logKey of keys) changes.push(decodeChange(logKey));
       if (cursor === undefined) return { changes };
       next = getPositionAfter(cursor);

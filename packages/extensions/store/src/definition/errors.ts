@@ -15,12 +15,12 @@ import type { Key } from "./table.js";
  *   returned a promise. Remedy: Correct the definition. Move asynchronous work to a job.
  * - `OCTOPII_STORE_INVALID_INPUT`: The input fails its schema, or has a field that the schema
  *   strips. Remedy: Correct each of `details.issues`.
- * - `OCTOPII_STORE_INVALID_VALUE`: A key or value cannot be encoded, or a row does not fit its
- *   schema or an index. Remedy: Use plain data that fits, with strings, numbers or tuples of them
- *   as keys.
- * - `OCTOPII_STORE_INDEX_NOT_READY`: A handler read `details.index` of `details.table`, whose
- *   `details.state` is `building`, `failed` or `missing`. Remedy: Wait for the build, or see the
- *   alarm `indexFailed`.
+ * - `OCTOPII_STORE_INVALID_VALUE`: A key or value cannot be encoded, a row does not fit its schema
+ *   or an index, or a call needs `prefix` or `ttlMs`. Remedy: Use plain data that fits, with
+ *   strings, numbers or tuples of them as keys. Pass the option that the message names.
+ * - `OCTOPII_STORE_INDEX_NOT_READY`: A read, or a write of a unique value, needs `details.index` of
+ *   `details.table`, whose `details.state` is `building`, `failed` or `missing`. Remedy: Wait for
+ *   the build, or see the alarm `indexFailed`.
  * - `OCTOPII_STORE_UNKNOWN_NAME`: The node has no such command, query, job or table. Remedy:
  *   Correct the name, or deploy its code.
  * - `OCTOPII_STORE_HANDLER_FAILED`: A handler threw `cause` and was rolled back, or its context was
@@ -126,7 +126,15 @@ export interface UniqueViolation<Table = string, Index = string> {
 }
 
 /**
- * A refusal by a handler's `reject(code, data)`, or by a unique index. The command changed nothing.
+ * The rejection of `insert`.
+ * - `KEY_EXISTS`: `insert` found a row with the same key in `data.table`. Remedy: Handle the
+ *   rejection, or change the row with `update` or `set`.
+ */
+export type KeyExists<Table> = StoreRejection<"KEY_EXISTS", { readonly table: Table }>;
+
+/**
+ * A refusal by a handler's `reject(code, data)`, by `insert` or by a unique index. The command
+ * changed nothing.
  */
 export class StoreRejection<Code extends string = string, Data = unknown> extends Error {
   override readonly name = "StoreRejection" as const;

@@ -2,7 +2,7 @@ import type { Consistency } from "@octopii/core";
 import type { StandardSchema } from "@octopii/rpc";
 import type { TableDefinition } from "./define-table.js";
 import type { ModuleDefinition } from "./definition.js";
-import type { StoreRejection, UniqueViolation } from "./errors.js";
+import type { KeyExists, StoreRejection, UniqueViolation } from "./errors.js";
 import type {
   EnqueueOptions,
   Job,
@@ -101,8 +101,9 @@ type RejectionsIn<Handlers> = {
   [Name in keyof Handlers]: Extract<ReturnOf<Handlers[Name]>, StoreRejection>;
 }[keyof Handlers];
 
-/** The union of the rejections of a definition's handlers and unique indexes. */
+/** The union of the rejections of a definition's handlers, tables and unique indexes. */
 export type RejectionOf<D extends ModuleDefinition> =
+  | KeyExists<keyof TypesOf<D>["tables"]>
   | ViolationsIn<TypesOf<D>["tables"]>
   | RejectionsIn<TypesOf<D>["commands"]>
   | RejectionsIn<TypesOf<D>["queries"]>;

@@ -21,6 +21,10 @@ export interface Entry<Value, K extends Key = string> {
  * Selects rows of a table or an index. A row must meet every condition. A tuple bound compares only
  * as many elements as it has, so `lte: [a]` includes `[a, b]`. A prefix or a bound that is present
  * but undefined is an error.
+ *
+ * `gte: [tenant, date]` alone would also select all later tenants. On a tuple key or an index of
+ * several fields, a bound on only one side therefore needs a `prefix`: `[tenant]`, or `[]` for all
+ * rows. Without one, the call throws a StoreError `INVALID_VALUE`.
  */
 export interface Selection<Prefix, Bound, Cursor> {
   readonly prefix?: Prefix;
@@ -74,8 +78,9 @@ type Leading<Values> = Values extends readonly [...infer Rest, unknown]
   : readonly [];
 
 /**
- * Selects the rows in which an indexed field is null or absent, as `IS NULL` does in SQL. It is a
- * symbol, so it cannot arrive in a request. A lookup with `null` matches no row.
+ * In `update`, removes a top-level field. In an index, selects the rows in which a field is null or
+ * absent, as `IS NULL` does in SQL; a lookup with `null` matches no row. It is a symbol, so it
+ * cannot arrive in a request.
  */
 export const missing: unique symbol = Symbol.for("octopii.missing");
 
@@ -153,24 +158,61 @@ type Changes<Value> = unknown extends Value
   ? Record<string, unknown>
   : Value extends Date | Iterable<unknown> | number | bigint | boolean | null | undefined
     ? never
-    : { [Name in keyof Value]?: Value[Name] | undefined };
+    : { [Name in keyof Value]?: Value[Name] | Removal<Value, Name> | undefined };
+
+/** Only an optional field or an entry of a record can be removed. */
+type Removal<Value, Name extends keyof Value> = undefined extends Value[Name]
+  ? typeof missing
+  : Record<never, never> extends Pick<Value, Name>
+    ? typeof missing
+    : never;
+
+/** The names of the required fields whose only value is undefined. `any` has other values. */
+type AlwaysUndefined<Given> = Given extends unknown
+  ? keyof {
+      [Name in keyof Given as unknown extends Given[Name]
+        ? never
+        : Given extends Record<Name, undefined>
+          ? [Given[Name]] extends [never]
+            ? never
+            : Name
+          : never]: true;
+    }
+  : never;
+
+/**
+ * A field that is always undefined changes nothing, so its author meant to remove it. This type
+ * then requires a property whose name the compiler prints as the remedy.
+ */
+type CheckedChanges<Value, Given> = [AlwaysUndefined<Given>] extends [never]
+  ? Changes<Value>
+  : Given & { "undefined keeps a field. To remove it, pass `missing`": AlwaysUndefined<Given> };
 
 /** An ordered table, as a command sees it. Reads include the command's own writes. */
 export interface Table<Value, K extends Key = string, Indexes = unknown>
   extends ReadonlyTable<Value, K, Indexes> {
   /**
-   * Replaces the whole row with a copy of `value`, which must not be undefined. If it throws, it
-   * has changed nothing. The row gets the TTL of `options`, or else the table's. Without either, it
-   * never expires, even if the replaced row did. In a migration it keeps any expiry, and the
-   * table's TTL does not apply.
+   * Creates a row, as {@link set} does, but never replaces one. An expired row counts as absent.
+   * @throws {StoreRejection} `KEY_EXISTS` if the row exists, and the errors of `set`.
+   */
+  insert(key: K, value: Value, options?: ExpiryOptions): void;
+  /**
+   * Creates or replaces the whole row with a copy of `value`, which must not be undefined. If it
+   * throws, it has changed nothing. If it claims a new value in a unique index that is being built,
+   * the command waits and runs again.
+   *
+   * The row gets the TTL of `options`, or else the table's, or none. If that would change an expiry
+   * that a live row was given explicitly, `options.ttlMs` is required. In a migration the row keeps
+   * any expiry, and the table's TTL does not apply.
    * @throws {StoreRejection} `UNIQUE_VIOLATION` if another row has its values of a unique index.
-   * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
+   * @throws {StoreError} `INVALID_VALUE`, also if `ttlMs` is required, or `TOO_LARGE`.
    */
   set(key: K, value: Value, options?: ExpiryOptions): void;
   /**
    * Replaces the top-level fields that `changes` has, and keeps all others. A field that is
-   * `undefined` stays unchanged, and `null` is a value. To remove a field, use {@link set}. The
-   * whole resulting row must be valid.
+   * `undefined` stays unchanged, `null` is a value, and {@link missing} removes the field. A field
+   * that can only be `undefined` does not compile. A nested object is replaced whole. The whole
+   * resulting row must be valid.
    *
    * Without `options.ttlMs`, the row keeps an expiry that it was given explicitly, including
    * Infinity. Any other row gets the table's TTL again.
@@ -178,7 +220,11 @@ export interface Table<Value, K extends Key = string, Indexes = unknown>
    * @throws {StoreError} `INVALID_VALUE` if the row or `changes` is not a plain object, and the
    *   errors of `set`.
    */
-  update(key: K, changes: Changes<Value>, options?: ExpiryOptions): boolean;
+  update<Given extends Changes<Value>>(
+    key: K,
+    changes: CheckedChanges<Value, Given>,
+    options?: ExpiryOptions,
+  ): boolean;
   /**
    * Lets a row expire `ttlMs` from now, or never for Infinity. Returns whether it exists.
    * @throws {StoreError} `INVALID_VALUE` if the table's schema rejects the row.

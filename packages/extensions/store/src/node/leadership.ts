@@ -161,6 +161,8 @@ function runOnElected(tx: Transaction, parts: StoreParts, interruptions: number)
   const isSkipped = interruptions >= maxInterruptions;
   if (isSkipped)
     logger.error({ interruptions }, "onElected skipped: earlier leaders stopped in it");
+  // The leader builds indexes only once it serves, which is after this transaction.
+  tx.mayWait = false;
   let hasFailed = isSkipped;
   for (const handler of isSkipped ? [] : definition.onElected) {
     const run = () => tx.attempt(() => handlers.run(tx, "onElected", handler));

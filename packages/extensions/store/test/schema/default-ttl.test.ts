@@ -44,10 +44,11 @@ async function startLinks(ttlMs?: number, size = 3) {
   };
 }
 
-it("set without any TTL makes an expiring row permanent", async () => {
+it("set makes an expiring row permanent only with a TTL of Infinity", async () => {
   const { add, keysAfter, countStored } = await startLinks(undefined, 1);
   for (const key of ["trial", "upgraded"]) await add(key, 1_000);
-  await add("upgraded");
+  await expect(add("trial")).rejects.toMatchObject({ code: "OCTOPII_STORE_INVALID_VALUE" });
+  await add("upgraded", Infinity);
   expect(await keysAfter(2_000)).toEqual(["upgraded"]);
   expect(countStored()).toEqual([1, 0, 0]);
 });

@@ -7,7 +7,7 @@ import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
 import { addTable, updateCatalog } from "../../src/data/tables/row-access.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
-import { defineStore, type Table, table } from "../../src/index.js";
+import { defineStore, missing, type Table, table } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 
 /** Returns a table with `schema` whose row "a" was written by other code. */
@@ -28,6 +28,7 @@ const status = z.object({ state: z.enum(["open"]), count: z.number() });
 const sorted = z.array(item).transform((all) => all.sort((a, b) => a.count - b.count));
 const inCents = z.number().transform((euros) => euros * 100);
 const more = { ...wrapped, count: 2 };
+const omitted = undefined as string | undefined;
 const held = { state: "held", count: 1 };
 
 describe("set on a row that other code wrote", () => {
@@ -121,14 +122,40 @@ describe("update", () => {
   it("replaces top-level fields, and keeps those that are absent or undefined", () => {
     const schema = item.extend({ note: z.string().optional(), size: z.any() });
     const rows = open(schema, { ...wrapped, note: "gift", size: { width: 1 } });
-    expect(rows.update("a", { count: 2, note: undefined, size: { height: 1 } })).toBe(true);
+    expect(rows.update("a", { count: 2, note: omitted, size: { height: 1 } })).toBe(true);
     expect(rows.get("a")).toStrictEqual({ ...more, note: "gift", size: { height: 1 } });
   });
 
   it("does not reset an undefined field to its default", () => {
     const rows = open(z.object({ isPublic: z.boolean().default(true) }), { isPublic: false });
-    rows.update("a", { isPublic: undefined });
+    rows.update("a", { isPublic: omitted });
     expect(rows.get("a")).toEqual({ isPublic: false });
+  });
+
+  it("removes a top-level field that is missing, unless the schema requires it", () => {
+    const rows = open(item.extend({ note: z.any().optional() }), { ...wrapped, note: "gift" });
+    expect(() => rows.update("a", { count: missing })).toThrow("count:");
+    expect(() => rows.update("a", { note: { text: missing } })).toThrow("cannot be encoded");
+    expect(() => rows.set("a", { ...tea, note: missing })).toThrow("cannot be encoded");
+    rows.update("a", { note: missing, isWrapped: missing });
+    expect(rows.get("a")).toStrictEqual(tea);
+  });
+
+  it("does not compile with a field that can only be undefined, and names missing", () => {
+    type User = { name: string; note?: string; role?: "admin" };
+    const users = open(z.any(), {}) as Table<User>;
+    type Checked<Given extends { note?: string | undefined }> = Parameters<
+      typeof users.update<Given>
+    >[1];
+    expectTypeOf<keyof Checked<{ note: undefined }>>().toEqualTypeOf<
+      "note" | "undefined keeps a field. To remove it, pass `missing`"
+    >();
+    expectTypeOf<{ name: typeof missing }>().not.toExtend<Checked<User>>();
+    users.update("a", { note: omitted, role: "admin" });
+    users.update("a", omitted ? { note: omitted } : { name: "Ada" });
+    users.update("a", { note: JSON.parse('"any"') });
+    users.update("a", { note: omitted ?? missing });
+    expect(users.get("a")).toStrictEqual({ name: "Ada", role: "admin" });
   });
 
   it("validates and stores null", () => {
@@ -158,7 +185,11 @@ describe("update", () => {
     for (const key of later.keys()) {
       later.update(key, { count: 2 });
       expect(later.getExpiry(key), key).toBe(key === "default" ? 1_100 : ttlMs);
-      later.set(key, tea);
+      if (key === "default") later.set(key, tea);
+      else {
+        expect(() => later.set(key, tea), key).toThrow("Pass ttlMs");
+        later.set(key, tea, { ttlMs: 1_000 });
+      }
       expect(later.getExpiry(key), key).toBe(1_100);
     }
     expect(later.count()).toBe(5);

@@ -34,13 +34,13 @@ it("lists a row once for each distinct item, and as missing if it has none", asy
     rows.set("d", { tags: null });
     rows.set("e", {});
     const { tag } = rows.by;
-    const { cursor } = tag.page({ gte: ["x"], limit: 2 });
+    const { cursor } = tag.page({ prefix: [], gte: ["x"], limit: 2 });
     expect(() => tag.keys({ prefix: [["x"] as never] })).toThrow("for the field tags[]");
     return [
       tag.keys({ prefix: ["x"] }),
       tag.keys({ prefix: [missing] }),
-      tag.keys({ lte: ["y"] }),
-      tag.keyPage({ gte: ["x"], cursor }).keys,
+      tag.keys({ prefix: [], lte: ["y"] }),
+      tag.keyPage({ prefix: [], gte: ["x"], cursor }).keys,
     ];
   });
   expect(found).toEqual([["b", "a"], ["c", "d", "e"], ["b", "a", "a"], ["a"]]);

@@ -174,7 +174,7 @@ describe("the types", () => {
       },
     });
     const error: unknown = null;
-    if (isStoreRejection<typeof store>(error))
+    if (isStoreRejection<typeof store>(error) && error.code === "UNIQUE_VIOLATION")
       expectTypeOf(error.data.index).toEqualTypeOf<"email">();
   });
 

@@ -32,7 +32,9 @@ it("finds no row for null", async () => {
   const found = await query(({ apiKey, age }) => [
     apiKey.find([null as never]),
     age.find([1, null as never]),
-    ...["prefix", "gt", "gte", "lt", "lte"].flatMap((name) => age.keys({ [name]: [null] })),
+    ...["prefix", "gt", "gte", "lt", "lte"].flatMap((name) =>
+      age.keys({ prefix: [], [name]: [null] }),
+    ),
     apiKey.count({ prefix: [null as never] }),
   ]);
   expect(found).toEqual([undefined, undefined, 0]);
@@ -40,11 +42,15 @@ it("finds no row for null", async () => {
 
 it("leaves out the rows that lack a field that an upper bound compares", async () => {
   const found = await query(({ age }) => [
-    age.keys({ lt: [2] }),
+    age.keys({ prefix: [], lt: [2] }),
     age.keys({ prefix: [1], lte: [1, 1] }),
-    age.keys({ lt: [2, 2], reverse: true }),
-    age.keyPage({ lt: [2, 2], cursor: age.keyPage({ lt: [2, 2], limit: 3 }).cursor }).keys,
-    [age.count({ lt: [2, 2] }), age.count()],
+    age.keys({ prefix: [], lt: [2, 2], reverse: true }),
+    age.keyPage({
+      prefix: [],
+      lt: [2, 2],
+      cursor: age.keyPage({ prefix: [], lt: [2, 2], limit: 3 }).cursor,
+    }).keys,
+    [age.count({ prefix: [], lt: [2, 2] }), age.count()],
   ]);
   expect(found).toEqual([["1-", "11", "12"], ["11"], ["21", "12", "11", "1-"], ["21"], [4, 9]]);
 });

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { updateCatalog } from "../../src/data/tables/row-access.js";
 import { deleteExpiredRows } from "../../src/data/tables/write-row.js";
+import { isIndexBuilding } from "../../src/definition/errors.js";
 import type { Transaction } from "../../src/execution/executor/transaction.js";
 import { defineStore, missing, type Table, table } from "../../src/index.js";
 import { buildIndexes } from "../../src/schema/build-indexes.js";
@@ -74,12 +75,23 @@ function set(tx: Transaction, model: Model, key: number, value: Row, ttlMs: numb
     (row) => row.key !== key && typeof value.email === "string" && row.value.email === value.email,
   );
   const isReady = rows.by.email.status().state === "ready";
+  const isBuilding = tx.catalog.tables
+    .get("t")
+    ?.indexes.some(({ isUnique, state }) => isUnique && state === "building");
+  const isClaim = typeof value.email === "string" && value.email !== rows.get(key)?.email;
+  const mustWait = isBuilding === true && isClaim;
+  if (ttlMs === null && (rows.getExpiry(key) ?? Infinity) < Infinity) {
+    expect(() => rows.set(key, value)).toThrow("Pass ttlMs");
+    return set(tx, model, key, value, Infinity);
+  }
   try {
     rows.set(key, value, { ttlMs: ttlMs ?? undefined });
   } catch (error) {
+    if (mustWait && isIndexBuilding(error)) return;
     expect([error, isDuplicate]).toMatchObject([{ code: "UNIQUE_VIOLATION" }, true]);
     return;
   }
+  expect(mustWait).toBe(false);
   expect(isReady && isDuplicate).toBe(false);
   model.set(key, { value, expiresAt: tx.now + (ttlMs ?? Infinity) });
 }
@@ -96,6 +108,7 @@ function runStep(tx: Transaction, model: Model, step: Step): void {
     expect(rows.delete(step[1])).toBe(live(step[1]) !== undefined);
     model.delete(step[1]);
   } else if (step[0] === "rollBack") {
+    tx.mayWait = false;
     const work = () => {
       rows.set(step[1], { email: "unused" }, { ttlMs: 1 });
       throw new Error("undo");
@@ -142,7 +155,9 @@ function check(tx: Transaction, model: Model): void {
       const first = values.slice(0, 1);
       const named = values.map((one) => one ?? missing);
       expect(index.find(named as never)).toEqual(select(values, (order) => order === 0)[0]);
-      expect(index.range({ gt: named as never })).toEqual(select(values, (order) => order > 0));
+      expect(index.range({ prefix: [], gt: named } as never)).toEqual(
+        select(values, (order) => order > 0),
+      );
       const upToFirst = { gte: [missing], lte: named.slice(0, 1) };
       expect(index.range(upToFirst as never)).toEqual(select(first, (order) => order <= 0));
     }

@@ -100,7 +100,7 @@ describe("range", () => {
             const table = tx.table<number, [string, number]>("t");
             for (const [key, value] of writes)
               value === null ? table.delete(key) : table.set(key, value);
-            return scans.map((options) => readAll(table, options));
+            return scans.map((options) => readAll(table, { prefix: [], ...options }));
           });
           log.turn();
           if (layer === 0) log.apply();

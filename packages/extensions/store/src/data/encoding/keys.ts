@@ -79,6 +79,23 @@ export function validateBounds(table: string, options: object, names: readonly s
   }
 }
 
+/**
+ * Checks a range that has no prefix. `gte: [tenant, date]` may mean one tenant's rows, or those of
+ * all later tenants too, so the caller has to choose.
+ * @throws {StoreError} `INVALID_VALUE` if it has a tuple bound on only one side.
+ */
+export function validateOpenRange(
+  table: string,
+  { gt, gte, lt, lte }: Partial<Record<"gt" | "gte" | "lt" | "lte", unknown>>,
+): void {
+  const lower = gt ?? gte;
+  const upper = lt ?? lte;
+  if (lower !== undefined && upper !== undefined) return;
+  if (!Array.isArray(lower ?? upper)) return;
+  const message = `A range of table ${table} has a tuple bound on one side and no prefix, so it would also select rows with other leading values. Pass the values that must match as prefix, or the prefix [] for all rows.`;
+  throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+}
+
 /** @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`. */
 export function encodePart(table: string, part: unknown): string {
   if (typeof part === "number" && !Number.isNaN(part)) return encodeNumber(part);

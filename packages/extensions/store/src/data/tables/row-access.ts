@@ -31,6 +31,13 @@ export interface RowAccess {
   validUntil: number;
   /** Collects the rows that the running command has read from tables with a schema. */
   foreignFields: ForeignFields | undefined;
+  /** False for work that precedes the build of indexes, and so cannot wait for it. */
+  mayWait: boolean;
+  /**
+   * Set when a write has to wait for a unique index. A handler that catches the error could take it
+   * for a duplicate, so its call fails with this error whatever the handler does next.
+   */
+  waitError: Error | undefined;
   /** How many bytes the transaction may write in all. 0 for a query. */
   readonly maxBytes: number;
   /** Returns the codec of a table's rows. It is valid until the next write or rollback. */

@@ -84,6 +84,10 @@ export class RowIndex<Value, K extends Key>
     span.gaps.sort();
   }
 
+  protected get needsPrefix(): boolean {
+    return this.#definition.fields.length > 1;
+  }
+
   protected encodePrefix(prefix: unknown = []): [from: string, to: string] {
     const from = this.#encode(prefix, 0);
     return [from, from + endOfKeys];

@@ -2,7 +2,13 @@ import { anything, boolean, checkOptions, integer } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
-import { decodeKey, encodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
+import {
+  decodeKey,
+  encodeKey,
+  endOfKeys,
+  validateBounds,
+  validateOpenRange,
+} from "../encoding/keys.js";
 import type { Structures } from "../encoding/structures.js";
 import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
@@ -76,6 +82,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     this.#isIndex = isIndex;
   }
 
+  /** Whether a tuple bound on only one side needs a prefix. */
+  protected abstract get needsPrefix(): boolean;
   /** Returns the bounds of the positions that start with `prefix`, or of all if it is undefined. */
   protected abstract encodePrefix(prefix: unknown): [from: string, to: string];
   protected abstract encodeBound(bound: unknown): string;
@@ -270,6 +278,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     checkOptions(method, options, rules);
     validateBounds(this.table, options, boundNames);
     const { prefix, gt, gte, lt, lte, cursor, reverse = false, limit = Infinity } = options;
+    if (prefix === undefined && this.needsPrefix) validateOpenRange(this.table, options);
     const [from, to] = this.encodePrefix(prefix);
     const span: Span = { from, to, reverse, limit, gaps: [] };
     // A tuple bound stands for every position that starts with its elements.

@@ -1,7 +1,7 @@
 import { checkArgument, checkOptions } from "@octopii/common";
 import type { TableDefinition } from "../../definition/define-table.js";
-import { StoreError } from "../../definition/errors.js";
-import type { ExpiryOptions, Key, Table } from "../../definition/table.js";
+import { StoreError, StoreRejection } from "../../definition/errors.js";
+import { type ExpiryOptions, type Key, missing, type Table } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
 import { hasFields } from "../../definition/validate.js";
 import {
@@ -13,6 +13,7 @@ import {
 } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
 import { getRowExpiry } from "./expiries.js";
+import { isPresent } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
 import { RowIndex } from "./row-index.js";
 import { RowRange } from "./row-range.js";
@@ -23,6 +24,8 @@ import { writeRow } from "./write-row.js";
 export interface TableBinding extends TableDefinition {
   /** A migration changes only the format of rows, so its writes keep their expiries. */
   readonly isMigration?: boolean;
+  /** An operator's edit or import replaces any expiry, even without `ttlMs`. */
+  readonly isOperator?: boolean;
   /** Overrides the expiry of every write, for an operator who puts a row back. */
   readonly expiry?: Expiry | undefined;
 }
@@ -65,12 +68,27 @@ export class RowTable<Value, K extends Key>
       : undefined;
   }
 
-  set(key: K, value: Value, options?: ExpiryOptions): void {
-    if (options !== undefined) checkOptions("set()", options, { ttlMs: aTtl });
-    this.#write(encodeKey(this.table, key), value, this.#getNewExpiry(options?.ttlMs));
+  insert(key: K, value: Value, options?: ExpiryOptions): void {
+    const { table, access } = this;
+    if (options !== undefined) checkOptions("insert()", options, { ttlMs: aTtl });
+    const rowKey = encodeKey(table, key);
+    if (isPresent(access, rowKey)) {
+      // Leave the key out. It may be a secret, and a rejection often reaches the end user.
+      const message = `Table ${table} already has a row with this key. To change it, call update() or set().`;
+      throw new StoreRejection("KEY_EXISTS", { table }, message);
+    }
+    this.#write(rowKey, value, this.#getNewExpiry(options?.ttlMs));
   }
 
-  #write(rowKey: string, value: unknown, expiry: Expiry | undefined): void {
+  set(key: K, value: Value, options?: ExpiryOptions): void {
+    if (options !== undefined) checkOptions("set()", options, { ttlMs: aTtl });
+    const ttlMs = options?.ttlMs;
+    const isHandler = this.#definition !== undefined && !this.#definition.isOperator;
+    const protectsExpiry = isHandler && ttlMs === undefined;
+    this.#write(encodeKey(this.table, key), value, this.#getNewExpiry(ttlMs), protectsExpiry);
+  }
+
+  #write(rowKey: string, value: unknown, expiry: Expiry | undefined, protectsExpiry = false): void {
     const { table, access } = this;
     const schema = this.#definition?.schema;
     const row =
@@ -80,7 +98,12 @@ export class RowTable<Value, K extends Key>
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
     const encoded = access.getStructures(table).encode(access, rowKey, row);
-    writeRow(access, table, rowKey, encoded, { expiry, indexes: this.#definition?.indexes });
+    writeRow(access, table, rowKey, encoded, {
+      expiry,
+      protectsExpiry,
+      indexes: this.#definition?.indexes,
+      mayWait: access.mayWait && !this.#definition?.isMigration,
+    });
   }
 
   update(key: K, changes: unknown, options?: ExpiryOptions): boolean {
@@ -90,7 +113,8 @@ export class RowTable<Value, K extends Key>
     if (stored === undefined) return false;
     if (!isRecord(stored)) throw this.#createUpdateError("row");
     const changed = Object.entries(changes).filter(([, field]) => field !== undefined);
-    const row = { ...stored, ...Object.fromEntries(changed) };
+    const row: Record<string, unknown> = { ...stored, ...Object.fromEntries(changed) };
+    for (const [name, field] of changed) if (field === missing) delete row[name];
     const rowKey = encodeKey(this.table, key);
     const expiry = readExpiry(this.access.reader.get(rowKey, true) as Uint8Array);
     const keepsExpiry = options?.ttlMs === undefined && isExplicit(expiry);
@@ -127,9 +151,14 @@ export class RowTable<Value, K extends Key>
   delete(key: K): boolean {
     const rowKey = encodeKey(this.table, key);
     const stored = this.access.reader.get(rowKey, true);
-    const isPresent = this.recordRead(stored, false);
+    const existed = this.recordRead(stored, false);
     if (stored !== undefined) writeRow(this.access, this.table, rowKey, undefined);
-    return isPresent;
+    return existed;
+  }
+
+  /** Only a key's type has its length, so every tuple counts. The store's own tables are exempt. */
+  protected get needsPrefix(): boolean {
+    return this.table[0] !== "$";
   }
 
   protected encodePrefix(prefix: unknown): [from: string, to: string] {

@@ -1,6 +1,11 @@
 import type { IndexDefinition } from "../../definition/define-table.js";
-import { isStoreError, StoreRejection, type UniqueViolation } from "../../definition/errors.js";
-import { type Expiry, noExpiry, readExpiry, withExpiry } from "../encoding/expiry.js";
+import {
+  isStoreError,
+  StoreError,
+  StoreRejection,
+  type UniqueViolation,
+} from "../../definition/errors.js";
+import { type Expiry, isExplicit, noExpiry, readExpiry, withExpiry } from "../encoding/expiry.js";
 import { decodeKey, getTableName } from "../encoding/keys.js";
 import { isSameIndex, type StoredIndex } from "../machine/catalog.js";
 import { extendRow, getRowExpiry, listDueRows, moveExpiry } from "./expiries.js";
@@ -20,6 +25,10 @@ export interface WriteOptions {
   readonly expiry?: Expiry | undefined;
   /** The indexes as the running code names them. Another member may use other names. */
   readonly indexes?: readonly IndexDefinition[] | undefined;
+  /** Whether to throw if `expiry` would change one that a live row was given explicitly. */
+  readonly protectsExpiry?: boolean;
+  /** Whether a new value in a unique index has to wait for the build of that index. */
+  readonly mayWait?: boolean;
 }
 
 /**
@@ -45,6 +54,8 @@ export function writeRow(
     const isKept = () =>
       old !== noExpiry && getRowExpiry(access, table, previous as Uint8Array) > access.now;
     const next = (value && (options.expiry ?? (isKept() ? old : undefined))) ?? noExpiry;
+    if (options.protectsExpiry && old !== noExpiry && isExplicit(old) && isKept())
+      expectSameExpiry(table, old, next);
     moveExpiry(access, table, rowKey, [old, next]);
     if (storedTable !== undefined && storedTable.indexes.length > 0) {
       const structures = access.getStructures(table);
@@ -52,13 +63,53 @@ export function writeRow(
       const [before, after] = [previous, value].map((one) => one && structures.decode(one));
       for (const index of storedTable.indexes) {
         const conflict = updateIndex(access, table, index, rowKey, before, after);
-        if (conflict === null) continue;
-        const declared = options.indexes?.find((one) => isSameIndex(one, index));
-        throw createViolation(table, declared ?? index, conflict);
+        if (conflict !== null) {
+          const declared = options.indexes?.find((one) => isSameIndex(one, index));
+          throw createViolation(table, declared ?? index, conflict);
+        }
+        if (options.mayWait && index.isUnique && index.state === "building")
+          expectNoClaim(access, table, index, rowKey, before, after);
       }
     }
     access.write(rowKey, value && withExpiry(value, next));
   });
+}
+
+/**
+ * Keeping a replaced row's expiry can lose the new row, and dropping it can keep a session open, so
+ * the caller has to choose. A table's TTL counts as a change even if it ends at the same time, or
+ * the error would depend on the clock.
+ */
+function expectSameExpiry(table: string, old: Expiry, next: Expiry): void {
+  if (next.at === old.at && next.writtenAt === undefined) return;
+  const message = `set() would change the expiry that a row of table ${table} was given. Pass ttlMs, which may be Infinity. To keep the expiry, call update(), or pass getExpiry(key) - now.`;
+  throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+}
+
+/**
+ * A row that the build has not reached may have the values that a write claims. That duplicate
+ * would fail the index, and with it every lookup. This therefore throws the error on which a call
+ * waits, unless the row already holds all its unique values. An expired row holds none.
+ */
+function expectNoClaim(
+  access: RowAccess,
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  before: unknown,
+  after: unknown,
+): void {
+  const listUnique = (row: unknown): string[] => {
+    const entries = toIndexEntries(table, index, rowKey, row);
+    if (entries instanceof Error) return [];
+    return [...entries].filter(([, values]) => isExclusive(index, values)).map(([key]) => key);
+  };
+  const held = new Set(isPresent(access, rowKey) ? listUnique(before) : []);
+  if (listUnique(after).every((key) => held.has(key))) return;
+  const message = `The unique index ${index.name} of table ${table} is being built, so it cannot check a new value yet. Retry once it is ready.`;
+  const details = { table, index: index.name, state: index.state };
+  access.waitError = new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message, { details });
+  throw access.waitError;
 }
 
 /** The unique values that a write wanted, and the key of the row that has them. */

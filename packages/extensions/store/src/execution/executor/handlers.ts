@@ -356,6 +356,7 @@ export class Handlers {
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
     limitReads(tx, this.#maxReadRows);
+    tx.waitError = undefined;
     // Only a command's context has `enqueue`. A command may copy a row with fields that another
     // release wrote and this one's schema lacks. `ForeignFields` tracks those, to allow the write.
     if (this.#hasSchemas && "enqueue" in features) tx.foreignFields = new ForeignFields();
@@ -368,8 +369,12 @@ export class Handlers {
       // The handler called reject(), but neither returned nor threw the rejection. Throw it here,
       // or a forgotten `return` would commit a command that was meant to fail.
       if (rejection !== undefined) throw rejection;
+      if (tx.waitError !== undefined) throw tx.waitError;
       return result;
+    } catch (error) {
+      throw tx.waitError ?? error;
     } finally {
+      tx.waitError = undefined;
       limitReads(tx, Infinity);
       tx.foreignFields = undefined;
     }

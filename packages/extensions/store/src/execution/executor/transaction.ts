@@ -127,6 +127,8 @@ export class ReadView implements ReadTransaction {
   revision: number;
   writeCount = 0;
   maxBytes = 0;
+  mayWait = true;
+  waitError: Error | undefined;
   maxRows: number = Infinity;
   rowsLeft: number = Infinity;
   expiredRowsLeft: number = Infinity;

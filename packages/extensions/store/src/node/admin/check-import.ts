@@ -8,7 +8,7 @@ import {
   toIndexEntries,
 } from "../../data/tables/index-entries.js";
 import type { StoreDefinition } from "../../definition/definition.js";
-import { isStoreError, StoreRejection } from "../../definition/errors.js";
+import { isStoreError, mustWait, StoreRejection } from "../../definition/errors.js";
 import type {
   ImportBatch,
   ImportCheck,
@@ -42,7 +42,7 @@ export function checkImport(
       const error = `The key ${JSON.stringify(row.key)} has another type than ${JSON.stringify(other)} in table ${row.table}.`;
       return { code: "KEY_TYPE", error, uniqueEntries };
     } catch (error) {
-      if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
+      if (isStoreError(error, "OCTOPII_UNAVAILABLE") || mustWait(error)) throw error;
       if (!(error instanceof StoreRejection))
         return {
           error: isStoreError(error) ? error.message : describeCause(error),

@@ -1,5 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { encodeKey, endOfKeys, getPrefixRange } from "../../data/encoding/keys.js";
+import {
+  encodeKey,
+  endOfKeys,
+  getPrefixRange,
+  validateOpenRange,
+} from "../../data/encoding/keys.js";
 import type { Row } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
 
@@ -17,6 +22,7 @@ export interface RowDifference {
 
 /** Returns a test for the row keys of a range. */
 export function createRangeFilter(range: TableRange): (rowKey: string) => boolean {
+  if (range.prefix === undefined) validateOpenRange(range.table, range);
   const [from, to] = getPrefixRange(range.table, range.prefix);
   const at = (bound: Key | undefined) =>
     bound === undefined ? bound : encodeKey(range.table, bound);

@@ -53,7 +53,8 @@ function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   const { table, key, value, ttlMs } = edit;
   const expiry = toExpiry(tx, edit);
   const own = tables[table];
-  const definition = own && { ...own, schema: edit.skipSchema ? undefined : own.schema, expiry };
+  const schema = edit.skipSchema ? undefined : own?.schema;
+  const definition = own && { ...own, schema, expiry, isOperator: true };
   const rows = tx.table<unknown, Key>(table, definition);
   if (value === undefined || (expiry !== undefined && expiry.at <= tx.now)) rows.delete(key);
   else rows.set(key, value, { ttlMs });

@@ -113,7 +113,8 @@ export function importRow(
   const { schema, ...definition } = known[table] as (typeof tables)[string];
   const expiry = toExpiry(tx, row);
   // Write without the schema, because `validation` decides how it applies.
-  const rows = tx.table<unknown, Key>(table, { ...definition, schema: undefined, expiry });
+  const binding = { ...definition, schema: undefined, expiry, isOperator: true };
+  const rows = tx.table<unknown, Key>(table, binding);
   const stored = rows.get(key);
   if (expiry !== undefined && expiry.at <= tx.now) return "expired";
   const value = schema && validation !== "none" ? applySchema(schema, validation, row) : row.value;
