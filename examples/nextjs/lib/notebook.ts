@@ -38,17 +38,17 @@ export const notebook = defineStore({
     /** The first sign-in with a name creates its account. */
     finishSignIn({ db, reject }, input: { user: string; password: Password; session: string }) {
       const { user, password, session } = input;
-      const stored = db.users.get(user) ?? password;
-      if (stored.hash !== password.hash) return reject("WRONG_PASSWORD");
-      db.users.set(user, stored);
+      const stored = db.users.get(user);
+      if (stored === undefined) db.users.insert(user, password);
+      else if (stored.hash !== password.hash) return reject("WRONG_PASSWORD");
       db.attempts.delete(user);
-      return db.sessions.set(session, { user });
+      return db.sessions.insert(session, { user });
     },
     signOut: ({ db }, session: string) => db.sessions.delete(session),
 
     addNote({ db, now, revision, enqueue }, { session, text }: { session: string; text: string }) {
       const key: NoteKey = [authenticate(db, session), revision];
-      db.notes.set(key, { text, createdAt: new Date(now), isMailed: false });
+      db.notes.insert(key, { text, createdAt: new Date(now), isMailed: false });
       enqueue("mailNote", key);
     },
     markMailed({ db }, key: NoteKey) {
@@ -59,10 +59,10 @@ export const notebook = defineStore({
     seedUser({ db, now }, input: { user: string; password: Password; texts: string[] }) {
       const { user, password, texts } = input;
       if (db.users.get(user) !== undefined) return false;
-      db.users.set(user, password);
+      db.users.insert(user, password);
       // Negative IDs cannot collide with those of addNote.
       for (const [index, text] of texts.entries())
-        db.notes.set([user, -1 - index], { text, createdAt: new Date(now), isMailed: true });
+        db.notes.insert([user, -1 - index], { text, createdAt: new Date(now), isMailed: true });
       return true;
     },
   },

@@ -55,9 +55,9 @@ const store = defineStore({
       input: z.object({ session, name: tenant.shape.name, user: newUser }),
       run({ db, revision: id, reject }, { session, name, user }) {
         if (db.users.by.email.find([user.email])) return reject("EMAIL_TAKEN");
-        db.tenants.set(id, { name, lastOrder: 0, webhook: null });
-        db.users.set(id, { ...user, tenant: id });
-        return db.sessions.set(session, { user: id });
+        db.tenants.insert(id, { name, lastOrder: 0, webhook: null });
+        db.users.insert(id, { ...user, tenant: id });
+        return db.sessions.insert(session, { user: id });
       },
     },
     addUser: {
@@ -65,7 +65,7 @@ const store = defineStore({
       run({ db, revision, reject }, { session, user }) {
         const { id } = authenticate(db, session);
         if (db.users.by.email.find([user.email])) return reject("EMAIL_TAKEN");
-        return db.users.set(revision, { ...user, tenant: id });
+        return db.users.insert(revision, { ...user, tenant: id });
       },
     },
     /** Counts an attempt to log in, and returns the hash that the password must match. */
@@ -80,7 +80,7 @@ const store = defineStore({
       },
     },
     logIn: ({ db }, { session, user }: { session: string; user: number }) =>
-      db.sessions.set(session, { user }),
+      db.sessions.insert(session, { user }),
     logOut: ({ db }, session: string) => db.sessions.delete(session),
 
     /** Counts a request toward its tenant's rate limit, and returns the tenant. */
@@ -114,7 +114,7 @@ const store = defineStore({
         // The job commits with the order. The group delivers the events of an order in sequence.
         if (tenant.webhook)
           order.webhookJob = enqueue("webhook", order, { group: `${id}/${number}` });
-        db.orders.set([id, number], order);
+        db.orders.insert([id, number], order);
         db.tenants.update(id, { lastOrder: number });
         return { number };
       },

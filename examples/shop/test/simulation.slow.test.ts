@@ -13,7 +13,8 @@ test("keeps each order once, with its tenant, under crashes, partitions and disk
         const email = `${name}@example.com`;
         const session = `${name}-${random.pick([1, 2, 3])}`;
         const found = await commands.attemptLogIn(email).catch(() => undefined);
-        if (found) await commands.logIn({ session, user: found.user });
+        // The session may be open already.
+        if (found) await commands.logIn({ session, user: found.user }).catch(() => undefined);
         else
           await commands
             .signUp({ session, name, user: { email, passwordHash: "" } })
