@@ -281,7 +281,27 @@ it("refuses a handler that returns a promise, whose failure crashes nothing", as
     commands: { add: (state) => Promise.resolve().then(() => state.count++) },
     queries: {},
   });
-  await expect(client(direct(create())).add()).rejects.toThrow("add() returned a promise");
+  await expect(client(direct(create())).add()).rejects.toThrow("add() must be synchronous");
+});
+
+it("fails a command or a query whose async helper would skip a check", async () => {
+  async function requireAdmin() {
+    throw new Error("Forbidden");
+  }
+  const calls = defineStateMachine({
+    name: "a",
+    state: { count: 0 },
+    commands: {
+      add(state) {
+        void requireAdmin();
+        state.count++;
+      },
+    },
+    queries: { check: () => void requireAdmin(), count: (state) => state.count },
+  }).testClient();
+  for (const call of [calls.add, calls.check])
+    await expect(call()).rejects.toThrow(/created a promise at requireAdmin .*pino/);
+  expect(await calls.count()).toBe(0);
 });
 
 it("keeps few copies of a large collection for pending commands", async () => {

@@ -99,6 +99,50 @@ it("fails a command that writes in an async callback, and keeps the process", as
   expect(await run(leader().queries.lines())).toEqual([]);
 });
 
+it("fails exactly the calls in which a helper creates a promise, and says where", async () => {
+  async function requireAdmin() {
+    throw new Error("Forbidden");
+  }
+  const check = (user: string): void => {
+    if (user !== "admin") void requireAdmin();
+  };
+  const store = defineStore({
+    name: "prices",
+    tables: { edits: table<boolean>() },
+    commands: {
+      edit({ db }, user: string) {
+        check(user);
+        db.edits.set(user, true);
+      },
+      refuse({ reject }, user: string) {
+        check(user);
+        throw reject("CONFLICT", "a secret");
+      },
+    },
+    queries: {
+      editors({ db }, user: string) {
+        check(user);
+        return db.edits.keys();
+      },
+    },
+    onElected({ db }) {
+      check("guest");
+      db.edits.set("onElected", true);
+    },
+  });
+  const { run, leader } = await startCluster(store);
+  const { commands, queries, live } = leader();
+  const watch = (user: string) => live.editors(user)[Symbol.asyncIterator]().next();
+  for (const call of [commands.edit, commands.refuse, queries.editors, watch]) {
+    await expect(run<unknown>(call("guest"))).rejects.toMatchObject({
+      code: "OCTOPII_STORE_INVALID_DEFINITION",
+      message: expect.stringMatching(/at requireAdmin .*handler-mistakes.test.ts:\d+.*pino/),
+    });
+    await run(commands.edit("admin"));
+    expect(await run(queries.editors("admin"))).toEqual(["admin"]);
+  }
+});
+
 it("stops a guarded handler that loops over its tables at an access, not inside one", () => {
   let now = 0;
   const store = defineStore({

@@ -25,7 +25,9 @@ const shop = defineStore({
   name: "shop",
   commands: {
     order({ enqueue }, failures: number): string {
-      mark("in command");
+      const span = tracer.startSpan("in command");
+      // The exporter creates a promise, which a command must not do.
+      queueMicrotask(() => span.end());
       return enqueue("mail", failures);
     },
     orderMany({ enqueue }, count: number): void {

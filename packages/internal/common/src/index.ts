@@ -62,6 +62,7 @@ export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { freeBytes, markFreeable } from "./free-bytes.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
 export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from "./hash.js";
+export { forbidPromises, withPromiseHook } from "./io/forbid-promises.js";
 export { isObject, objectOrEmpty } from "./is-object.js";
 export { JsonScanner } from "./json-scanner.js";
 export {

@@ -84,7 +84,8 @@ const aHandler = rule("a synchronous function", (value) => value?.constructor?.n
  *
  * Only the leader runs a command, and the log stores its changes and its result. A command may
  * therefore use clocks and randomness, and a deploy may change it. It must have no side effects,
- * because it runs again if its leader is deposed first.
+ * because it runs again if its leader is deposed first. A command, query or migration that creates
+ * a promise fails, even if a helper or a library creates it.
  *
  * The state, inputs and results are plain data, as `cborCodec` of `@octopii/rpc` defines it, and
  * callers receive copies. The state is frozen. It cannot hold dates or byte arrays, and the keys of

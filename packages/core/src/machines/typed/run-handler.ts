@@ -1,3 +1,4 @@
+import { forbidPromises } from "@octopii/common";
 import { enableMapSet, Immer } from "immer";
 import { isRejection, Rejection } from "../../types/state-machine.js";
 import { encodeResult } from "./call-codec.js";
@@ -44,14 +45,17 @@ export function runCommand(
   return { state, result: encodeResult(result) };
 }
 
-/** @throws {TypeError} if the handler returns a promise. */
+/** @throws {TypeError} if the handler creates or returns a promise. */
 export function runHandler(
   name: string,
   handler: Handler,
   state: object,
   input?: unknown,
 ): unknown {
-  const result = handler(state as never, input as never);
+  const result = forbidPromises(
+    () => handler(state as never, input as never),
+    (problem, cause) => new TypeError(`${name}() ${problem}`, { cause }),
+  );
   if (!(result instanceof Promise)) return result;
   // The handler continues after its draft has been revoked, so its promise may reject. Ignore that,
   // because an unhandled rejection would end the process.

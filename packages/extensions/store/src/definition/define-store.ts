@@ -162,8 +162,9 @@ export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, JN extends
   /** Names have 1 to 64 letters, digits and `_.-`, and start with a letter. */
   readonly tables?: T;
   /**
-   * Transactions, which run on the leader. A handler must be synchronous. It may run more than
-   * once, so it must have no effect outside its context.
+   * Transactions, which run on the leader. A handler must be synchronous: a call fails if it
+   * creates a promise, even in a helper. It may run more than once, so it must have no effect
+   * outside its context.
    */
   readonly commands?: C &
     Record<CN, unknown> &

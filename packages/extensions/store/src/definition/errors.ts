@@ -12,7 +12,7 @@ import type { Key } from "./table.js";
 /**
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
  * - `OCTOPII_STORE_INVALID_DEFINITION`: A store or module is invalid, or a handler or schema
- *   returned a promise. Remedy: Correct the definition. Move asynchronous work to a job.
+ *   created a promise. Remedy: Correct the definition. Move asynchronous work to a job.
  * - `OCTOPII_STORE_INVALID_INPUT`: The input fails its schema, or has a field that the schema
  *   strips. Remedy: Correct each of `details.issues`.
  * - `OCTOPII_STORE_INVALID_VALUE`: A key or value cannot be encoded, a row does not fit its schema

@@ -1,4 +1,4 @@
-import { describeCause, isThenable, runDetached } from "@octopii/common";
+import { describeCause, forbidPromises, runDetached, withPromiseHook } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { ForeignFields } from "../../data/tables/foreign-fields.js";
 import { limitReads } from "../../data/tables/row-range.js";
@@ -18,7 +18,6 @@ import { isStoreRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, shorten, validate } from "../../definition/validate.js";
 import { CallCounter } from "./call-counter.js";
-import { onPromiseCreated } from "./io/on-promise-created.js";
 import { watchAsyncContext } from "./io/watch-async-context.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
@@ -70,17 +69,11 @@ export class Handlers {
   readonly #features: ContextFeatures;
   readonly #builtIns: BuiltIns = { commands: {}, queries: {} };
   readonly #dependencies: GuardDependencies;
-  /**
-   * Caches whether a handler may create promises, judging by its source text or an earlier call.
-   * Outside `guard`, only those run under `#forbidPromises`, because its V8 hook slows down all
-   * promises in the process.
-   */
-  readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
   #isGuardingQueries = false;
   #isSharingWatchdog = false;
-  /** Removes the promise hook of the running handler. Null between handlers. */
-  #endPromiseCheck: (() => void) | null = null;
+  /** Whether a handler is running under a shared watchdog, or was when that terminated it. */
+  #isInHandler = false;
   /** While set, a guarded handler throws `cause` instead of running. */
   #termination: { readonly cause: unknown } | null = null;
   readonly #database: DatabaseClass;
@@ -111,8 +104,8 @@ export class Handlers {
 
   /**
    * Runs `work` with protection against handlers that crash or hang the node: a handler fails if it
-   * runs too long, calls `process.exit()` or creates a promise. Without it, a retry would carry
-   * such a handler from node to node.
+   * runs too long or calls `process.exit()`. Without it, a retry would carry such a handler from
+   * node to node.
    *
    * The time limit has two stages. After `maxGuardedMs`, the handler's next access to a table
    * throws. After twice that time, the watchdog, a thread of `node:vm`, terminates it at any
@@ -154,11 +147,11 @@ export class Handlers {
       limitReads(tx, Infinity);
       tx.foreignFields = undefined;
       // No handler was running, so the timeout interrupted the store's own code.
-      if (this.#endPromiseCheck === null) {
+      if (!this.#isInHandler) {
         tx.isTorn = true;
         return;
       }
-      this.#endPromiseCheck();
+      this.#isInHandler = false;
       tx.rollBack(savepoint);
       this.#termination = { cause };
       runNext();
@@ -176,7 +169,7 @@ export class Handlers {
       // restores `tx` to its state without that check.
       tx.observe(
         () => undefined,
-        () => runDetached(runContained, work, 2 * maxGuardedMs),
+        () => withPromiseHook(() => runDetached(runContained, work, 2 * maxGuardedMs)),
       );
     } finally {
       this.#isSharingWatchdog = false;
@@ -191,17 +184,11 @@ export class Handlers {
   guardQueries(work: () => void): void {
     const { runContained } = this.#dependencies;
     if (!runContained) return work();
-    const promises: Promise<unknown>[] = [];
-    const stop = onPromiseCreated((promise) => void promises.push(promise));
     this.#isGuardingQueries = true;
     try {
-      runDetached(runContained, work, 2 * maxGuardedMs);
+      withPromiseHook(() => runDetached(runContained, work, 2 * maxGuardedMs));
     } finally {
       this.#isGuardingQueries = false;
-      stop();
-      // A handler's async code continues after its context has closed, and throws if it uses a
-      // table. Catch those rejections, because an unhandled one would end the process.
-      for (const promise of promises) promise.catch(() => undefined);
     }
   }
 
@@ -209,7 +196,7 @@ export class Handlers {
   runCommand(tx: Transaction, name: string, input: unknown): unknown {
     const builtIn = name[0] === "$" ? this.#builtIns.commands[name] : undefined;
     if (builtIn === undefined) return this.runOwnCommand(tx, name, input);
-    return call(`Command ${name}`, () => builtIn(tx, input as never));
+    return call(`Command ${name}`, () => builtIn(tx, input as never), { isBuiltIn: true });
   }
 
   /** Like {@link runCommand}, for the commands of the definition only. */
@@ -291,7 +278,8 @@ export class Handlers {
    */
   runQuery(tx: ReadTransaction, name: string, input: unknown, onVolatile?: () => void): unknown {
     const builtIn = name[0] === "$" ? this.#builtIns.queries[name] : undefined;
-    if (builtIn !== undefined) return call(`Query ${name}`, () => builtIn(tx, input as never));
+    if (builtIn !== undefined)
+      return call(`Query ${name}`, () => builtIn(tx, input as never), { isBuiltIn: true });
     const query = this.#queries.get(name);
     if (query === undefined) throw createUnknownError("query", name);
     return this.#count(query.counter, () =>
@@ -351,10 +339,6 @@ export class Handlers {
     const { runHandler } = this.#dependencies;
     const run = runHandler ? () => runHandler(invoke) : invoke;
     const contained = this.#isGuarding ? () => this.#contain(tx, run) : run;
-    const checked =
-      this.#isGuarding || this.#looksAsync(handler)
-        ? () => this.#forbidPromises(subject, handler, contained)
-        : run;
     limitReads(tx, this.#maxReadRows);
     tx.waitError = undefined;
     // Only a command's context has `enqueue`. A command may copy a row with fields that another
@@ -365,7 +349,7 @@ export class Handlers {
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
       const result = this.#isGuardingQueries
         ? call(subject, run)
-        : this.#callDetached(tx, subject, checked);
+        : this.#callDetached(tx, subject, contained);
       // The handler called reject(), but neither returned nor threw the rejection. Throw it here,
       // or a forgotten `return` would commit a command that was meant to fail.
       if (rejection !== undefined) throw rejection;
@@ -406,42 +390,14 @@ export class Handlers {
     const checkDeadline = (): void => {
       if (clock.now() > deadline) throw new Error(`It did not return within ${maxGuardedMs} ms`);
     };
-    if (this.#isSharingWatchdog) return tx.observe(checkDeadline, run);
-    return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
-  }
-
-  #looksAsync(handler: Handler<never>): boolean {
-    let mayBeAsync = this.#mayBeAsync.get(handler);
-    if (mayBeAsync === undefined) {
-      const source = String(typeof handler === "function" ? handler : handler.run);
-      mayBeAsync = /\basync\b|\.then\(/.test(source);
-      this.#mayBeAsync.set(handler, mayBeAsync);
-    }
-    return mayBeAsync;
-  }
-
-  /** Fails a handler that starts asynchronous work, whose writes would be lost. */
-  #forbidPromises(subject: string, handler: object, run: () => unknown): unknown {
-    const promises: Promise<unknown>[] = [];
-    const stop = onPromiseCreated((promise) => void promises.push(promise));
-    const end = (): void => {
-      stop();
-      if (promises.length > 0) this.#mayBeAsync.set(handler, true);
-      // A handler's async code continues after its context has closed, and throws if it uses a
-      // table. Catch those rejections, because an unhandled one would end the process.
-      for (const promise of promises) promise.catch(() => undefined);
-      this.#endPromiseCheck = null;
-    };
-    this.#endPromiseCheck = end;
+    if (!this.#isSharingWatchdog)
+      return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
+    const wasInHandler = this.#isInHandler;
+    this.#isInHandler = true;
     try {
-      const result = run();
-      if (promises.length === 0 || isThenable(result)) return result;
-      throw new StoreError(
-        "OCTOPII_STORE_INVALID_DEFINITION",
-        `${subject} must be synchronous, but it created a promise, as forEach(async ...) does. Do asynchronous work before the call, or afterwards in a job.`,
-      );
+      return tx.observe(checkDeadline, run);
     } finally {
-      end();
+      this.#isInHandler = wasInHandler;
     }
   }
 }
@@ -494,9 +450,12 @@ function observeReads<T>(context: T, names: readonly (keyof T)[], onRead: () => 
   }
 }
 
-function call(subject: string, run: () => unknown): unknown {
+/** Runs a handler, and converts its errors. Only a built-in may create promises. */
+function call(subject: string, run: () => unknown, options?: { isBuiltIn: boolean }): unknown {
+  const createError = (problem: string, cause: Error): StoreError =>
+    new StoreError("OCTOPII_STORE_INVALID_DEFINITION", `${subject} ${problem}`, { cause });
   try {
-    const result = run();
+    const result = options?.isBuiltIn ? run() : forbidPromises(run, createError);
     if (isStoreRejection(result)) throw result;
     return expectSynchronous(subject, result);
   } catch (cause) {
