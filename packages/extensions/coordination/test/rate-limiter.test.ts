@@ -16,10 +16,6 @@ function define(options: RateLimiterOptions) {
     commands: {
       takeEach: (context, costs: number[]) =>
         costs.map((cost) => limiter.take(context, { key: "a", cost })),
-      takeAndFail(context) {
-        limiter.take(context, { key: "a" });
-        return context.reject("FAILED");
-      },
     },
     queries: { revision: ({ revision }) => revision },
   });
@@ -37,7 +33,6 @@ async function start(options: RateLimiterOptions, limits?: { maxDataBytes: numbe
 it("allows a burst for each key, and says when to retry", async () => {
   const cluster = await start({ limit: 3, intervalMs: 10_000, burst: 7 });
   const { run, world, limiter, leader, follower, take } = cluster;
-  await expect(run(leader().commands.takeAndFail())).rejects.toMatchObject({ code: "FAILED" });
   expect(await run(leader().commands.takeEach([0, 5, 3, 2, 2]))).toEqual([
     { allowed: true, remaining: 7, retryAfterMs: 0 },
     { allowed: true, remaining: 2, retryAfterMs: 0 },
@@ -144,7 +139,7 @@ it("rejects bad input", async () => {
   const invalid = { code: "OCTOPII_STORE_INVALID_INPUT" };
   for (const cost of [-1, 0.5, 3, Number.NaN]) {
     await expect(take(cost)).rejects.toMatchObject(invalid);
-    await expect(run(leader().commands.takeEach([1, cost]))).rejects.toMatchObject(invalid);
+    await expect(run(leader().commands.takeEach([cost]))).rejects.toMatchObject(invalid);
   }
   await expect(take(1, "")).rejects.toMatchObject(invalid);
   expect(await take(0)).toMatchObject({ remaining: 2 });

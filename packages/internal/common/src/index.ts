@@ -65,6 +65,7 @@ export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from ".
 export { forbidPromises, withPromiseHook } from "./io/forbid-promises.js";
 export { isObject, objectOrEmpty } from "./is-object.js";
 export { JsonScanner } from "./json-scanner.js";
+export { keepWrite, type WriteKeeper } from "./keep-write.js";
 export {
   type LiveBudget,
   type LiveOutcome,

@@ -1,4 +1,11 @@
-import { checkArgument, checkOptions, integer, optional } from "@octopii/common";
+import {
+  checkArgument,
+  checkOptions,
+  integer,
+  keepWrite,
+  optional,
+  type WriteKeeper,
+} from "@octopii/common";
 import {
   type CommandContext,
   type CommandOptions,
@@ -44,8 +51,10 @@ export interface RateLimitResult {
  */
 export interface RateLimiter extends ModuleDefinition {
   /**
-   * Takes tokens from a bucket, if it has enough.
-   * @throws {StoreError} `INVALID_INPUT`.
+   * Takes tokens from a bucket, if it has enough. They stay taken even if the command then rejects
+   * or throws, so to count only successes, take last. An attempt that the store retries by itself
+   * takes nothing, and neither does an answer that is stored under an idempotency key.
+   * @throws {StoreError} `INVALID_INPUT`, or `NO_SPACE` if the store has no room for the bucket.
    */
   take(context: AnyCommandContext, request: RateLimitRequest): RateLimitResult;
   take(
@@ -53,7 +62,7 @@ export interface RateLimiter extends ModuleDefinition {
     request: RateLimitRequest,
     options?: CommandOptions,
   ): Promise<RateLimitResult>;
-  /** Fills a bucket. */
+  /** Fills a bucket. Unlike a take, this is undone if its command fails. */
   reset(context: AnyCommandContext, key: string): void;
   reset(store: AnyStore, key: string, options?: CommandOptions): Promise<void>;
 }
@@ -109,16 +118,22 @@ export function rateLimiter(name: string, options: RateLimiterOptions): RateLimi
     return debt > 0n ? debt : 0n;
   }
 
+  // This runs again after a rollback, which may have undone a reset. So it reads the bucket anew.
+  function addDebt(context: CommandContext, key: string, added: bigint): void {
+    const total = getDebt(context, key) + added;
+    const debt = total < maxDebt ? total : maxDebt;
+    const ttlMs = Number(divideUp(debt, refillPerMs));
+    getBuckets(context).set(key, [debt, intervalMs, ttlMs], { ttlMs });
+  }
+
   const take = {
     input: toSchema<RateLimitRequest>(objectOf({ key: aName, cost: optional(integer(0, burst)) })),
     run(context: CommandContext, { key, cost = 1 }: RateLimitRequest): RateLimitResult {
       const before = getDebt(context, key);
       const debt = before + BigInt(cost) * debtPerToken;
       const allowed = debt <= maxDebt;
-      if (allowed && cost > 0) {
-        const ttlMs = Number(divideUp(debt, refillPerMs));
-        getBuckets(context).set(key, [debt, intervalMs, ttlMs], { ttlMs });
-      }
+      const db = context.db as typeof context.db & WriteKeeper;
+      if (allowed && cost > 0) db[keepWrite](() => addDebt(context, key, debt - before));
       const remaining = Number((maxDebt - (allowed ? debt : before)) / debtPerToken);
       const retryAfterMs = allowed ? 0 : Number(divideUp(debt - maxDebt, refillPerMs));
       return { allowed, remaining, retryAfterMs };

@@ -1,4 +1,11 @@
-import { describeCause, forbidPromises, runDetached, withPromiseHook } from "@octopii/common";
+import {
+  describeCause,
+  forbidPromises,
+  keepWrite,
+  runDetached,
+  type WriteKeeper,
+  withPromiseHook,
+} from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { ForeignFields } from "../../data/tables/foreign-fields.js";
 import { limitReads } from "../../data/tables/row-range.js";
@@ -19,6 +26,7 @@ import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, shorten, validate } from "../../definition/validate.js";
 import { CallCounter } from "./call-counter.js";
 import { watchAsyncContext } from "./io/watch-async-context.js";
+import { addKeptWrite } from "./kept-writes.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** Supplies the parts of a handler's context that belong to jobs and timers, such as `enqueue`. */
@@ -61,6 +69,7 @@ type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 /** The time limit under {@link Handlers.guard}. Blocking for longer would trigger an election. */
 export const maxGuardedMs = 1_000;
 const transactionOf = Symbol("transaction");
+const isExempt = Symbol("ignoresQuota");
 
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
@@ -329,7 +338,8 @@ export class Handlers {
       return created;
     };
     const now = tx.now - tx.timeOffsetMs;
-    const base = { db: new this.#database(tx), now, revision: tx.revision, reject };
+    const ignoresQuota = typeof handler === "object" && handler.ignoresQuota;
+    const base = { db: new this.#database(tx, ignoresQuota), now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
     if (onVolatile !== undefined) observeReads(base, ["now", "revision"], onVolatile);
     const invoke = (): unknown =>
@@ -417,14 +427,20 @@ function addCounters<Context>(
   );
 }
 
-type DatabaseClass = new (tx: ReadTransaction) => object;
+type DatabaseClass = new (tx: ReadTransaction, ignoresQuota?: boolean) => object;
 
 /** Creates the class of `context.db`. Its getters create a table object only when it is used. */
 function defineDatabase(tables: readonly [string, TableBinding][]): DatabaseClass {
-  class Database {
+  class Database implements WriteKeeper {
     readonly [transactionOf]: ReadTransaction;
-    constructor(tx: ReadTransaction) {
+    readonly [isExempt]: boolean;
+    constructor(tx: ReadTransaction, ignoresQuota = false) {
       this[transactionOf] = tx;
+      this[isExempt] = ignoresQuota;
+    }
+    [keepWrite](write: () => void): void {
+      // A query has no `keptWrites`, and its `write` throws.
+      addKeptWrite(this[transactionOf] as Transaction, write, this[isExempt]);
     }
   }
   for (const [name, definition] of tables) {
@@ -483,6 +499,7 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_REVISION_UNAVAILABLE",
   "OCTOPII_STORE_HANDLER_FAILED",
   "OCTOPII_PERMISSION_DENIED",
+  "OCTOPII_NO_SPACE",
   "OCTOPII_TOO_LARGE",
 ]);
 

@@ -73,6 +73,11 @@ export interface Transaction extends ReadTransaction {
    * The executor then discards the transaction, and fails it with `UNAVAILABLE`.
    */
   isTorn: boolean;
+  /**
+   * The writes that the latest command keeps if it fails; see `addKeptWrite`. Undefined for work
+   * that keeps none, such as a migration.
+   */
+  keptWrites: (() => void)[] | undefined;
   /** Undoes all but the first `count` writes. */
   rollBack(count: number): void;
   table<Value, K extends Key = string>(name: string, definition?: TableBinding): Table<Value, K>;
@@ -236,6 +241,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
   readonly writes: Write[] = [];
   bytes = 0;
   exemptBytes = 0;
+  keptWrites: (() => void)[] | undefined;
   requests: RequestSummary = [0, 0];
   /**
    * Set during `write()`. If it is still set afterwards, the watchdog of `Handlers.guard`

@@ -1,8 +1,9 @@
 import type { Clock } from "@octopii/interfaces";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import type { Table } from "../../definition/table.js";
 import type { Handlers, RunAll } from "../executor/handlers.js";
+import { repeatKeptWrites, repeatKeptWritesThatFit } from "../executor/kept-writes.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import {
   type Batch,
@@ -132,7 +133,10 @@ export function runBatch(
       return record(() => runCalls(tx, calls, run, clock, sharing, recorded));
     } catch (error) {
       if (recorded !== undefined) return { time, results: recorded };
-      if (calls.length === 1) return record(() => [[encodeError(error)]]);
+      if (calls.length !== 1) continue;
+      const failure = record(() => [[encodeError(error)]]);
+      repeatKeptWritesThatFit(tx);
+      return failure;
     }
   }
 }
@@ -169,6 +173,8 @@ function runCalls(
       // The earlier commands may have filled the log entry. Stop without a result for this one, so
       // that the caller sends it again at the start of a new batch.
       if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) return false;
+      // The caller also resends a call that must wait, so only its last attempt keeps writes.
+      if (!mustWait(error)) repeatKeptWrites(tx);
       next = [[encodeError(error)]];
     }
     // The store's revision numbers the changes to the application's tables, and each command that
@@ -226,6 +232,7 @@ function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | u
 
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   const [name, input, key, lease] = call;
+  tx.keptWrites = [];
   if (lease !== undefined) run(tx, checkLeaseCommand, lease);
   const execute = () => pack(run(tx, name, unpack(input)), "The result");
   // `attempt` undoes the writes of a function that throws. `attemptIfSpace` also undoes them, and
@@ -238,6 +245,7 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
       return tx.attemptIfSpace(execute);
     } catch (error) {
       if (!isStoreRejection(error)) throw error;
+      repeatKeptWrites(tx);
       return [encodeError(error)];
     }
   };

@@ -94,6 +94,9 @@ function tryCommand(
   // An older worker may report during a migration, when no handler may run.
   const schema = getSchema(tx);
   if (schema !== undefined && !isMatching(schema, definition.version)) return false;
+  // A timer retries this command if it fails, so this attempt keeps no writes.
+  const { keptWrites } = tx;
+  tx.keptWrites = undefined;
   try {
     // Always guard it, because each new leader would expire the same lease and run it again.
     tx.attempt(() => handlers.guard(() => handlers.runOwnCommand(tx, command, input)));
@@ -101,5 +104,7 @@ function tryCommand(
   } catch (error) {
     logFailure(error, `commands.${command}`);
     return false;
+  } finally {
+    tx.keptWrites = keptWrites;
   }
 }

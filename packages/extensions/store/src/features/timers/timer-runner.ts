@@ -4,6 +4,7 @@ import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
+import { repeatKeptWritesThatFit } from "../../execution/executor/kept-writes.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { DueWorkLoop } from "../due-work-loop.js";
@@ -245,6 +246,7 @@ export class TimerRunner {
     if (isPaused(tx, row.name)) return void moveTimer(tx, timer);
     const { clock, handlers } = this.#parts;
     const startedAt = clock.now();
+    tx.keptWrites = [];
     try {
       tx.attemptIfSpace(() => {
         const input = decodeValue(readInput(tx, id));
@@ -256,8 +258,11 @@ export class TimerRunner {
       return undefined;
     } catch (error) {
       const isWaiting = mustWait(error);
-      if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE"))
-        return this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
+      if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE")) {
+        const failure = this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
+        if (failure?.isFinal) repeatKeptWritesThatFit(tx);
+        return failure;
+      }
       // Not an attempt, because the command is not at fault.
       moveTimer(tx, timer, { dueAt: tx.now + blockedDelayMs });
       return undefined;
