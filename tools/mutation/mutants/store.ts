@@ -272,8 +272,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/extensions/store/src/data/tables/write-row.ts",
     patches: [
       {
-        find: "if (conflict === null) continue;",
-        replace: "if (conflict === null || index.isUnique) continue;",
+        find: "if (conflict !== null) {",
+        replace: "if (conflict !== null && !index.isUnique) {",
       },
     ],
     profile: "store-tables",
