@@ -30,7 +30,7 @@ const rsync = findProgram("rsync");
 const curl = findProgram("curl");
 const ids = [1, 2, 3];
 const startsNodes = Boolean(process.env.OCTOPII_TEST_LONG);
-const privateFiles = [".env", "secret.env", "shop.secret", "web.key", "shop.backup"];
+const privateFiles = [".env", "secret.env", "aws.env", "shop.secret", "web.key", "shop.backup"];
 
 const programs = {
   ssh: `export HOST=$ROOT/\${1##*.}; shift

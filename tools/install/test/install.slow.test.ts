@@ -1,4 +1,4 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
   mkdirSync,
@@ -18,6 +18,7 @@ import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { inspectLinks } from "../../lint/documents.js";
 import { findReachableFiles } from "../../lint/tarball-contents.js";
+import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
 import { copyStarter } from "../copy-starter.js";
@@ -129,6 +130,17 @@ describe("create-app", () => {
   it("does not overwrite a project", () => {
     const directory = createDirectory({ "package.json": "{}" });
     expect(() => copyStarter({ directory, manager: "npm" })).toThrow("is not empty");
+  });
+
+  it.for(["starter", "core", "nextjs"] as const)("keeps secrets of %s out of git", (name, test) => {
+    const git = findProgram("git") ?? test.skip("git is not installed.");
+    const cwd = createDirectory();
+    copyStarter({ directory: cwd, manager: "npm" }, name);
+    const options = { cwd, env: {}, encoding: "utf8", stdio: "pipe" } as const;
+    execFileSync(git, ["init"], options);
+    const secrets = [".env", ".env.production.local", "secret.env", "step-1.env", "app.secret"];
+    const ignored = execFileSync(git, ["check-ignore", "package.json", ...secrets], options);
+    expect(ignored.trimEnd().split("\n")).toEqual(secrets);
   });
 
   it("finishes an accepted request before it closes the node", { timeout: 120_000 }, async () => {
