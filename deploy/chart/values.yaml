@@ -31,11 +31,12 @@ application:
   # The port of your application, or 0 for none. Sets PORT, and adds the Service RELEASE-app, which
   # forwards port 80 to the ready pods.
   port: 0
-  # Where it serves the handler of @octopii/http on that port.
+  # The health checks on that port.
   readinessPath: /ops/readyz
-  metricsPath: /ops/metrics
   # Such as /ops/livez. Default: a pod is live while its port accepts connections.
   livenessPath: ""
+  # The metrics on the private port 7700, whose address the application gets in OCTOPII_HTTP.
+  metricsPath: /ops/metrics
 
 # The volume of each replica, which outlives the release. An upgrade cannot change these.
 storage:

@@ -1,4 +1,5 @@
-# Three nodes of this application on one host, on ports 3001 to 3003.
+# Three nodes of this application on one host, on ports 3001 to 3003. Ports 7701 to 7703 serve
+# the dashboard at /ops/ and /ops/metrics without authentication, so keep those private.
 #
 #   npx octopii certs secret --cluster app --env --out secret.env   # once
 #   docker compose up
@@ -21,6 +22,7 @@ x-node: &node
     OCTOPII_DISCOVERY_SIZE: "3"
     OCTOPII_LISTEN_ADDRESS: "[::]:7001"
     OCTOPII_DIRECTORY: /var/lib/octopii/data
+    OCTOPII_HTTP: "[::]:7700"
   healthcheck:
     test:
       - CMD
@@ -38,19 +40,19 @@ services:
     build: .
     hostname: app-0
     networks: { default: { aliases: [octopii, app-0.octopii] } }
-    ports: ["127.0.0.1:3001:3000"]
+    ports: ["127.0.0.1:3001:3000", "127.0.0.1:7701:7700"]
     volumes: ["data-0:/var/lib/octopii"]
   app-1:
     <<: *node
     hostname: app-1
     networks: { default: { aliases: [octopii, app-1.octopii] } }
-    ports: ["127.0.0.1:3002:3000"]
+    ports: ["127.0.0.1:3002:3000", "127.0.0.1:7702:7700"]
     volumes: ["data-1:/var/lib/octopii"]
   app-2:
     <<: *node
     hostname: app-2
     networks: { default: { aliases: [octopii, app-2.octopii] } }
-    ports: ["127.0.0.1:3003:3000"]
+    ports: ["127.0.0.1:3003:3000", "127.0.0.1:7703:7700"]
     volumes: ["data-2:/var/lib/octopii"]
 
 volumes:

@@ -8,7 +8,7 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{/* The port and the paths of the probes and the metrics, as a map. */}}
+{{/* The port of the probes, and the paths of the probes and the metrics, as a map. */}}
 {{- define "octopii.http" -}}
 {{- if .Values.application.port -}}
 {{ toYaml .Values.application }}
@@ -97,9 +97,8 @@ OCTOPII_BACKUP_PUBLIC_KEY: {{ quote . }}
 {{- end }}
 {{- with .Values.application.port }}
 PORT: {{ . }}
-{{- else }}
-OCTOPII_HTTP: "[::]:7700"
 {{- end }}
+OCTOPII_HTTP: "[::]:7700"
 {{- end }}
 
 {{/* The variables of a node that the value "env" may override, as a map. */}}

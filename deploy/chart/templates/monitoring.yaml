@@ -9,7 +9,7 @@ spec:
   selector:
     matchLabels: {{- include "octopii.selector" . | nindent 6 }}
   podMetricsEndpoints:
-    - port: http
+    - port: {{ if .Values.application.port }}ops{{ else }}http{{ end }}
       path: {{ (include "octopii.http" . | fromYaml).metricsPath | quote }}
       interval: 15s
 {{- end }}

@@ -14,6 +14,7 @@ spec:
     - { name: tcp, port: 7001, protocol: TCP }
     - { name: http, port: {{ (include "octopii.http" . | fromYaml).port }}, protocol: TCP }
 {{- if .Values.application.port }}
+    - { name: ops, port: 7700, protocol: TCP }
 ---
 apiVersion: v1
 kind: Service

@@ -60,6 +60,9 @@ spec:
             - { name: quic, containerPort: 7001, protocol: UDP }
             - { name: tcp, containerPort: 7001, protocol: TCP }
             - { name: http, containerPort: {{ $http.port }}, protocol: TCP }
+          {{- if .Values.application.port }}
+            - { name: ops, containerPort: 7700, protocol: TCP }
+          {{- end }}
           resources: {{ toJson .Values.resources }}
           {{- if .Values.maintenance }}
           command: [sleep, infinity]

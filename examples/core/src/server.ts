@@ -6,7 +6,7 @@ import { createHttpHandler, serveHttp } from "@octopii/http";
 import { createApi } from "./api.js";
 import { licences } from "./licences.js";
 
-const { ADMIN_TOKEN, HTTP_HOST, NODE_ENV, OPS_ADDRESS, PORT } = process.env;
+const { ADMIN_TOKEN, HTTP_HOST, NODE_ENV, PORT } = process.env;
 const hostname = HTTP_HOST ?? "127.0.0.1";
 const isLocalDevelopment = NODE_ENV === "development" && hostname === "127.0.0.1";
 const adminToken = ADMIN_TOKEN ?? (isLocalDevelopment ? "dev" : undefined);
@@ -23,9 +23,10 @@ const app = createApi(licences.client(node), adminToken);
 const ops = createHttpHandler(node, { basePath: "/ops" });
 app.on("GET", ["/ops/livez", "/ops/readyz"], async (c) => {
   const { status } = await ops.fetch(c.req.raw);
-  return new Response(null, { status });
+  return new Response(null, { status, headers: { "Cache-Control": "no-store" } });
 });
-if (OPS_ADDRESS) await serveHttp(ops, OPS_ADDRESS);
+const allowedHosts = process.env.OCTOPII_HTTP_HOSTS?.match(/[^\s,]+/g) ?? [];
+if (process.env.OCTOPII_HTTP) await serveHttp(ops, process.env.OCTOPII_HTTP, { allowedHosts });
 
 const server = serve({ fetch: app.fetch, hostname, port: Number(PORT ?? 3000) }, (info) =>
   console.log(`listening on http://${hostname}:${info.port} (process ${process.pid})`),

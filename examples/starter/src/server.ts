@@ -1,6 +1,6 @@
 /** Runs one node and its HTTP server. */
 import { serve } from "@hono/node-server";
-import { createHttpHandler, toErrorResponse } from "@octopii/http";
+import { createHttpHandler, serveHttp, toErrorResponse } from "@octopii/http";
 import { closeOnSignal, startNode } from "@octopii/store";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
@@ -13,7 +13,17 @@ const node = await startNode({ ...store, release: readRelease() });
 
 const app = new Hono();
 app.use(bodyLimit({ maxSize: 1024 * 1024 }));
-app.mount("/ops", createHttpHandler(node).fetch); // dashboard, /livez, /readyz and /metrics
+
+// The dashboard, the metrics and the text of a failed health check describe the cluster, and have
+// no authentication. The public port therefore serves only the status of each health check.
+const ops = createHttpHandler(node, { basePath: "/ops" });
+app.on("GET", ["/ops/livez", "/ops/readyz"], async (c) => {
+  const { status } = await ops.fetch(c.req.raw);
+  return new Response(null, { status, headers: { "Cache-Control": "no-store" } });
+});
+const allowedHosts = process.env.OCTOPII_HTTP_HOSTS?.match(/[^\s,]+/g) ?? [];
+if (process.env.OCTOPII_HTTP) await serveHttp(ops, process.env.OCTOPII_HTTP, { allowedHosts });
+
 app.route("/", createApi(node));
 app.onError((error) => toErrorResponse(error));
 

@@ -160,7 +160,10 @@ async function runApplication(): Promise<void> {
     kubectl exec app-0 -- octopii members --timeout 60`);
   // The API server's proxy selects a ready endpoint of the service, as kube-proxy would.
   const service = "/api/v1/namespaces/default/services/app-app:http/proxy";
-  match(await run(`kubectl get --raw ${service}/ops/metrics`), /octopii_node_has_leader.* 1\n/);
+  await run(`kubectl get --raw ${service}/ops/readyz`);
+  match(await run(`! kubectl get --raw ${service}/ops/metrics 2>&1`), /NotFound/);
+  const ops = "/api/v1/namespaces/default/services/app:ops/proxy";
+  match(await run(`kubectl get --raw ${ops}/ops/metrics`), /octopii_node_has_leader.* 1\n/);
   console.log("application");
 }
 

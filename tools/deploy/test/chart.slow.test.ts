@@ -49,6 +49,7 @@ describe("the rendered chart", () => {
     const [{ env, ports, readinessProbe }] = StatefulSet.spec.template.spec.containers;
     expect(Object.fromEntries(env.map(({ name, value }) => [name, value]))).toMatchObject({
       PORT: "3000",
+      OCTOPII_HTTP: "[::]:7700",
       OCTOPII_BOOTSTRAP: "false",
       OCTOPII_BACKUP: "s3://a/b?region=c&endpoint=d",
       OCTOPII_BACKUP_PUBLIC_KEY: "age1a\nage1b",
@@ -56,13 +57,15 @@ describe("the rendered chart", () => {
     });
     expect(ports).toContainEqual({ name: "http", containerPort: 3000, protocol: "TCP" });
     expect(readinessProbe.httpGet).toEqual({ path: "/ops/readyz", port: "http" });
-    expect(PodMonitor?.spec).toMatchObject({ podMetricsEndpoints: [{ path: "/ops/metrics" }] });
+    expect(ports).toContainEqual({ name: "ops", containerPort: 7700, protocol: "TCP" });
+    expect(PodMonitor?.spec).toMatchObject({ podMetricsEndpoints: [{ port: "ops", path: "/ops/metrics" }] });
   });
 
   it.each([
     [{ image: "" }, "--reuse-values"],
     [{ secretName: "" }, "exactly one"],
     [{ certificates: { secretName: "tls" } }, "exactly one"],
+    [{ application: { port: 7700 } }, "port"],
     [{ replicas: 2 }, "replicas"],
     [{ replicaCount: 5 }, "replicaCount"],
     [{ backup: { destination: "/tmp/backups" } }, "destination"],

@@ -141,6 +141,7 @@ describe("the starter's compose.yaml", () => {
     await shell("docker compose up --wait");
     await deposit(1);
     expect(await readBalance()).toBe(1);
+    expect(await curl("127.0.0.1:7701/ops/metrics")).toContain("octopii_node_has_leader");
     await expectReadOnlyRoot("app-0");
     await expectPrivateSecret();
     await waitUntilHealthy("app-1");
@@ -221,6 +222,7 @@ describe("the Next.js template's compose.yaml, in a project of pnpm", () => {
     const cookie = `--cookie ${/session=[^;]+/.exec(response)}`;
     await curl(`${cookie} 127.0.0.1:3002/api/trpc/addNote --json '"Buy tea"'`);
     expect(await curl(`${cookie} 127.0.0.1:3003`)).toContain("Buy tea");
+    expect(await curl("127.0.0.1:7701/ops/metrics")).toContain("octopii_node_has_leader");
     await expectReadOnlyRoot("app-0");
     await expectPrivateSecret();
   });

@@ -24,6 +24,7 @@ import { reservePorts } from "../../suite/reserve-ports.js";
 import { copyStarter } from "../copy-starter.js";
 import { resolveProject } from "../install-packages.js";
 import { selectPackages, vendorPackages } from "../vendor-packages.js";
+import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
 
 const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
 
@@ -143,11 +144,12 @@ describe("create-app", () => {
     expect(ignored.trimEnd().split("\n")).toEqual(secrets);
   });
 
-  it("finishes an accepted request before it closes the node", { timeout: 120_000 }, async () => {
-    const [port, raftPort] = await reservePorts(2);
+  async function startStarter() {
+    const [port, raftPort, opsPort] = await reservePorts(3);
     const env = {
       ...process.env,
       PORT: String(port),
+      OCTOPII_HTTP: String(opsPort),
       OCTOPII_LISTEN_ADDRESS: `127.0.0.1:${raftPort}`,
     };
     const cwd = createDirectory();
@@ -159,7 +161,19 @@ describe("create-app", () => {
     const url = `http://127.0.0.1:${port}`;
     const isListening = () => fetch(`${url}/ops/livez`).then(Boolean, () => false);
     await expect.poll(isListening, { timeout: 90_000 }).toBe(true);
+    return { server, closed, url, opsUrl: `http://127.0.0.1:${opsPort}`, isListening };
+  }
 
+  it("keeps monitoring off the public port, and limits bodies", { timeout: 120_000 }, async () => {
+    const { server, closed, url, opsUrl } = await startStarter();
+    await expectPrivateOps(url, opsUrl);
+    await expectBodyLimit(`${url}/deposits`, 1024 * 1024);
+    server.kill("SIGKILL");
+    await closed;
+  });
+
+  it("finishes an accepted request before it closes the node", { timeout: 120_000 }, async () => {
+    const { server, closed, url, isListening } = await startStarter();
     const body = JSON.stringify({ account: "ann", amount: 1 });
     const headers = { Expect: "100-continue", "Content-Length": body.length };
     const accepted = request(`${url}/deposits`, { method: "POST", headers });

@@ -1,5 +1,7 @@
 import { store } from "../../../lib/store";
 
-// The same handler serves /ops/metrics and the dashboard at /ops. Add those routes only behind an
-// administrator's sign-in.
-export const GET = store.monitor;
+// The text of a failed check describes the cluster, so this public route returns only the status.
+export async function GET(request: Request): Promise<Response> {
+  const { status } = await store.monitor(request);
+  return new Response(null, { status, headers: { "Cache-Control": "no-store" } });
+}
