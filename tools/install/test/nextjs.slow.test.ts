@@ -21,6 +21,7 @@ import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { createToolEnvironment, describeFailure, run, scriptCommand } from "../../shared/run.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
+import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
 import { addProbe, editFile, sampleSource } from "./nextjs-probe.js";
 
 const timeout = 240_000;
@@ -32,8 +33,9 @@ const nginx = findProgram("nginx");
 const skipReason = await findSkipReason();
 if (skipReason !== null) console.warn(`Skipped the browser test of Next.js: ${skipReason}`);
 
-const [proxyPort, serverPort, devPort, dashboardPort] = await reservePorts(4);
+const [proxyPort, serverPort, devPort, dashboardPort, opsPort] = await reservePorts(5);
 const url = `http://127.0.0.1:${proxyPort}`;
+const serverUrl = `http://127.0.0.1:${serverPort}`;
 const root = mkdtempSync(join(tmpdir(), "octopii-nextjs-"));
 const project = join(root, "project");
 const data = join(root, "data");
@@ -104,9 +106,8 @@ function installRelease(): void {
 
 async function startServer(): Promise<void> {
   if (server !== undefined && children.has(server)) return;
-  const added = { HOSTNAME: "127.0.0.1", PORT: String(serverPort), OCTOPII_DIRECTORY: data };
-  const address = `http://127.0.0.1:${serverPort}`;
-  server = await start(address, process.execPath, [join(release, "server.js")], added);
+  const added = { HOSTNAME: "127.0.0.1", PORT: String(serverPort), OCTOPII_DIRECTORY: data, OCTOPII_HTTP: String(opsPort) };
+  server = await start(serverUrl, process.execPath, [join(release, "server.js")], added);
 }
 
 /** Opens a browser profile, whose tabs share cookies. An uncaught error in one fails the test. */
@@ -194,6 +195,12 @@ beforeEach(({ skip }) => skip(skipReason !== null, skipReason ?? ""));
 describe("the Next.js template", { timeout: 2 * timeout }, () => {
   it("builds without opening the production directory or a default one", () => {
     expect([data, join(project, ".octopii")].filter(existsSync)).toEqual([]);
+  });
+
+  it("keeps monitoring off the public port, and limits bodies", async () => {
+    await startServer();
+    await expectPrivateOps(serverUrl, `http://127.0.0.1:${opsPort}`);
+    await expectBodyLimit(`${serverUrl}/api/trpc/signIn`, 64 * 1024);
   });
 
   it("signs in, runs a job, and ends a subscription when access is revoked", async (test) => {

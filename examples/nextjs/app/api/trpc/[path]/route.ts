@@ -1,11 +1,17 @@
 import { isStoreRejection } from "@octopii/store";
 import { fetchRequestHandler } from "@trpc/server/adapters/fetch";
+import { limitBody } from "../../../../lib/limit-body";
 import { apiRouter, createContext } from "../../../../lib/routers";
 
-export function POST(request: Request): Promise<Response> {
+const maxBodyBytes = 64 * 1024;
+
+export async function POST(request: Request): Promise<Response> {
+  const limited = await limitBody(request, maxBodyBytes);
+  if (limited === null)
+    return new Response(`The body exceeds ${maxBodyBytes} bytes.`, { status: 413 });
   return fetchRequestHandler({
     endpoint: "/api/trpc",
-    req: request,
+    req: limited,
     router: apiRouter,
     createContext,
     allowBatching: false,
