@@ -44,6 +44,22 @@ export async function POST() {
   return Response.json({ ...(await store.commands.increment()), routeEdition: edition });
 }`,
 
+  "app/api/after/route.ts": `
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { after } from "next/server";
+import { store } from "../../../lib/store";
+
+export async function POST() {
+  const signalled = once(process, "SIGTERM");
+  after(async () => {
+    await signalled;
+    await sleep(500);
+    await store.commands.increment();
+  });
+  return Response.json(await store.commands.increment());
+}`,
+
   // Only the call of the store keeps Next.js from rendering this page during the build.
   "app/probe/page.tsx": `
 import { store } from "../../lib/store";

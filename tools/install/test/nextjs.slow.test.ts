@@ -203,6 +203,17 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
     await expectBodyLimit(`${serverUrl}/api/trpc/signIn`, 64 * 1024);
   });
 
+  it("finishes the work of after() before it closes the store", async () => {
+    const post = async (path: string) => {
+      await startServer();
+      const response = await fetch(url + path, { method: "POST" });
+      return (await response.json()) as { count: number };
+    };
+    const { count } = await post("/api/after");
+    await stop(server, "SIGTERM");
+    expect(await post("/api/increment")).toMatchObject({ count: count + 2 });
+  });
+
   it("signs in, runs a job, and ends a subscription when access is revoked", async (test) => {
     await startServer();
     const profile = await openProfile(test);
