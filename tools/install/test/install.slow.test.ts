@@ -144,6 +144,13 @@ describe("create-app", () => {
     expect(ignored.trimEnd().split("\n")).toEqual(secrets);
   });
 
+  it.for(["starter", "core", "nextjs"] as const)("gives %s the SDK for a backup in S3", (name) => {
+    const directory = createDirectory();
+    copyStarter({ directory, manager: "npm" }, name);
+    const { dependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+    expect(dependencies).toHaveProperty(["@aws-sdk/client-s3"]);
+  });
+
   async function startStarter() {
     const [port, raftPort, opsPort] = await reservePorts(3);
     const env = {

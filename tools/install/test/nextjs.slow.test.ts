@@ -3,6 +3,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -104,9 +106,15 @@ function installRelease(): void {
   cpSync(join(project, ".next/standalone"), release, { recursive: true, verbatimSymlinks: true });
 }
 
-async function startServer(): Promise<void> {
+async function startServer(variables = {}): Promise<void> {
   if (server !== undefined && children.has(server)) return;
-  const added = { HOSTNAME: "127.0.0.1", PORT: String(serverPort), OCTOPII_DIRECTORY: data, OCTOPII_HTTP: String(opsPort) };
+  const added = {
+    HOSTNAME: "127.0.0.1",
+    PORT: String(serverPort),
+    OCTOPII_DIRECTORY: data,
+    OCTOPII_HTTP: String(opsPort),
+    ...variables,
+  };
   server = await start(serverUrl, process.execPath, [join(release, "server.js")], added);
 }
 
@@ -212,6 +220,29 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
     const { count } = await post("/api/after");
     await stop(server, "SIGTERM");
     expect(await post("/api/increment")).toMatchObject({ count: count + 2 });
+  });
+
+  it("uploads a backup to S3 from the standalone build", async ({ onTestFinished }) => {
+    const uploads: string[] = [];
+    const bucket = createServer(({ method, url: path = "" }, response) => {
+      if (method === "PUT") uploads.push(path);
+      if (path.includes("list-type")) response.end("<ListBucketResult></ListBucketResult>");
+      else response.writeHead(404).end("<Error><Code>NoSuchKey</Code></Error>");
+    }).listen(0, "127.0.0.1");
+    onTestFinished(async () => {
+      await stop(server, "SIGKILL");
+      bucket.close();
+    });
+    await once(bucket, "listening");
+    const { port } = bucket.address() as AddressInfo;
+    await stop(server, "SIGTERM");
+    await startServer({
+      OCTOPII_DIRECTORY: join(root, "data-with-backup"),
+      OCTOPII_BACKUP: `s3://bucket/app?endpoint=http://127.0.0.1:${port}`,
+      AWS_ACCESS_KEY_ID: "test",
+      AWS_SECRET_ACCESS_KEY: "test",
+    });
+    await expect.poll(() => uploads.join(), { timeout }).toContain("/bucket/app/");
   });
 
   it("signs in, runs a job, and ends a subscription when access is revoked", async (test) => {
