@@ -37,6 +37,9 @@ application:
   livenessPath: ""
   # The metrics on the private port 7700, whose address the application gets in OCTOPII_HTTP.
   metricsPath: /ops/metrics
+  # How long a stopping pod keeps serving before it gets SIGTERM. It must exceed the time that your
+  # proxies take to drop an endpoint. The image needs the program "sleep".
+  drainSeconds: 5
 
 # The volume of each replica, which outlives the release. An upgrade cannot change these.
 storage:
@@ -46,6 +49,24 @@ storage:
 
 resources:
   requests: { cpu: 500m, memory: 1Gi }
+  # A memory limit, such as { memory: 4Gi }, protects the machine's other pods. All replicas hold
+  # the same data, so they would reach it together: also set OCTOPII_MAX_DATA_BYTES well below it.
+  limits: {}
+
+# Restricts the connections to the pods, if your network plugin enforces a NetworkPolicy.
+# application.port, the kubelet's probes and outgoing connections stay open. Each list holds
+# sources such as { namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: web } } }.
+networkPolicy:
+  enabled: false
+  # The sources that may reach port 7001, in addition to the pods of this release.
+  clients: []
+  # The sources that may reach the metrics and the dashboard on port 7700.
+  monitoring: []
+
+# Makes the API server refuse "kubectl scale", an autoscaler and any other edit of the number of
+# replicas. Needs Kubernetes 1.30, and the right to create a ValidatingAdmissionPolicy.
+admissionPolicy:
+  enabled: false
 
 # A continuous backup. Set either destination or claimName, and give each release its own.
 backup:

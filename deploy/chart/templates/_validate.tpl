@@ -17,6 +17,11 @@
     {{- fail "backup.publicKey has no backup to encrypt. Set backup.destination or claimName." }}
   {{- end }}
 {{- end }}
+{{- with .Values.networkPolicy }}
+  {{- if and .enabled $.Values.monitoring.enabled (not .monitoring) }}
+    {{- fail "The NetworkPolicy would block Prometheus. List it in networkPolicy.monitoring." }}
+  {{- end }}
+{{- end }}
 {{- $variables := include "octopii.variables" . | fromYaml }}
 {{- $reserved := "^(POD_NAME|OCTOPII_(ID|MEMBERS|JOIN|BOOTSTRAP|DISCOVERY_.*|SECRET.*|CERTIFICATES))$" }}
 {{- range $name, $_ := .Values.env }}

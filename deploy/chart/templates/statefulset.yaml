@@ -1,6 +1,8 @@
 {{- include "octopii.validateValues" . }}
 {{- include "octopii.validateReplicas" . }}
 {{- $http := include "octopii.http" . | fromYaml }}
+{{- /* The clients of "octopii node" change nodes by themselves, so it has no traffic to drain. */}}
+{{- $drainSeconds := empty .Values.application.port | ternary 0 .Values.application.drainSeconds }}
 {{- $liveness := "tcpSocket: { port: http }" }}
 {{- with $http.livenessPath }}
   {{- $liveness = printf "httpGet: { path: %q, port: http }" . }}
@@ -26,7 +28,8 @@ spec:
       {{- end }}
     spec:
       # A node needs up to closeTimeoutMs (8 s) to transfer leadership. "sleep" ignores SIGTERM.
-      terminationGracePeriodSeconds: {{ if .Values.maintenance }}1{{ else }}30{{ end }}
+      # The period includes the preStop hook.
+      terminationGracePeriodSeconds: {{ empty .Values.maintenance | ternary (add 30 $drainSeconds) 1 }}
       {{- include "octopii.pod" . | nindent 6 }}
         - name: credentials
           secret:
@@ -67,6 +70,11 @@ spec:
           {{- if .Values.maintenance }}
           command: [sleep, infinity]
           {{- else }}
+          {{- with $drainSeconds }}
+          # Proxies learn of a pod's deletion only after it has begun, and SIGTERM closes the port.
+          # This hook delays the signal, so that the pod serves the requests that they still send.
+          lifecycle: { preStop: { exec: { command: [sleep, {{ quote . }}] } } }
+          {{- end }}
           # Allows ten minutes for loading a large snapshot and replaying the log.
           startupProbe:
             {{ $liveness }}

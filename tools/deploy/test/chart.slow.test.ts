@@ -58,10 +58,58 @@ describe("the rendered chart", () => {
     expect(ports).toContainEqual({ name: "http", containerPort: 3000, protocol: "TCP" });
     expect(readinessProbe.httpGet).toEqual({ path: "/ops/readyz", port: "http" });
     expect(ports).toContainEqual({ name: "ops", containerPort: 7700, protocol: "TCP" });
-    expect(PodMonitor?.spec).toMatchObject({ podMetricsEndpoints: [{ port: "ops", path: "/ops/metrics" }] });
+    expect(PodMonitor?.spec).toMatchObject({
+      podMetricsEndpoints: [{ port: "ops", path: "/ops/metrics" }],
+    });
   });
 
   it.each([
+    [{}, 5],
+    [{ drainSeconds: 40 }, 40],
+  ])("delays SIGTERM while an application's traffic drains (%j)", (values, seconds) => {
+    const { StatefulSet } = render({ application: { port: 3000, ...values } });
+    expect(StatefulSet.spec.template.spec).toMatchObject({
+      terminationGracePeriodSeconds: 30 + seconds,
+      containers: [{ lifecycle: { preStop: { exec: { command: ["sleep", String(seconds)] } } } }],
+    });
+  });
+
+  it("has no policy by default, and a memory limit only on request", () => {
+    const limit = "StatefulSet.spec.template.spec.containers.0.resources.limits.memory";
+    const manifest = render({});
+    expect(Object.keys(manifest).join()).not.toContain("Policy");
+    expect(manifest).not.toHaveProperty(limit);
+    expect(render({ resources: { limits: { memory: "4Gi" } } })).toHaveProperty(limit, "4Gi");
+  });
+
+  it("opens only the application's port to sources that are not listed", () => {
+    const select = (name: string) => ({
+      podSelector: {
+        matchLabels: { "app.kubernetes.io/name": name, "app.kubernetes.io/instance": "shop" },
+      },
+    });
+    const own = [select("octopii"), select("octopii-admin")];
+    const ports = ["UDP", "TCP"].map((protocol) => ({ port: 7001, protocol }));
+    expect(render({ networkPolicy: { enabled: true } }).NetworkPolicy?.spec).toEqual({
+      ...select("octopii"),
+      policyTypes: ["Ingress"],
+      ingress: [{ ports, from: own }],
+    });
+    const clients = [select("web")];
+    const monitoring = [select("prometheus")];
+    const { NetworkPolicy } = render({
+      application: { port: 3000 },
+      networkPolicy: { enabled: true, clients, monitoring },
+    });
+    expect(NetworkPolicy).toHaveProperty("spec.ingress", [
+      { ports, from: [...own, ...clients] },
+      { ports: [{ port: 7700, protocol: "TCP" }], from: monitoring },
+      { ports: [{ port: 3000, protocol: "TCP" }] },
+    ]);
+  });
+
+  it.each([
+    [{ networkPolicy: { enabled: true }, monitoring: { enabled: true } }, "block Prometheus"],
     [{ image: "" }, "--reuse-values"],
     [{ secretName: "" }, "exactly one"],
     [{ certificates: { secretName: "tls" } }, "exactly one"],
@@ -167,6 +215,25 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
 
     await shell("kubectl scale statefulset a --replicas=5");
     await expect(shell(`helm upgrade a ${chart}`)).rejects.toThrow("members remove 5");
+  });
+
+  it("refuses kubectl scale under the admission policy, for that release only", async () => {
+    const guarded = `${chart},admissionPolicy.enabled=true,networkPolicy.enabled=true`;
+    await shell(`helm install e ${guarded}; helm install f ${chart}
+      helm install e ${chart} --namespace=default`);
+    // The server loads a new policy in the background.
+    const tryScale = () => shell("kubectl scale sts e --replicas=1 --dry-run=server").catch(String);
+    await expect.poll(tryScale, { timeout: 120_000, interval: 500 }).toContain("Raft voters");
+    for (const command of [
+      "scale sts e --replicas=0",
+      "scale sts e --replicas=5 --current-replicas=3",
+      `patch sts e --patch='{"spec":{"replicas":1}}'`,
+    ])
+      await expect(shell(`kubectl ${command}`)).rejects.toThrow("Raft voters");
+    await shell(`kubectl scale sts f --replicas=1; kubectl -n default scale sts e --replicas=1
+      helm upgrade e ${guarded},image=newer
+      kubectl delete sts e; helm upgrade e ${guarded},replicas=5`);
+    expect(await shell("kubectl get sts e -o jsonpath={.spec.replicas}")).toBe("5");
   });
 
   it("prints steps that delete no volume once a command has failed", async () => {
