@@ -80,7 +80,7 @@ function getQuantile(values: number[], fraction: number): number {
 }
 
 /**
- * Returns the calls that a usual command makes. Nearly every command also does some occasional work,
+ * Returns the calls of a usual command. Nearly every command also does some occasional work,
  * such as splitting a page, or an extra Raft step after late I/O. No single command is therefore
  * typical, so each function is judged by its own 20th percentile.
  */
