@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { noopLogger } from "@octopii/common";
 import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
+import { z } from "zod";
 import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { Overlay } from "../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../src/execution/executor/transaction.js";
@@ -141,6 +142,29 @@ it("fails exactly the calls in which a helper creates a promise, and says where"
     await run(commands.edit("admin"));
     expect(await run(queries.editors("admin"))).toEqual(["admin"]);
   }
+});
+
+it("repairs a row on which a Zod refinement throws, and explains Zod's promise", async () => {
+  const link = z.object({ url: z.string().refine((url) => new URL(url).protocol === "https:") });
+  const define = (hasSchema: boolean) =>
+    defineStore({
+      name: "links",
+      tables: { links: hasSchema ? table(link) : table<{ url: string }>() },
+      commands: {
+        add: ({ db }, row: { url: string; clicks: number }) => db.links.insert("a", row),
+        move({ db }, url: string) {
+          db.links.update("a", { url });
+          return db.links.get("a");
+        },
+      },
+    });
+  const { run, leader, restart, elect } = await startCluster(define(false), { size: 1 });
+  await run(leader().commands.add({ url: "no URL", clicks: 1 }));
+  await restart(1, define(true));
+  const { commands } = await elect();
+  const url = "https://example.com";
+  expect(await run(commands.move(url))).toEqual({ url, clicks: 1 });
+  await expect(run(commands.move("no URL"))).rejects.toThrow("a refinement or transform throws");
 });
 
 it("stops a guarded handler that loops over its tables at an access, not inside one", () => {

@@ -77,5 +77,8 @@ function describeProblem(origin: Error): string {
   const [first = "at an unknown place"] = frames;
   const own = frames.find((frame) => !frame.includes("node_modules")) ?? first;
   const place = own === first ? first : `${own}, by a library ${first}`;
-  return `must be synchronous, but it created a promise ${place}. Make that code synchronous, or run it before or after the call. To log, use console, pino or winston.`;
+  const remedy = /node_modules[\\/]zod[\\/]/.test(first)
+    ? "Zod creates one if a refinement or transform throws or is async. Make it report an issue synchronously."
+    : "Make that code synchronous, or run it before or after the call.";
+  return `must be synchronous, but it created a promise ${place}. ${remedy} To log, use console, pino or winston.`;
 }

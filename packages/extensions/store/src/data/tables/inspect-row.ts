@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { getErrorMessage } from "@octopii/common";
+import { forbidPromises, getErrorMessage } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { hasFields, type Issue, isKept, type Path, runSchema } from "../../definition/validate.js";
 import { encodeValue } from "../encoding/values.js";
@@ -45,7 +45,12 @@ function checkOutput(table: string, schema: StandardSchema, output: unknown): Is
 /** Like {@link inspectRow}. A refinement may throw on what other code wrote, which is an issue. */
 export function inspectStoredRow(table: string, schema: StandardSchema, row: unknown): Inspection {
   try {
-    return inspectRow(table, schema, row);
+    // Zod turns a refinement's exception into a promise. Attribute that promise to the stored row,
+    // or it would fail the command that repairs the row.
+    return forbidPromises(
+      () => inspectRow(table, schema, row),
+      () => new Error("The schema threw on this row, or is not synchronous"),
+    );
   } catch (error) {
     const issues = [{ path: [], message: getErrorMessage(error) }];
     return { output: row, issues, unknownFields: [] };
