@@ -354,10 +354,12 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
 
   it.concurrent("applies an edit under next dev, and keeps the data", async (test) => {
     const address = `http://127.0.0.1:${devPort}`;
-    const args = ["run", "dev", "--", "--hostname=127.0.0.1", `--port=${devPort}`];
+    const args = ["run", "dev", "--", `--port=${devPort}`];
     expect(await runToEnd("npm", ["run", "seed"], project)).toContain("Added 3 notes");
     const dev = await start(`${address}/probe`, "npm", args);
     test.onTestFinished(() => stop(dev, "SIGKILL"));
+    // On Linux, a server that listens on all interfaces would answer at this address too.
+    await expect(fetch(`http://127.0.0.2:${devPort}/probe`)).rejects.toThrow("fetch failed");
     const page = await openTab(await openProfile(test, address), "/probe");
     const write = async () => (await fetch(`${address}/api/increment`, { method: "POST" })).json();
     expect(await write()).toEqual({ count: 1, handlerEdition: "first", routeEdition: "first" });
