@@ -1,4 +1,4 @@
-# Three nodes on one host. docs/operations.md shows how to build the image and create the secret.
+# Three nodes on one host. docs/operations/deploy.md shows how to build the image and start them.
 name: octopii
 
 x-node: &node

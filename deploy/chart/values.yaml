@@ -1,4 +1,4 @@
-# "Run on Kubernetes" in docs/operations.md shows how to use this chart. The release "shop" has the
+# docs/operations/kubernetes.md shows how to use this chart. The release "shop" has the
 # pods shop-0, shop-1 and so on, which clients reach at shop-0.shop.NAMESPACE.svc:7001.
 
 # Required. The image of deploy/Dockerfile or of your application, with its tag. The pods run its
@@ -20,7 +20,7 @@ certificates:
   # RELEASE-admin, in which to run the CLI.
   adminSecretName: ""
 
-# 1, 3, 5 or 7. To change it, follow "Scale a release" in docs/operations.md.
+# 1, 3, 5 or 7. To change it, follow docs/operations/scale-release.md.
 replicas: 3
 
 # Whether empty replicas may create a cluster. Set it to false once the first rollout has finished,
@@ -88,7 +88,7 @@ monitoring:
   # The labels by which your Prometheus selects both.
   labels: {}
 
-# Runs the pods without a node, for "Restore or recover replicas" in docs/operations.md.
+# Runs the pods without a node, for docs/operations/recover-replicas.md.
 maintenance: false
 
 # More variables, such as { OCTOPII_MAX_DATA_BYTES: 1000000000 }.

@@ -1,5 +1,5 @@
 # Alert rules for Octopii. Add this file to `rule_files` in prometheus.yml.
-# docs/operations.md has a runbook entry for each alert.
+# docs/operations has a runbook entry for each alert.
 groups:
   - name: octopii
     rules:
@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has no leader.
-          runbook: docs/operations.md#octopiinoleader
+          runbook: docs/operations/alerts-availability.md#octopiinoleader
 
       - alert: OctopiiClusterMissing
         expr: |
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: >-
             No node of {{ $labels.cluster }} can be scraped.
-          runbook: docs/operations.md#octopiiclustermissing
+          runbook: docs/operations/alerts-availability.md#octopiiclustermissing
 
       - alert: OctopiiNodeDown
         expr: |
@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: >-
             The node at {{ $labels.instance }} is not running.
-          runbook: docs/operations.md#octopiinodedown
+          runbook: docs/operations/alerts-availability.md#octopiinodedown
 
       - alert: OctopiiPeerUnreachable
         expr: octopii_peer_connected == 0
@@ -46,7 +46,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot reach node {{ $labels.peer }}.
-          runbook: docs/operations.md#octopiipeerunreachable
+          runbook: docs/operations/alerts-availability.md#octopiipeerunreachable
 
       - alert: OctopiiFrequentElections
         expr: increase(octopii_raft_leader_changes_total[15m]) > 5
@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} sees frequent leader changes.
-          runbook: docs/operations.md#octopiifrequentelections
+          runbook: docs/operations/alerts-slow.md#octopiifrequentelections
 
       - alert: OctopiiFollowerLagging
         expr: octopii_peer_lag_entries > 1000 and octopii_peer_connected == 1
@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.peer }} of {{ $labels.cluster }} trails the leader.
-          runbook: docs/operations.md#octopiifollowerlagging
+          runbook: docs/operations/alerts-slow.md#octopiifollowerlagging
 
       - alert: OctopiiNodeRecovering
         expr: octopii_node_recovering == 1
@@ -75,7 +75,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} does not vote.
-          runbook: docs/operations.md#octopiinoderecovering
+          runbook: docs/operations/alerts-availability.md#octopiinoderecovering
 
       - alert: OctopiiStateMachineHalted
         expr: octopii_node_halted == 1
@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has stopped applying entries.
-          runbook: docs/operations.md#octopiistatemachinehalted
+          runbook: docs/operations/alerts-state.md#octopiistatemachinehalted
 
       - alert: OctopiiReplicaDiverged
         expr: octopii_alarm_active{type=~"logDiverged|stateDamaged|stateDiverged"} == 1
@@ -93,7 +93,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
-          runbook: docs/operations.md#octopiireplicadiverged
+          runbook: docs/operations/alerts-state.md#octopiireplicadiverged
 
       - alert: OctopiiOtherCluster
         expr: octopii_alarm_active{type="otherCluster"} == 1
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} has detected a second cluster named {{ $labels.cluster }}.
-          runbook: docs/operations.md#octopiiothercluster
+          runbook: docs/operations/alerts-identity.md#octopiiothercluster
 
       - alert: OctopiiDuplicateNode
         expr: octopii_alarm_active{type="duplicateNode"} == 1
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has detected two processes with one ID.
-          runbook: docs/operations.md#octopiiduplicatenode
+          runbook: docs/operations/alerts-identity.md#octopiiduplicatenode
 
       - alert: OctopiiRotationUnfinished
         expr: octopii_alarm_active{type="rotationUnfinished"} == 1
@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} still accepts a second secret.
-          runbook: docs/operations.md#octopiirotationunfinished
+          runbook: docs/operations/alerts-identity.md#octopiirotationunfinished
 
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
@@ -131,7 +131,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot compute its state digest.
-          runbook: docs/operations.md#octopiidigestfailed
+          runbook: docs/operations/alerts-state.md#octopiidigestfailed
 
       - alert: OctopiiClockSkew
         expr: octopii_alarm_active{type="clockSkew"} == 1
@@ -141,7 +141,7 @@ groups:
         annotations:
           summary: >-
             The clock of node {{ $labels.node }} differs from the rest of {{ $labels.cluster }}.
-          runbook: docs/operations.md#octopiiclockskew
+          runbook: docs/operations/alerts-clocks.md#octopiiclockskew
 
       - alert: OctopiiTimeAhead
         expr: octopii_alarm_active{type="timeAhead"} == 1
@@ -151,7 +151,7 @@ groups:
         annotations:
           summary: >-
             The store's time on node {{ $labels.node }} of {{ $labels.cluster }} is ahead.
-          runbook: docs/operations.md#octopiitimeahead
+          runbook: docs/operations/alerts-clocks.md#octopiitimeahead
 
       - alert: OctopiiQuotaExceeded
         expr: octopii_alarm_active{type="quotaExceeded"} == 1
@@ -160,7 +160,7 @@ groups:
         annotations:
           summary: >-
             The data of {{ $labels.cluster }} has reached its quota.
-          runbook: docs/operations.md#octopiiquotaexceeded
+          runbook: docs/operations/alerts-space.md#octopiiquotaexceeded
 
       - alert: OctopiiDiskLow
         expr: octopii_alarm_active{type="diskLow"} == 1
@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes.
-          runbook: docs/operations.md#octopiidisklow
+          runbook: docs/operations/alerts-space.md#octopiidisklow
 
       - alert: OctopiiOverloaded
         expr: octopii_alarm_active{type="overloaded"} == 1
@@ -179,7 +179,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} receives more calls than it can run.
-          runbook: docs/operations.md#octopiioverloaded
+          runbook: docs/operations/alerts-slow.md#octopiioverloaded
 
       - alert: OctopiiMemoryLow
         expr: octopii_alarm_active{type="memoryLow"} == 1
@@ -188,7 +188,7 @@ groups:
         annotations:
           summary: >-
             The data of node {{ $labels.node }} of {{ $labels.cluster }} is filling its memory.
-          runbook: docs/operations.md#octopiimemorylow
+          runbook: docs/operations/alerts-space.md#octopiimemorylow
 
       - alert: OctopiiSpaceRunningOut
         expr: |
@@ -200,7 +200,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is close to its quota or to a full disk.
-          runbook: docs/operations.md#octopiispacerunningout
+          runbook: docs/operations/alerts-space.md#octopiispacerunningout
 
       - alert: OctopiiSlowFsync
         expr: histogram_quantile(0.99, rate(octopii_wal_fsync_duration_seconds_bucket[5m])) > 0.25
@@ -210,7 +210,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has a slow disk.
-          runbook: docs/operations.md#octopiislowfsync
+          runbook: docs/operations/alerts-slow.md#octopiislowfsync
 
       - alert: OctopiiNodeStalled
         expr: increase(octopii_raft_stalls_total[10m]) > 0
@@ -219,7 +219,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} had a stall in its {{ $labels.part }}.
-          runbook: docs/operations.md#octopiinodestalled
+          runbook: docs/operations/alerts-availability.md#octopiinodestalled
 
       - alert: OctopiiEventLoopBlocked
         expr: |
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: >-
             The event loop at {{ $labels.instance }} is often blocked.
-          runbook: docs/operations.md#octopiieventloopblocked
+          runbook: docs/operations/alerts-slow.md#octopiieventloopblocked
 
       - alert: OctopiiSnapshotsFailing
         expr: increase(octopii_raft_snapshots_total{phase="failed"}[30m]) > 0
@@ -240,7 +240,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} failed to take a snapshot.
-          runbook: docs/operations.md#octopiisnapshotsfailing
+          runbook: docs/operations/alerts-space.md#octopiisnapshotsfailing
 
       - alert: OctopiiReplicaImpaired
         expr: octopii_alarm_active{type=~"snapshotSlow|logUnreadable"} == 1
@@ -249,7 +249,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
-          runbook: docs/operations.md#octopiireplicaimpaired
+          runbook: docs/operations/alerts-availability.md#octopiireplicaimpaired
 
       - alert: OctopiiCertificateExpiring
         expr: |
@@ -260,7 +260,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} needs a new {{ $labels.kind }} certificate.
-          runbook: docs/operations.md#octopiicertificateexpiring
+          runbook: docs/operations/alerts-identity.md#octopiicertificateexpiring
 
       - alert: OctopiiBackupOverdue
         expr: octopii_alarm_active{type="backupLate"} == 1
@@ -270,7 +270,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} reports that the backup is behind.
-          runbook: docs/operations.md#octopiibackupoverdue
+          runbook: docs/operations/alerts-space.md#octopiibackupoverdue
 
       - alert: OctopiiIndexFailed
         expr: max by (cluster) (octopii_alarm_active{type="indexFailed"}) == 1
@@ -280,7 +280,7 @@ groups:
         annotations:
           summary: >-
             An index of {{ $labels.cluster }} cannot be built.
-          runbook: docs/operations.md#octopiiindexfailed
+          runbook: docs/operations/alerts-store.md#octopiiindexfailed
 
       - alert: OctopiiDeployStuck
         expr: max by (cluster) (octopii_alarm_active{type="deployStuck"}) == 1
@@ -290,7 +290,7 @@ groups:
         annotations:
           summary: >-
             A deploy of {{ $labels.cluster }} is not finishing.
-          runbook: docs/operations.md#octopiideploystuck
+          runbook: docs/operations/alerts-store.md#octopiideploystuck
 
       - alert: OctopiiJobsFailing
         expr: max by (cluster) (octopii_alarm_active{type="jobsFailing"}) == 1
@@ -300,7 +300,7 @@ groups:
         annotations:
           summary: >-
             Jobs of {{ $labels.cluster }} are failing.
-          runbook: docs/operations.md#octopiijobsfailing
+          runbook: docs/operations/alerts-store.md#octopiijobsfailing
 
       - alert: OctopiiJobsOverdue
         expr: max by (cluster) (octopii_alarm_active{type="jobsOverdue"}) == 1
@@ -310,7 +310,7 @@ groups:
         annotations:
           summary: >-
             Jobs of {{ $labels.cluster }} are due, but do not start.
-          runbook: docs/operations.md#octopiijobsoverdue
+          runbook: docs/operations/alerts-store.md#octopiijobsoverdue
 
       - alert: OctopiiDeadLetters
         expr: max by (cluster) (octopii_store_dead_letters) > 0
@@ -320,4 +320,4 @@ groups:
         annotations:
           summary: >-
             Timers or jobs of {{ $labels.cluster }} failed permanently.
-          runbook: docs/operations.md#octopiideadletters
+          runbook: docs/operations/alerts-store.md#octopiideadletters

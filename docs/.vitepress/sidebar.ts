@@ -52,7 +52,8 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Run in production",
     items: [
-      ...linkTo("operations", "security"),
+      { text: "Operations", collapsed: true, items: linkTo(...listFolder("operations", "index")) },
+      ...linkTo("security"),
       ...linkToGuides("docker", "backups", "erase-user", "schema-changes", "large-data"),
       ...linkToGuides("worker-thread", "tracing"),
     ],

@@ -1,9 +1,9 @@
 /**
- * Runs the Kubernetes commands of docs/operations.md under a real kubelet, and prints one line per
+ * Runs the Kubernetes commands of docs/operations under a real kubelet, and prints one line per
  * step. test/kubernetes.long.test.ts runs it as `isolate.sh run-runbooks.ts DIRECTORY ARCHIVE...`.
  */
 import { deepStrictEqual, match, ok, rejects, strictEqual } from "node:assert";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "../../shared/root.js";
 import { waitFor } from "../wait-for.js";
@@ -15,7 +15,8 @@ if (process.env.OCTOPII_TEST_ISOLATED === undefined)
 process.chdir(directory);
 const shell = await startKubernetes(archives);
 
-const guide = readFileSync(join(repositoryRoot, "docs/operations.md"), "utf8");
+const folder = join(repositoryRoot, "docs/operations");
+const guide = readdirSync(folder).map((page) => readFileSync(join(folder, page), "utf8")).join("\n");
 const blockPattern = /kubernetes\.long\.test\.ts -->\s*```sh\n(.*?)```/gs;
 const blocks = [...guide.matchAll(blockPattern)].map(([, code = ""]) => code);
 const unusedBlocks = new Set(blocks);

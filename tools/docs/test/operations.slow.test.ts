@@ -1,4 +1,4 @@
-// Runs the `sh` blocks of docs/operations.md in order, with `bash -e`, against three real nodes.
+// Runs the `sh` blocks of docs/operations with `bash -e`, against three real nodes.
 //
 // - The working directory has `node-1.json` to `node-4.json` (node 4 is not a member yet),
 //   `client.json` with the admin role, and the certificate authority in `authority`.
@@ -9,7 +9,7 @@
 //   `<!-- not run: REASON -->`.
 
 import { execFile, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -18,7 +18,10 @@ import { checkBuild, program } from "../../../packages/extensions/cli/test/suppo
 import { repositoryRoot } from "../../shared/root.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
 
-const guide = readFileSync(join(repositoryRoot, "docs/operations.md"), "utf8");
+/** These pages build on each other, so they run last and in this order. */
+const ordered = ["replace-node.md", "rotate-secret.md", "rotate-certificates.md", "lost-quorum.md"];
+const folder = join(repositoryRoot, "docs/operations");
+const guide = readdirSync(folder).sort((a, b) => ordered.indexOf(a) - ordered.indexOf(b)).map((page) => readFileSync(join(folder, page), "utf8")).join("\n");
 const blocks = [
   ...guide.matchAll(/(?:<!-- ((?:tested in|not run:) [^>]*) -->\s*)?```sh\n(.*?)```/gs),
 ].map(([, note, code = ""]) => ({ note, code }));

@@ -21,7 +21,7 @@ import {
   typedCounter,
 } from "./support/service.js";
 
-// The procedures of docs/operations.md and docs/guides/backups.md, for applications on core.
+// The procedures of docs/operations and docs/guides/backups.md, for applications on core.
 
 vi.setConfig({ testTimeout: 180_000 });
 const all = [1, 2, 3];

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { descriptions } from "../../src/metrics/descriptions.js";
@@ -104,9 +104,14 @@ function toInput([selector, values]: [string, number | string]): object {
 }
 
 test("has a runbook entry and a test case for each alert", () => {
-  const guide = readFileSync(join(root, "docs/operations.md"), "utf8");
-  expect(findAll(guide, /(?<=^### )Octopii\w+$/gm).sort()).toEqual(alerts.toSorted());
-  expect(findAll(rules, /(?<=operations\.md#)\w+/g)).toEqual(alerts.map((a) => a.toLowerCase()));
+  const entries = readdirSync(join(root, "docs/operations")).flatMap((page) => {
+const path = `docs/operations/${page}`;
+const names = findAll(readFileSync(join(root, path), "utf8"), /(?<=^## )Octopii\w+$/gm);
+return names.map((name) => `${path}#${name.toLowerCase()}`);
+});
+const links = findAll(rules, /(?<=runbook: )\S+/g);
+expect(entries.sort()).toEqual(links.toSorted());
+expect(links.map((link) => link.split("#")[1])).toEqual(alerts.map((a) => a.toLowerCase()));
   const tested = cases.flatMap(([, ...names]) => names.map((name) => `Octopii${name}`));
   expect(new Set(tested)).toEqual(new Set(alerts));
 });
