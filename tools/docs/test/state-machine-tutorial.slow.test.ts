@@ -1,0 +1,63 @@
+// Runs the requests and the edit of the first tutorial with the `core` template.
+// One in-memory replica serves every port. The deploy tutorial's test runs the real nodes.
+
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, it, onTestFinished } from "vitest";
+import { copyStarter } from "../../install/copy-starter.js";
+import { findProgram } from "../../shared/find-program.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { parseCodeBlocks } from "../code-blocks.js";
+
+const page = "docs/tutorial/first-state-machine.md";
+const text = readFileSync(join(repositoryRoot, page), "utf8");
+const blocks = parseCodeBlocks(page, text);
+
+const serverSource = `
+import { serve } from "@hono/node-server";
+import { createApi } from "./src/api.js";
+import { licences } from "./src/licences.js";
+const { fetch } = createApi(licences.testClient(), "dev");
+serve({ fetch, hostname: "127.0.0.1", port: 0 }, ({ port }) => process.send(port));
+`;
+
+function createEditedProject(): string {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-tutorial-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  copyStarter({ directory, manager: "npm" }, "core");
+  symlinkSync(join(repositoryRoot, "examples/core/node_modules"), join(directory, "node_modules"));
+  writeFileSync(join(directory, "main.ts"), serverSource);
+
+  const line = "licence.seats = input.seats;";
+  expect(text).toContain(line);
+  const insertion = blocks.find(({ language, name }) => language === "ts" && name === undefined);
+  const file = join(directory, "src/licences.ts");
+  writeFileSync(file, readFileSync(file, "utf8").replace(line, `${insertion?.code}${line}`));
+  return directory;
+}
+
+const normalize = (output: string) => output.replace(/\d{13}/g, "TIME").replaceAll("\n", "");
+
+it("responds to the tutorial's requests as the page shows", async ({ skip }) => {
+  skip(!findProgram("bash") || !findProgram("curl"), "It needs bash and curl.");
+  const server = spawn(process.execPath, ["--import", "tsx", "main.ts"], {
+    cwd: createEditedProject(),
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+  });
+  onTestFinished(() => void server.kill());
+  const [port] = await once(server, "message");
+  const requests = blocks.filter(({ code }) => code.includes("curl "));
+  const script = requests
+    .map(({ code }) => code.replace(/localhost:300\d/g, `--noproxy '*' 127.0.0.1:${port}`))
+    .join("");
+
+  const { stdout } = await promisify(execFile)("bash", ["-e", "-c", script]);
+
+  const responses = requests.map((request) => blocks[blocks.indexOf(request) + 1]?.code);
+  expect(responses).toHaveLength(3);
+  expect(normalize(stdout)).toBe(normalize(responses.join("")));
+}, 120_000);
