@@ -60,7 +60,9 @@ export default defineConfig({
   },
   themeConfig: {
     nav: [
-      { text: "Tutorial", link: "/tutorial/first-store" },
+      { text: "Tutorial", link: "/tutorial/first-state-machine" },
+      { text: "Framework", link: "/#the-framework" },
+      { text: "Extensions", link: "/#optional-extensions" },
       { text: "Guides", link: "/#guides" },
       { text: "Errors", link: "/reference/errors" },
       { text: "API", link: "/api/" },

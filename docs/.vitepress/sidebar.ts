@@ -19,34 +19,59 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
   });
 }
 
-const tutorial = listFolder("tutorial", "first-store", "http-api", "test-under-faults", "deploy");
+const linkToTutorials = (...names: string[]) => linkTo(...names.map((name) => `tutorial/${name}`));
 const linkToGuides = (...names: string[]) => linkTo(...names.map((name) => `guides/${name}`));
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
-  { text: "Start", items: linkTo("index", "install", ...tutorial) },
-  { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
-  { text: "Build your own node", items: linkToGuides("custom-state-machine", "custom-transport") },
+  { text: "Start", items: linkTo("index", "install") },
   {
-    text: "Build on the store",
-    items: linkToGuides(
-      "modeling-data",
-      "recipes",
-      "live-queries",
-      "consistency",
-      "frameworks",
-      "nestjs",
-      "testing",
-    ),
-  },
-  {
-    text: "Coordinate work",
-    items: linkToGuides("jobs", "cron", "locks", "topics", "rate-limits"),
-  },
-  {
-    text: "Move to Octopii",
+    text: "Tutorials",
     items: [
-      ...linkToGuides("import-data", "replace-redis", "etcd"),
+      ...linkToTutorials("first-state-machine"),
+      {
+        text: "With the store",
+        items: linkToTutorials("first-store", "http-api", "test-under-faults"),
+      },
+      ...linkToTutorials("deploy"),
+    ],
+  },
+  {
+    text: "The framework",
+    items: [
+      { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
+      {
+        text: "Build your own node",
+        items: linkToGuides("custom-state-machine", "custom-transport"),
+      },
       ...linkTo("migrate-from-rust"),
+    ],
+  },
+  {
+    text: "Optional extensions",
+    items: [
+      {
+        text: "Build on the store",
+        collapsed: true,
+        items: linkToGuides(
+          "modeling-data",
+          "recipes",
+          "live-queries",
+          "consistency",
+          "frameworks",
+          "nestjs",
+          "testing",
+        ),
+      },
+      {
+        text: "Coordinate work",
+        collapsed: true,
+        items: linkToGuides("jobs", "cron", "locks", "topics", "rate-limits"),
+      },
+      {
+        text: "Move to the store",
+        collapsed: true,
+        items: linkToGuides("import-data", "replace-redis", "etcd"),
+      },
     ],
   },
   {

@@ -60,7 +60,7 @@ it("runs the README's examples, and runs them again on their data", async () => 
   );
   const outputs: string[] = [];
   for (const { code } of [...examples, ...examples]) outputs.push(await runScript(code));
-  const lines = [/^tea$/m, /^2$/m, /'A1'/, /^tea$/m, /^4$/m, /'A1'/];
+  const lines = [/^tea$/m, /Hello, Ada/, /^2$/m, /'A1'/, /^tea$/m, /Hello, Ada/, /^4$/m, /'A1'/];
   expect(outputs).toEqual(lines.map((line) => expect.stringMatching(line)));
 });
 
