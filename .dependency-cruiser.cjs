@@ -101,7 +101,7 @@ const transportTestSupport = "^packages/internal/transport-common/test/support/"
 /** The files of tools/ that the tests of core and the components may import. */
 const helpersWithoutExtensions = [
   "^tools/shared/[^/]+$",
-  "^tools/suite/(?!simulated-store-cluster|memory-destination)[^/]+$",
+  "^tools/test-helpers/src/(?!simulated-store-cluster|memory-destination)[^/]+$",
 ];
 
 /** Returns a package's folder. */
@@ -343,7 +343,7 @@ const rules = [
       pathNot: [
         "^examples/$1/",
         "^examples/starter/src/release\\.ts$",
-        "^tools/suite/(reserve-ports|real-cluster)\\.ts$",
+        "^tools/test-helpers/src/(reserve-ports|real-cluster)\\.ts$",
       ],
     },
   },

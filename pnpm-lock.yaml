@@ -275,6 +275,9 @@ importers:
       '@microsoft/api-extractor':
         specifier: 'catalog:'
         version: 7.61.0(@types/node@20.19.43)
+      '@octopii/test-helpers':
+        specifier: workspace:*
+        version: link:tools/test-helpers
       '@types/cross-spawn':
         specifier: 'catalog:'
         version: 6.0.6
@@ -1644,6 +1647,8 @@ importers:
         version: link:../testkit/testing
     linkDirectory: false
     publishDirectory: .cache/package
+
+  tools/test-helpers: {}
 
 packages:
 

@@ -5,9 +5,17 @@ import { defineConfig } from "vitest/config";
 import { listPackages } from "./tools/shared/workspace.js";
 import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.js";
 
+// The mutation tool's copies share this repository's node_modules. Without an alias, their tests
+// would load the original helpers, and through them the sources without the mutant.
+const helpers = {
+  manifest: { name: "@octopii/test-helpers" },
+  directory: join(import.meta.dirname, "tools/test-helpers"),
+};
+const packages = [...listPackages(import.meta.dirname), helpers];
+
 /** Package names resolve to their `src` folders, so tests need no build. */
 const resolve = {
-  alias: listPackages(import.meta.dirname).flatMap(({ manifest: { name }, directory }) => [
+  alias: packages.flatMap(({ manifest: { name }, directory }) => [
     { find: new RegExp(`^${name}$`), replacement: join(directory, "src/index.ts") },
     { find: new RegExp(`^${name}/(.+)$`), replacement: join(directory, "src/$1") },
   ]),

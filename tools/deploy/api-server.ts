@@ -6,7 +6,7 @@ import { request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { reservePort } from "../suite/reserve-ports.js";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 
 interface ApiResponse {
   readonly status: number | undefined;

@@ -1,9 +1,9 @@
 /** `pnpm mutation`: checks that the unit tests and the simulator detect deliberate bugs. */
 import { writeFileSync } from "node:fs";
+import { selectShard } from "@octopii/test-helpers/select-shard";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
 import { formatSeconds } from "../shared/tally.js";
-import { selectShard } from "../suite/select-shard.js";
 import { getPackage, type Mutant, validateMutant } from "./mutant.js";
 import { mutants } from "./mutants/index.js";
 import { type MutantResult, runMutants } from "./run-mutants.js";

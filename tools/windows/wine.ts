@@ -86,7 +86,7 @@ export class Wine {
   /** Wine hides symbolic links, so Node.js cannot resolve modules in pnpm's layout. */
   #copyRepository(): void {
     const filter = (path: string) => !["node_modules", "dist"].includes(basename(path));
-    for (const path of ["packages", "tools/shared", "tools/suite"])
+    for (const path of ["packages", "tools/shared", "tools/suite", "tools/test-helpers"])
       cpSync(join(repositoryRoot, path), join(this.directory, path), { recursive: true, filter });
     for (const name of ["vitest.config.ts", "tsconfig.base.json"])
       cpSync(join(repositoryRoot, name), join(this.directory, name));

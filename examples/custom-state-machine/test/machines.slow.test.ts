@@ -4,8 +4,8 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { createClient, createTransport, Rejection } from "@octopii/core";
 import { testStateMachine } from "@octopii/simulator";
+import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createRealCluster, kill } from "../../../tools/suite/real-cluster.js";
 
 const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
 const reason = "the SQLite example needs Node.js 22.16 or newer";

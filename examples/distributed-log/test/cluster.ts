@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { connect } from "@octopii/core";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, onTestFailed, onTestFinished } from "vitest";
-import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 import { createCertificates } from "../src/certificates.js";
 
 const resolve = (path: string) => fileURLToPath(new URL(path, import.meta.url));

@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it } from "vitest";
-import { reservePorts } from "../../../tools/suite/reserve-ports.js";
 
 it("keeps its sum when processes are killed or wiped", { timeout: 180_000 }, async () => {
   const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));

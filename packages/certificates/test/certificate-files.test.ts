@@ -1,8 +1,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { expectMode } from "../../../tools/suite/expect-mode.js";
 import { checkValidity, loadDevCertificates, readCertificateDirectory } from "../src/index.js";
 
 /** Creates a directory in which each file contains its own name. */

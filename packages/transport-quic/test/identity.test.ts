@@ -8,9 +8,9 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { Connection } from "@octopii/interfaces";
+import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { expectMode } from "../../../tools/suite/expect-mode.js";
 import { createQuicTransport } from "../src/index.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import {

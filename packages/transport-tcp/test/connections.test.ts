@@ -2,9 +2,9 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { expectMode } from "../../../tools/suite/expect-mode.js";
 import { RawPeer } from "./raw-peer.js";
 import {
   connectPair,

@@ -5,12 +5,12 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { Writable } from "node:stream";
 import { pathToFileURL } from "node:url";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { build } from "tsup";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPackages, locatePackage } from "../../shared/workspace.js";
-import { createRealCluster } from "../../suite/real-cluster.js";
 
 type Copy = typeof import("../../../packages/internal/common/src/index.js") &
   typeof import("../../../packages/internal/system/src/index.js");

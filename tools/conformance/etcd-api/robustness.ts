@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { reservePorts } from "../../suite/reserve-ports.js";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { buildGoProgram, downloadModules } from "./go-module.js";
 import type { PartContext } from "./part.js";
 import { createCluster, findLeader, retry, type Server, withServers } from "./servers.js";

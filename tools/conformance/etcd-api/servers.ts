@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { Member } from "../../../bench/src/cluster/cluster.js";
 import {
   createAuthority,
@@ -10,7 +11,6 @@ import {
   issueNodeCertificate,
 } from "../../../packages/certificates/src/index.js";
 import { scriptCommand } from "../../shared/run.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 import { EtcdClient, timeoutMs } from "./client.js";
 import type { NodeConfig } from "./node.js";
 

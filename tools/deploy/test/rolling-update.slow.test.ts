@@ -4,6 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { build } from "tsup";
 import { expect, it, onTestFinished, vi } from "vitest";
 import {
@@ -13,7 +14,6 @@ import {
 } from "../../../packages/certificates/src/index.js";
 import { connect } from "../../../packages/extensions/store/src/index.js";
 import type { ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 import type { ShopReport } from "./shop-node.js";
 
 const ids = [1, 2, 3];

@@ -15,12 +15,12 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { checkBuild, program } from "../../../packages/extensions/cli/test/support/program.js";
 import { copyStarter, type Template } from "../../install/copy-starter.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 
 const page = "docs/tutorial/deploy.md";

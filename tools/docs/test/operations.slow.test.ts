@@ -13,10 +13,10 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
 import { checkBuild, program } from "../../../packages/extensions/cli/test/support/program.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 
 /** These pages build on each other, so they run last and in this order. */
 const ordered = ["replace-node.md", "rotate-secret.md", "rotate-certificates.md", "lost-quorum.md"];

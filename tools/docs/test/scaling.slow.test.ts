@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, startNode } from "../../../packages/extensions/store/src/index.js";
-import { reservePort } from "../../suite/reserve-ports.js";
 import { compileExample } from "../example.js";
 import { runExample } from "../run-example.js";
 import { loadExample } from "./load-example.js";

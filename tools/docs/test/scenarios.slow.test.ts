@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../suite/reserve-ports.js";
 import { compileExample, type Example } from "../example.js";
 import { runExample } from "../run-example.js";
 import { loadExample } from "./load-example.js";

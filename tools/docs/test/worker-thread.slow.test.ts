@@ -4,9 +4,9 @@ import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connect } from "../../../packages/core/src/client/index.js";
-import { createRealCluster } from "../../suite/real-cluster.js";
 import { compileExample } from "../example.js";
 import { loadExample } from "./load-example.js";
 

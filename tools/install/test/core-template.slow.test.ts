@@ -4,10 +4,10 @@ import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
-import { createRealCluster, kill } from "../../suite/real-cluster.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 import { copyStarter } from "../copy-starter.js";
 
 const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");

@@ -5,12 +5,12 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type CodeBlock, parseCodeBlocks } from "../../docs/code-blocks.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { createToolEnvironment, describeFailure, run } from "../../shared/run.js";
 import { readJson } from "../../shared/workspace.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 import { selectPackages, vendorPackages } from "../vendor-packages.js";
 import { editFile } from "./nextjs-probe.js";
 

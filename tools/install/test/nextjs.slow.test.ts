@@ -8,6 +8,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { type Browser, type BrowserContext, chromium, type Page } from "playwright-core";
 import {
   afterAll,
@@ -22,7 +23,6 @@ import {
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { createToolEnvironment, describeFailure, run, scriptCommand } from "../../shared/run.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
 import { addProbe, editFile, sampleSource } from "./nextjs-probe.js";
 

@@ -10,11 +10,11 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { build } from "tsup";
 import { expect, it, onTestFinished } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPublicPackages } from "../../shared/workspace.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
 
 /** Creates a project with the wanted packages and their dependencies, except the removed ones. */
 function createProject(wanted: string[], removed: string[] = []): string {

@@ -10,6 +10,7 @@ it("raises all packages by one minor version and extends the changelog", async (
   const root = mkdtempSync(join(tmpdir(), "octopii-version-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const manifests = listPackages(repositoryRoot).map((p) => `${p.path}/package.json`);
+  manifests.push("tools/test-helpers/package.json");
   // The pending changesets are included, because one that names a private package stops a release.
   for (const path of ["package.json", "pnpm-workspace.yaml", ".changeset", ...manifests])
     cpSync(join(repositoryRoot, path), join(root, path), { recursive: true });

@@ -1,3 +1,4 @@
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import {
   defineStore,
   isStoreError,
@@ -19,7 +20,6 @@ import {
   type ProcessTime,
   type TablesOf,
 } from "../../../packages/testkit/simulator/src/store/store-service.js";
-import { makeBlockable } from "../../suite/make-blockable.js";
 
 /** The simulated time that a command of a flood takes. It is long, so that few calls suffice. */
 const costMs = 25;

@@ -1,3 +1,4 @@
+import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import { createClient, isCoreError, type StateMachine } from "../../../packages/core/src/index.js";
 import type { EmbeddedStateMachine } from "../../../packages/core/src/types/state-machine.js";
 import { listBackups, replayBackup } from "../../../packages/extensions/backup/src/index.js";
@@ -17,7 +18,6 @@ import type {
   SeededRandom,
   SimulatedProcess,
 } from "../../../packages/testkit/testing/src/index.js";
-import { MemoryDestination, sendThrough } from "../../suite/memory-destination.js";
 
 const meanStepMs = 700;
 const pollMs = 200;

@@ -1,3 +1,4 @@
+import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { adapters } from "../../../packages/extensions/adapters/src/index.js";
 import {
@@ -10,7 +11,6 @@ import { etcd } from "../../../packages/extensions/etcd/src/index.js";
 import { Handlers } from "../../../packages/extensions/store/src/execution/executor/handlers.js";
 import { defineStore } from "../../../packages/extensions/store/src/index.js";
 import { getAccess } from "../../../packages/extensions/store/src/remote/rpc/authorize-calls.js";
-import { createCluster } from "../simulated-store-cluster.js";
 
 /** Add a new command only after deciding who may call it. `audited` needs `read-write`. */
 const expected = {

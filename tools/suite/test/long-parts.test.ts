@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { selectShard } from "@octopii/test-helpers/select-shard";
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { tiers } from "../parts.js";
-import { selectShard } from "../select-shard.js";
 
 const parts = tiers.long?.("counts") ?? [];
 

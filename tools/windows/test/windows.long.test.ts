@@ -1,11 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { parseCodeBlocks } from "../../docs/code-blocks.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { createRealCluster } from "../../suite/real-cluster.js";
 import { Wine } from "../wine.js";
 
 vi.setConfig({ testTimeout: 1_000_000, hookTimeout: 1_000_000 });

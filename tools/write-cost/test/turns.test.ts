@@ -1,12 +1,12 @@
-import { describe, expect, it } from "vitest";
-import { defineStateMachine } from "../../../packages/core/src/index.js";
-import { defineStore, table } from "../../../packages/extensions/store/src/index.js";
 import {
   defaultTiming,
   startCluster as startCore,
   type TestCluster,
-} from "../../suite/simulated-cluster.js";
-import { startCluster as startStore } from "../../suite/simulated-store-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { startCluster as startStore } from "@octopii/test-helpers/simulated-store-cluster";
+import { describe, expect, it } from "vitest";
+import { defineStateMachine } from "../../../packages/core/src/index.js";
+import { defineStore, table } from "../../../packages/extensions/store/src/index.js";
 
 const turnMs = 40;
 const ids = [1, 2, 3];

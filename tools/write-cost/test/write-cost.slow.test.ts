@@ -1,9 +1,9 @@
 import type { ChildProcess } from "node:child_process";
 import { on, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
 import { connect } from "../../../packages/extensions/store/src/index.js";
-import { createRealCluster } from "../../suite/real-cluster.js";
 import type { CountedStore, Report } from "../counted-node.js";
 import { type Counts, payloadBytes, type Sample, takeAllocatedBytes } from "../counters.js";
 

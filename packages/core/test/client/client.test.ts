@@ -1,7 +1,7 @@
 import type { Connection, ConnectOptions, IdentityRejection, Transport } from "@octopii/interfaces";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Client,
   type ClientOptions,

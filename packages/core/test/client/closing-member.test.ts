@@ -1,7 +1,7 @@
 import type { Transport } from "@octopii/interfaces";
 import { createServiceClient, defineService, unary } from "@octopii/rpc";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueStore } from "../../src/index.js";
 
 const app = defineService("app", { work: unary<void, string>() });

@@ -1,6 +1,6 @@
 import type { Random } from "@octopii/interfaces";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminIdentity, bytes, text } from "../support/nodes.js";
 

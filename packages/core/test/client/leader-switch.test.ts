@@ -1,6 +1,6 @@
 import type { Transport } from "@octopii/interfaces";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, type Node, Rejection, type StateMachine } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 

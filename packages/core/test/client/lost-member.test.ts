@@ -1,9 +1,5 @@
+import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import {
-  members,
-  startCluster,
-  type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminIdentity, bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
 

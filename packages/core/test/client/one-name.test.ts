@@ -1,6 +1,6 @@
 import type { Transport } from "@octopii/interfaces";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 

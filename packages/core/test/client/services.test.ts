@@ -9,8 +9,8 @@ import {
   textCodec,
   unary,
 } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueStore } from "../../src/index.js";
 
 const codecs = { request: textCodec, response: textCodec };

@@ -1,5 +1,5 @@
+import { getAddress, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { getAddress, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore, type NodeOptions, readEnvironment } from "../../src/index.js";
 
 const listFourth = (address = getAddress(4)) => [...members, { id: 4, address }];

@@ -1,6 +1,6 @@
+import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 

@@ -1,5 +1,5 @@
+import { listForJoin, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { listForJoin, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { getJoinState } from "../../src/cluster/membership/join-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
 import type { NetworkFaults } from "../../src/network/network-faults.js";

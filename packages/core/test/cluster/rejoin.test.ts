@@ -1,5 +1,5 @@
+import { createCluster, listForJoin, members } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createCluster, listForJoin, members } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { bytes, text } from "../support/nodes.js";
 

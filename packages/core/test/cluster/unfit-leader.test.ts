@@ -1,5 +1,5 @@
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import type { NodeOptions, StateMachine } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";

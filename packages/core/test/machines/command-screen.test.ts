@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine } from "../../src/index.js";
 import { encodeCall } from "../../src/machines/typed/call-codec.js";
 import { encodeClose, encodeOpen, encodeSessionCommand } from "../../src/protocol/envelope.js";

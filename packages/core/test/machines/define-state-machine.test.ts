@@ -1,13 +1,13 @@
 import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
-import { type Immutable, produce } from "immer";
-import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import {
   asClient,
   getAddress,
   getSystem,
   startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { type Immutable, produce } from "immer";
+import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import {
   cloneState,
   createClient,

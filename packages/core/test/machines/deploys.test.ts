@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
+import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { startCluster, type TestCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine, isRejection, Rejection } from "../../src/index.js";
 
 const defineDollars = (release: number) =>

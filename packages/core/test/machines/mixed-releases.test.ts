@@ -1,11 +1,11 @@
-import { describe, expect, it } from "vitest";
 import {
   asClient,
   getAddress,
   getSystem,
   startCluster,
   type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it } from "vitest";
 import { createClient, defineStateMachine, Rejection } from "../../src/index.js";
 
 const defineTill = (version: number, release: number, centsPerDollar = 100) =>

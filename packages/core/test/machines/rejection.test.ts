@@ -1,10 +1,10 @@
-import { expect, it } from "vitest";
 import {
   asClient,
   getSystem,
   members,
   startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { expect, it } from "vitest";
 import { createClient, defineStateMachine, isRejection, Rejection } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 

@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import type { StateMachine } from "../../src/index.js";
 
 /** Adds bytes, and returns every result in the same buffer. A query adds without storing. */

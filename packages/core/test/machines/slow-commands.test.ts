@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine } from "../../src/index.js";
 
 /** Starts one node whose commands advance its clock by `getCostMs(position)`. */

@@ -1,11 +1,11 @@
 import { getEventListeners } from "node:events";
-import { expect, expectTypeOf, it } from "vitest";
 import {
   createCluster,
   getAddress,
   listForJoin,
   startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { expect, expectTypeOf, it } from "vitest";
 import { defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
 
 let queryCount = 0;

@@ -1,5 +1,5 @@
+import { asClient, createCluster, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { asClient, createCluster, getSystem } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, restoreBackup } from "../../src/index.js";
 import { createMembers, kinds } from "./either-kind.js";
 import { createJsonLog } from "./json-log.js";

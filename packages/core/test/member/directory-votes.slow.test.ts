@@ -1,5 +1,5 @@
+import { getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { getAddress } from "../../../../tools/suite/simulated-cluster.js";
 import { createMembers, kinds } from "./either-kind.js";
 
 /** The machine that runs a second process as node 3. */

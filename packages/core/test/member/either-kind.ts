@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { type OpenLog, recoverRaftServer, startRaftServer } from "@octopii/raft-server";
+import { asNode, getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation, type SimulatedProcess } from "@octopii/testing";
-import { asNode, getAddress } from "../../../../tools/suite/simulated-cluster.js";
 import { createNode, type NodeDependencies, recoverCluster } from "../../src/index.js";
 
 export const kinds = ["startRaftServer", "createNode"] as const;

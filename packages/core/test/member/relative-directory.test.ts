@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { FileSnapshotStorage, startRaftServer } from "@octopii/raft-server";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { createNode, createTransport, keyValueClient, keyValueStore } from "../../src/index.js";
 
 const previous = process.cwd();

@@ -1,8 +1,8 @@
 import type { PeerIdentity, Transport } from "@octopii/interfaces";
 import { defineService, serverStream, unary } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
+import { asClient, asNode } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { asClient, asNode } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient } from "../../src/index.js";
 import { type Cluster, kibibyte, start, startLoaded } from "../support/bulk-cluster.js";
 

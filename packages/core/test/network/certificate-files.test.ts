@@ -11,8 +11,8 @@ import {
 } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import {
   connect,
   createNode,

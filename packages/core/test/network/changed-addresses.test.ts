@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { bytes, createRecordingLogger, createTestNode } from "../support/nodes.js";
 

@@ -8,8 +8,8 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { ClientRole, Connection, PeerIdentity, Transport } from "@octopii/interfaces";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   createNode,

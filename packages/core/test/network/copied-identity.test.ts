@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
 import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
 

@@ -1,12 +1,12 @@
-import { createSimulation } from "@octopii/testing";
-import { describe, expect, it } from "vitest";
 import {
   createCluster,
   listForJoin,
   members,
   startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
+import { createSimulation } from "@octopii/testing";
+import { describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../../src/index.js";
 import {
   bytes,

@@ -1,11 +1,7 @@
 import type { Connection, Transport } from "@octopii/interfaces";
+import { createCluster, defaultTiming, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import {
-  createCluster,
-  defaultTiming,
-  getSystem,
-} from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node, type NodeOptions } from "../../src/index.js";
 import { bytes, createIdentity } from "../support/nodes.js";
 

@@ -1,5 +1,5 @@
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import type { NetworkFaults } from "../../src/network/network-faults.js";
 import { bytes, text } from "../support/nodes.js";

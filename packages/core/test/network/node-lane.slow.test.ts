@@ -1,7 +1,7 @@
 import { createShippingLane, type OfferHandler, type OnProgress } from "@octopii/shipping-lane";
+import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation, type SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
   keyValueClient,

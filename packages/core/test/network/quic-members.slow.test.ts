@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import type { TlsCredentials } from "@octopii/interfaces";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import {
   createNode,
   createTransport,

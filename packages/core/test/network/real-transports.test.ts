@@ -6,10 +6,10 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { Connection, Identify, TlsCredentials, Transport } from "@octopii/interfaces";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
 import {
   createClient,
   createNode,

@@ -1,6 +1,6 @@
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it, vi } from "vitest";
-import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueStore } from "../../src/index.js";
 
 async function start() {

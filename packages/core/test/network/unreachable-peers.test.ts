@@ -1,9 +1,9 @@
 import { noopLogger } from "@octopii/common";
 import type { Logger, Transport } from "@octopii/interfaces";
+import { members } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { members } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminIdentity, bytes, createIdentity, createTestNode } from "../support/nodes.js";
 

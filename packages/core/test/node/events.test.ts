@@ -1,6 +1,6 @@
 import { on, once } from "node:events";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
 

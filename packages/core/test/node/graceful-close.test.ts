@@ -1,5 +1,5 @@
+import { defaultTiming, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { defaultTiming, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import type { EmbeddedNodeDependencies } from "../../src/embedding.js";
 import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
 import { adminIdentity, bytes } from "../support/nodes.js";

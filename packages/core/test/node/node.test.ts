@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@octopii/interfaces";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createEmbeddedNode } from "../../src/embedding.js";
 import {
   createClient,

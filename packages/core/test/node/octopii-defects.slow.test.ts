@@ -1,10 +1,6 @@
+import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import {
-  members,
-  startCluster,
-  type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
   keyValueClient,

@@ -1,10 +1,6 @@
+import { getAddress, listForJoin, startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import {
-  getAddress,
-  listForJoin,
-  startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { type Counter, counter, counterClient } from "../support/counter.js";
 import { text } from "../support/nodes.js";

@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { bytes } from "../support/nodes.js";
 
 function createCounter() {

@@ -1,6 +1,6 @@
 import { defineService, unary } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
 
 const app = defineService("app", { echo: unary<string, string>() });

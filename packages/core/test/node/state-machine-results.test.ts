@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import type { Node, StateMachine } from "../../src/index.js";
 import { restoreMachine } from "../../src/replication/machine-snapshots.js";
 import { bytes, createTestNode } from "../support/nodes.js";

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import type { ResolveHost } from "@octopii/interfaces";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createNode, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.js";
 

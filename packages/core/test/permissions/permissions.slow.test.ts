@@ -6,9 +6,9 @@ import { raftProtocol, SnapshotTransfers } from "@octopii/raft-server/internal";
 import { createRpc, createServiceClient, defineService, unary } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { systemClock } from "@octopii/system";
+import { listForJoin, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { listForJoin, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Authorize,
   type Client,

@@ -1,5 +1,5 @@
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { CoreError, createClient, Rejection } from "../../src/index.js";
 import { decodeEnvelope } from "../../src/protocol/envelope.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";

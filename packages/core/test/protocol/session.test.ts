@@ -1,10 +1,6 @@
 import { createRpc } from "@octopii/rpc";
+import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import {
-  members,
-  startCluster,
-  type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   type Node,

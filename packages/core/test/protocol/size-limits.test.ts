@@ -1,7 +1,7 @@
 import { writeU32 } from "@octopii/common";
 import { raftProtocol } from "@octopii/raft-server/internal";
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   keyValueClient,

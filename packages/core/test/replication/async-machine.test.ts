@@ -1,5 +1,5 @@
+import { createCluster, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createCluster, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { type NodeOptions, Rejection, type StateMachine } from "../../src/index.js";
 import { MachineLock } from "../../src/replication/machine-lock.js";
 import { counter } from "../support/counter.js";

@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type NodeEvent } from "../../src/index.js";
 import { bytes, text } from "../support/nodes.js";
 

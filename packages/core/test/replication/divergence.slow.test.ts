@@ -1,10 +1,10 @@
-import { describe, expect, it } from "vitest";
 import {
   listForJoin,
   members,
   startCluster,
   type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it } from "vitest";
 import {
   type Alarm,
   defineStateMachine,

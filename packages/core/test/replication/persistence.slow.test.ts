@@ -1,6 +1,6 @@
 import { createRpc } from "@octopii/rpc";
+import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import {
   keyValueStore,
   type NodeOptions,

@@ -1,10 +1,10 @@
-import { describe, expect, it } from "vitest";
 import {
   listForJoin,
   members,
   startCluster,
   type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it } from "vitest";
 import { createClient, type Node, type StateMachine } from "../../src/index.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { proposeMethod, statusMethod } from "../../src/protocol/methods.js";

@@ -1,9 +1,5 @@
+import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import {
-  members,
-  startCluster,
-  type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { type AdminRequest, findAdminRequestError } from "../../src/protocol/admin-request.js";
 import { adminIdentity, bytes, createJoiningNode, createTestNode, text } from "../support/nodes.js";

@@ -1,6 +1,6 @@
 import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
+import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster, type TestCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { toRpcError } from "../../src/client/index.js";
 import type { EmbeddedNode } from "../../src/embedding.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";

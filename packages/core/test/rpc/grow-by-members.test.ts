@@ -1,5 +1,5 @@
+import { createCluster, getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createCluster, getAddress } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
 
 const members = [1, 2, 3].map((id) => ({ id, address: getAddress(id) }));

@@ -1,6 +1,6 @@
 import { createRpc } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore } from "../../src/index.js";
 import { leaderMethod, maxLeaderPollMs } from "../../src/protocol/methods.js";
 

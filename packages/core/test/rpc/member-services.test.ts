@@ -8,8 +8,8 @@ import {
   serverStream,
   unary,
 } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { toRpcError } from "../../src/client/index.js";
 import { CoreError, createClient, keyValueStore, type Node, Rejection } from "../../src/index.js";
 import { getOutcome } from "../support/promises.js";

@@ -1,10 +1,10 @@
-import { describe, expect, it } from "vitest";
 import {
   createCluster,
   members,
   startCluster,
   type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import {
   bytes,

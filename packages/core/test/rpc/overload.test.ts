@@ -1,5 +1,5 @@
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { type ClientOptions, createClient, type NodeOptions } from "../../src/index.js";
 
 const everyAddress = members.map(({ address }) => address);

@@ -1,12 +1,12 @@
 import { noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
-import { describe, expect, it } from "vitest";
 import {
   asNode,
   createCluster,
   listForJoin,
   startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it } from "vitest";
 import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeRevoke } from "../../src/protocol/envelope.js";

@@ -1,6 +1,6 @@
 import { defineService, serverStream } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createServiceLimit } from "../../src/rpc/create-service-limit.js";
 
 const echo = (bytes: Uint8Array) => bytes;

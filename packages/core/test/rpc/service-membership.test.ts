@@ -7,8 +7,8 @@ import {
   textCodec,
   unary,
 } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
 import { getOutcome } from "../support/promises.js";
 

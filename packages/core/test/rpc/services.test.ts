@@ -11,8 +11,8 @@ import {
   textCodec,
   unary,
 } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
 import { bytesMethod } from "../support/bytes-method.js";
 import { bytes } from "../support/nodes.js";

@@ -1,9 +1,9 @@
 import { concatBytes } from "@octopii/common";
 import { emptyConfiguration } from "@octopii/raft";
+import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
 import { encodeBackup } from "../../src/storage/backup/backup-format.js";
 import { adminIdentity, createTestNode } from "../support/nodes.js";

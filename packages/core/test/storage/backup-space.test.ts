@@ -1,6 +1,6 @@
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
 
 const dataBytes = 400_000;

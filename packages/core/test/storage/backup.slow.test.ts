@@ -1,7 +1,7 @@
 import { concatBytes } from "@octopii/common";
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import type { BackupProgress } from "../../src/embedding.js";
 import {
   createClient,

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createNode } from "../../src/index.js";
 
 it("commits writes and starts segments while the thread pool is blocked", async ({ skip }) => {

@@ -1,11 +1,11 @@
-import { describe, expect, it } from "vitest";
-import { selectShard } from "../../../../tools/suite/select-shard.js";
+import { selectShard } from "@octopii/test-helpers/select-shard";
 import {
   type ClusterSettings,
   startCluster,
   type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
+import { describe, expect, it } from "vitest";
 import { keyValueStore } from "../../src/index.js";
 
 /**

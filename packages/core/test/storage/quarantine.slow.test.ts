@@ -1,7 +1,7 @@
+import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { describe, expect, it } from "vitest";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, recoverCluster } from "../../src/index.js";
 import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
 

@@ -1,11 +1,7 @@
+import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { describe, expect, it } from "vitest";
-import {
-  members,
-  startCluster,
-  type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
 import {
   inspectNode,
   keyValueClient,

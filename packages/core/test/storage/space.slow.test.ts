@@ -1,6 +1,6 @@
+import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminIdentity, createJoiningNode } from "../support/nodes.js";
 

@@ -1,5 +1,5 @@
 import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
-import { createCluster, defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
+import { createCluster, defaultTiming } from "@octopii/test-helpers/simulated-cluster";
 import { keyValueClient, keyValueStore, type NodeDependencies } from "../../src/index.js";
 
 export const kibibyte = 1_024;

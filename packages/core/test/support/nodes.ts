@@ -1,10 +1,10 @@
-import type { SimulatedProcess } from "@octopii/testing";
 import {
   asNode,
   listForJoin,
   members,
   type TestCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+} from "@octopii/test-helpers/simulated-cluster";
+import type { SimulatedProcess } from "@octopii/testing";
 import {
   createNode,
   keyValueStore,

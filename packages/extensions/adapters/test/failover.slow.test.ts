@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
+import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it, vi } from "vitest";
-import { createRealCluster, kill } from "../../../../tools/suite/real-cluster.js";
 import { connectClient } from "./connect-client.js";
 
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import keyvTestSuite, { keyvIteratorTests } from "@keyv/test-suite";
 import { type StoreNode, startNode } from "@octopii/store";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import Keyv from "keyv";
 import * as vitest from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { adaptersStore } from "../src/index.js";
 import { KeyvStore } from "../src/keyv/index.js";
 

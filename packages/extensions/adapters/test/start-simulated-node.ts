@@ -1,6 +1,6 @@
 import { defineStore } from "@octopii/store";
-import { defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
+import { defaultTiming } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { adapters } from "../src/index.js";
 
 const application = defineStore({

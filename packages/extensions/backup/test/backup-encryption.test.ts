@@ -1,9 +1,9 @@
 import { inspect } from "node:util";
 import { keyValueStore } from "@octopii/core";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
 import { describe, expect, it, vi } from "vitest";
-import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
-import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { continuousBackup } from "../src/index.js";
 import { type BackupKeys, withEncryption } from "../src/io/encryption.js";
 

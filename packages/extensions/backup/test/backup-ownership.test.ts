@@ -1,8 +1,8 @@
 import { keyValueStore } from "@octopii/core";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
-import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { decodeHead } from "../src/backup-head.js";
 import { type ContinuousBackupOptions, continuousBackup } from "../src/index.js";
 import { readBackups } from "./support/backups.js";

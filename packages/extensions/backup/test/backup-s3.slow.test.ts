@@ -12,12 +12,12 @@ import {
 } from "@aws-sdk/client-s3";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueClient, keyValueStore, restoreBackup } from "@octopii/core";
+import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { createRandom } from "@octopii/testing";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { findProgram } from "../../../../tools/shared/find-program.js";
-import { createRealCluster, kill } from "../../../../tools/suite/real-cluster.js";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { resolveStorageDependencies } from "../src/dependencies.js";
 import {
   type ContinuousBackupOptions,

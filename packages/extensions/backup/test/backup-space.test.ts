@@ -1,7 +1,7 @@
 import { keyValueClient, keyValueStore } from "@octopii/core";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../tools/suite/writes.js";
 import { continuousBackup } from "../src/index.js";
 
 const dataBytes = 400_000;

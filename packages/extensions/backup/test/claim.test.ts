@@ -1,6 +1,6 @@
 import { keyValueClient } from "@octopii/core";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { describe, expect, it } from "vitest";
-import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { type BackupHead, encodeHead } from "../src/backup-head.js";
 import { listHistories, readHead } from "../src/backup-objects.js";
 import { deleteBackupHistory } from "../src/index.js";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { nodeFileSystem, systemRandom, systemScheduler } from "@octopii/system";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { expect, it, vi } from "vitest";
-import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createHead, createLink } from "../src/backup-head.js";
 import { HistoryObjects, StoredObjects } from "../src/backup-objects.js";
 import { DirectoryDestination } from "../src/directory-destination.js";

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { createSecret } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { adoptSecret, defineStore, inspectNode, startNode, table } from "@octopii/store";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 

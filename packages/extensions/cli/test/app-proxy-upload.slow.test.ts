@@ -3,8 +3,8 @@ import { createServer, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { httpLimits } from "@octopii/system";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { serveAppProxy } from "../src/dev/app-proxy.js";
 
 it("passes on an upload that takes longer than the other listeners allow", async () => {

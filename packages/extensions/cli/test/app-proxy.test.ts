@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { createServer, type RequestListener, request, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
+import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort, reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { serveAppProxy } from "../src/dev/app-proxy.js";
 
 const getPort = (server: Server): number => (server.address() as AddressInfo).port;

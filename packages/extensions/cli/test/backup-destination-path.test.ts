@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { continuousBackup, listBackups } from "@octopii/backup";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 
 async function create(backup: string): Promise<Node> {
   const cluster = "test";

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
+import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { expectMode } from "../../../../tools/suite/expect-mode.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 

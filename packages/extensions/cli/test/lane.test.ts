@@ -10,8 +10,8 @@ import {
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createNode, keyValueStore } from "@octopii/core";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { openInbox } from "../src/lane/inbox.js";
 import { run } from "../src/program.js";

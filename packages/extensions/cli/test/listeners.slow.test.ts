@@ -15,10 +15,10 @@ import { etcd, serveEtcd } from "@octopii/etcd";
 import { serveHttp } from "@octopii/http";
 import type { Logger, TlsCredentials } from "@octopii/interfaces";
 import { defineStore, startNode } from "@octopii/store";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterAll, describe, expect, it, type TestContext, vi } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { serveDataDashboard } from "../src/dashboard/serve-data-dashboard.js";
 import { serveAppProxy } from "../src/dev/app-proxy.js";
 

@@ -3,8 +3,8 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { createLayout } from "../src/dev/layout.js";
 import { prepareCluster } from "../src/dev/prepare.js";
 import { hashDirectory, temporaryDirectory } from "./support/directories.js";

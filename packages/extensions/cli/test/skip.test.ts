@@ -8,8 +8,8 @@ import {
   type Node,
   type StateMachine,
 } from "@octopii/core";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { connect, readClientConfig } from "../src/config/client-config.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii, statusOfRunningNodes } from "./support/in-process.js";

@@ -1,8 +1,8 @@
 import { defineStore } from "@octopii/store";
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
+import { members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { makeBlockable } from "../../../../tools/suite/make-blockable.js";
-import { members } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 

@@ -1,6 +1,6 @@
 import { connect } from "@octopii/store";
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import type { World } from "@octopii/testing";
-import { asClient, getSystem, members } from "../../../../tools/suite/simulated-cluster.js";
 import { type coordinationStore, createCoordinator } from "../src/index.js";
 
 /** Starts a remote client of the simulated cluster, in its own process. */

@@ -1,6 +1,6 @@
 import { defineStore, table } from "@octopii/store";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import type { CronJob } from "../src/cron/with-cron.js";
 import { type CronRun, withCron } from "../src/index.js";
 import { Schedule } from "../src/io/schedule.js";

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Tracing } from "@octopii/store";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { coordinationStore, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 

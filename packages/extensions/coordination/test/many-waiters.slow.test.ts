@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, vi } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { coordinationStore, type Lock } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 

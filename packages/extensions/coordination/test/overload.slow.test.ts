@@ -1,7 +1,7 @@
 import { defineStore, type Store, table } from "@octopii/store";
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { makeBlockable } from "../../../../tools/suite/make-blockable.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 

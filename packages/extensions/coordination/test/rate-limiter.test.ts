@@ -1,6 +1,6 @@
 import { defineStore } from "@octopii/store";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { rateLimiter } from "../src/index.js";
 import type { RateLimiterOptions } from "../src/rate-limit/rate-limiter.js";
 import { connectCoordinator } from "./connect-coordinator.js";

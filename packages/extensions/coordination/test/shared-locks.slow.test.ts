@@ -1,8 +1,8 @@
 import { serialize } from "node:v8";
 import { sleep } from "@octopii/common";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { coordinationStore, type Lock, type Permit } from "../src/index.js";
 import type { ClaimMode } from "../src/module/types.js";
 import { connectCoordinator } from "./connect-coordinator.js";

@@ -1,6 +1,6 @@
 import { defineStore, table } from "@octopii/store";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { type CronRun, coordinationStore, withCron } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 

@@ -1,6 +1,6 @@
 import { defineStore, isStoreRejection, type StandardSchema, table } from "@octopii/store";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { type Topic, type TopicMessage, topic } from "../src/index.js";
 import type { TopicOptions } from "../src/topics/types.js";
 import { connectCoordinator } from "./connect-coordinator.js";

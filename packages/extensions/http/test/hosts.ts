@@ -1,5 +1,5 @@
 import { keyValueStore, type StateMachine } from "@octopii/core";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
+import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
 import { createHttpHandler } from "../src/index.js";
 
 /** Gives each node of a simulated cluster an HTTP handler, before the node starts. */

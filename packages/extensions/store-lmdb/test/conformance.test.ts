@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { engineSuite } from "@octopii/store/conformance";
+import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { afterAll, expect, it } from "vitest";
-import { expectMode } from "../../../../tools/suite/expect-mode.js";
 import { lmdbEngine } from "../src/index.js";
 
 const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));

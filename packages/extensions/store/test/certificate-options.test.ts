@@ -5,8 +5,8 @@ import { createSecret, loadSecret } from "@octopii/certificates";
 import * as core from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import * as rpc from "@octopii/rpc";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connect, defineStore, startNode } from "../src/index.js";
 
 const cluster = "shop";

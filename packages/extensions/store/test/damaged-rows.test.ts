@@ -1,6 +1,6 @@
 import { Writable } from "node:stream";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { encodeKey } from "../src/data/encoding/keys.js";
 import { encodeValue, readValue } from "../src/data/encoding/values.js";
 import { CheckedRows } from "../src/data/machine/checked-rows.js";

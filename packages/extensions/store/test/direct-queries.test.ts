@@ -1,7 +1,7 @@
+import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { asClient, getAddress, getSystem } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type Store, table } from "../src/index.js";
 import { testStore } from "../src/testing.js";
 

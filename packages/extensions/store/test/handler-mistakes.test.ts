@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { noopLogger } from "@octopii/common";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { Overlay } from "../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../src/execution/executor/transaction.js";
 import { defineStore, type StoreError, table } from "../src/index.js";

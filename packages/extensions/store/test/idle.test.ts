@@ -1,7 +1,7 @@
+import { defaultTiming } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineCounter } from "./remote/support.js";
 
 /**

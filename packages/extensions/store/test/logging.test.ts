@@ -1,7 +1,7 @@
 import type { Logger } from "@octopii/interfaces";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { pino } from "pino";
 import { afterEach, expect, it, vi } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore } from "../src/index.js";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,8 +1,8 @@
 import { defineService, unary } from "@octopii/rpc";
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { makeBlockable } from "../../../../tools/suite/make-blockable.js";
-import { asClient, getSystem, members } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { type BatchResponse, isFailure } from "../src/execution/requests/batch.js";
 import { connect, defineStore, type Store, type StoreError, table } from "../src/index.js";
 import { commandMethod } from "../src/remote/rpc/protocol.js";

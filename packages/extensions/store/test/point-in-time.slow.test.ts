@@ -1,7 +1,7 @@
 import { replayBackup } from "@octopii/backup";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { createStoreMachine, openBackup } from "../src/admin.js";
 import { defineStore, memoryEngine, table } from "../src/index.js";
 

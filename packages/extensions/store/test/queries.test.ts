@@ -1,7 +1,7 @@
 import { createNetworkFaults } from "@octopii/core";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it, vi } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineModule, defineStore, type Store, table } from "../src/index.js";
 
 const base = defineModule({

@@ -1,7 +1,7 @@
+import { asNode, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, expect, it } from "vitest";
-import { asNode, getSystem } from "../../../../tools/suite/simulated-cluster.js";
 import { createStoreNode, memoryEngine, startNode } from "../src/index.js";
 import { defineCounter } from "./remote/support.js";
 

@@ -1,7 +1,7 @@
 import { systemScheduler } from "@octopii/system";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { encodeKey } from "../src/data/encoding/keys.js";
 import { CheckedRows, type RowsSnapshot } from "../src/data/machine/checked-rows.js";
 import { StoreMachine } from "../src/data/machine/store-machine.js";

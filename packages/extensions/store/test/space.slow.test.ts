@@ -1,6 +1,6 @@
+import { members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { members } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore, memoryEngine, table } from "../src/index.js";
 
 const text = "x".repeat(1_000);

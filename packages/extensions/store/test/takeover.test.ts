@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, vi } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineCounter } from "./remote/support.js";
 
 it("proposes a new leader's first transaction without a round trip after a handover", async () => {

@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import type { TimerOptions } from "../src/definition/timers.js";
 import { defineStore, table } from "../src/index.js";
 

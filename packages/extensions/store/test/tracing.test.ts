@@ -1,3 +1,5 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { context, createTraceState, propagation, SpanStatusCode, trace } from "@opentelemetry/api";
 import {
   InMemorySpanExporter,
@@ -6,8 +8,6 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterAll, beforeEach, expect, it } from "vitest";
-import { asClient, getSystem, members } from "../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type Store, type Tracing } from "../src/index.js";
 import { openTelemetry } from "../src/opentelemetry/index.js";
 

@@ -1,7 +1,7 @@
 import { isCoreError } from "@octopii/core";
+import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import type { SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import { MemoryDestination, sendThrough } from "../../../../../tools/suite/memory-destination.js";
 import { type BackupHead, decodeHead } from "../../src/backup-head.js";
 import { type BackupDestination, type ReplayOptions, replayBackup } from "../../src/index.js";
 import { createJournal, type Site } from "./site.js";

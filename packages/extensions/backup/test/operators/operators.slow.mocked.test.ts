@@ -1,5 +1,5 @@
+import { selectShard } from "@octopii/test-helpers/select-shard";
 import { it, vi } from "vitest";
-import { selectShard } from "../../../../../tools/suite/select-shard.js";
 import { Scenario } from "./scenario.js";
 
 // The cipher needs real time. A key still decides who owns the backup.

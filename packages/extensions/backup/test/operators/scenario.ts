@@ -1,8 +1,8 @@
 import { sleep } from "@octopii/common";
 import { recoverCluster, restoreBackup } from "@octopii/core";
+import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import { createSimulation, type DiskImage, type SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import { MemoryDestination, sendThrough } from "../../../../../tools/suite/memory-destination.js";
 import type { BackupDestination } from "../../src/index.js";
 import { BackupChecker, retentionMs } from "./backup-checker.js";
 import { Site } from "./site.js";

@@ -1,8 +1,8 @@
 import { noopLogger } from "@octopii/common";
 import { createNode, type Node, type NodeOptions, type StateMachine } from "@octopii/core";
 import type { Transport } from "@octopii/interfaces";
+import { asNode, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import type { SimulatedProcess, World } from "@octopii/testing";
-import { asNode, getAddress, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
 import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
 
 /** A machine whose state lists each command as `COMMAND@INDEX `, so a state shows its history. */

@@ -1,5 +1,5 @@
 import { keyValueStore } from "@octopii/core";
-import type { TestCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import type { TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import {
   type BackupDestination,
   listBackups,

@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueStore, type NodeOptions } from "@octopii/core";
-import { getSystem, type TestCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { getSystem, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { continuousBackup } from "../../src/index.js";
 
 /** Creates a single node with node 1's options, on another host with an empty disk. */

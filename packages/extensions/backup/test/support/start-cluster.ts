@@ -1,7 +1,7 @@
 import { keyValueStore, type NodeOptions } from "@octopii/core";
-import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
-import { createCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import { withWrites } from "../../../../../tools/suite/writes.js";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
+import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { withWrites } from "@octopii/test-helpers/writes";
 import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
 import { readBackups } from "./backups.js";
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "../support/directories.js";
 import { octopii } from "../support/in-process.js";
 import { checkBuild, start } from "../support/program.js";

@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { createDashboardHandler, serveHttp } from "@octopii/http";
+import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort, reservePorts } from "../../../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import {
   closeBrowser,

@@ -14,9 +14,9 @@ import { createCoordinator } from "@octopii/coordination";
 import { createHttpHandler, serveHttp } from "@octopii/http";
 import { type JobTypeStatus, startNode } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { connectAdminClient, readClientConfig } from "../../src/config/client-config.js";
 import { serveDashboard } from "../../src/dev/dashboard.js";
 import {

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort, reservePorts } from "../../../../../tools/suite/reserve-ports.js";
 import type { ClusterJson } from "../../src/status/status-json.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, isAlive, octopii, type Run, start } from "../support/program.js";

@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
+import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { reservePorts } from "../../../../../tools/suite/reserve-ports.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, octopii, start } from "../support/program.js";
 

@@ -6,8 +6,8 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
+import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort, reservePorts } from "../../../../../tools/suite/reserve-ports.js";
 import { hashDirectory, temporaryDirectory } from "../support/directories.js";
 import { octopii, statusOfRunningNodes } from "../support/in-process.js";
 import { checkBuild, type Run, octopii as spawnOctopii, start } from "../support/program.js";

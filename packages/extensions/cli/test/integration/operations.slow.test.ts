@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createLayout } from "../../src/dev/layout.js";

@@ -9,7 +9,7 @@ import { coordinationStore } from "@octopii/coordination";
 import { createTransport, type Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createStoreNode, type Engine, memoryEngine } from "@octopii/store";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import type { CoordinationClient } from "../../src/client/coordination-client.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 

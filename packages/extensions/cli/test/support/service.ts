@@ -12,8 +12,8 @@ import {
   readEnvironment,
   type StateMachine,
 } from "@octopii/core";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "./directories.js";
 import { octopii } from "./in-process.js";
 

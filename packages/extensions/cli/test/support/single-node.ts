@@ -6,7 +6,7 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { connectStore } from "../../src/config/client-config.js";
 import { start } from "./program.js";
 

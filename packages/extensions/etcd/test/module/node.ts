@@ -1,6 +1,6 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
-import { defaultTiming } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
+import { defaultTiming } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { etcd, type KeyValue } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
 import type { Bytes, EtcdOptions, RangeRequest, RequestOp } from "../../src/module/types.js";

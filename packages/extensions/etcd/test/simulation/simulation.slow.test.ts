@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { simulateStore, sometimes } from "@octopii/simulator";
 import { type CommandContext, defineStore, type QueryContext, table } from "@octopii/store";
+import { selectShard } from "@octopii/test-helpers/select-shard";
 import { expect, it } from "vitest";
-import { selectShard } from "../../../../../tools/suite/select-shard.js";
 import { etcd } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
 import { History } from "../../src/module/history.js";

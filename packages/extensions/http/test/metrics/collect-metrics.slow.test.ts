@@ -1,8 +1,8 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
+import { members } from "@octopii/test-helpers/simulated-cluster";
+import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { Counter, Registry, register } from "prom-client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { members } from "../../../../../tools/suite/simulated-cluster.js";
-import { createCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { collectMetrics } from "../../src/index.js";
 import { descriptions } from "../../src/metrics/descriptions.js";
 import { collect, read } from "./support.js";

@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { checkSchema, type SchemaCheck, type SchemaCheckOptions } from "../../src/admin.js";
 import {
   type CommandContext,

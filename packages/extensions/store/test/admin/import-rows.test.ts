@@ -1,7 +1,7 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connectAdmin, type ImportBatch, type ImportRow } from "../../src/admin.js";
 import { defineStore, type Key, table } from "../../src/index.js";
 

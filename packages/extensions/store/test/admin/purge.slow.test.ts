@@ -1,13 +1,13 @@
 import { downloadHistory, replayBackup } from "@octopii/backup";
 import { createClient } from "@octopii/core";
-import { expect, it } from "vitest";
-import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import {
   type StoreClusterSettings,
   startCluster,
   type TestCluster,
-} from "../../../../../tools/suite/simulated-store-cluster.js";
+} from "@octopii/test-helpers/simulated-store-cluster";
+import { expect, it } from "vitest";
 import { connectAdmin, createStoreMachine } from "../../src/admin.js";
 import { memoryEngine } from "../../src/data/engine/memory-engine.js";
 import { defineStore } from "../../src/index.js";

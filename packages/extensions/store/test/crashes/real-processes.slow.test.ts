@@ -1,6 +1,6 @@
 import type { ChildProcess } from "node:child_process";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
-import { createRealCluster } from "../../../../../tools/suite/real-cluster.js";
 import { connect } from "../../src/index.js";
 import type { Crashing } from "./crashing-node.js";
 

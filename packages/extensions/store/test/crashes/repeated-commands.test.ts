@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { defineService, unary } from "@octopii/rpc";
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
+import { members } from "@octopii/test-helpers/simulated-cluster";
+import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { makeBlockable } from "../../../../../tools/suite/make-blockable.js";
-import { members } from "../../../../../tools/suite/simulated-cluster.js";
-import { createCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { runContained } from "../../src/execution/executor/io/run-contained.js";
 import { type BatchResponse, isFailure } from "../../src/execution/requests/batch.js";
 import { decodeError } from "../../src/execution/requests/wire-error.js";

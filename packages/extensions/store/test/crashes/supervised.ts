@@ -1,6 +1,6 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { createCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { TimerRetryOptions } from "../../src/definition/timers.js";
 import { connect, defineStore, type StoreDefinition } from "../../src/index.js";
 

@@ -1,7 +1,7 @@
 import { getErrorCode, type LiveQueryHandle, liveQueryHandleKey } from "@octopii/common";
+import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { asClient, getAddress, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { encodeKey } from "../../src/data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
 import { encodeEntry } from "../../src/data/machine/entry.js";

@@ -1,6 +1,6 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { Feed } from "../../src/features/feed/feed.js";
 import { connect, type Store } from "../../src/index.js";
 import { board, take } from "./board.js";

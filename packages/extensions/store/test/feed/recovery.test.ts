@@ -1,11 +1,8 @@
 import { recoverCluster } from "@octopii/core";
+import { listForJoin, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { listForJoin, members } from "../../../../../tools/suite/simulated-cluster.js";
-import {
-  startCluster,
-  type TestCluster,
-} from "../../../../../tools/suite/simulated-store-cluster.js";
 import { createStoreNode, defineStore, type StoreNodeOptions, table } from "../../src/index.js";
 import { take } from "./board.js";
 

@@ -1,5 +1,5 @@
+import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { asClient } from "../../../../../tools/suite/simulated-cluster.js";
 import { startCounter } from "../remote/support.js";
 import { take } from "./board.js";
 

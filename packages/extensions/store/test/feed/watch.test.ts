@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore, table } from "../../src/index.js";
 import { board, take } from "./board.js";
 

@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { type CommandContext, defineStore, type JobState } from "../../src/index.js";
 
 async function start(options: { maxEntryBytes?: number } = {}) {

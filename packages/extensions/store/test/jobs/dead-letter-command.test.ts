@@ -1,7 +1,7 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import type { z } from "zod";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import {
   type CommandContext,
   connect,

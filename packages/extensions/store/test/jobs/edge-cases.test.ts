@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, test, vi } from "vitest";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type StoreNodeDependencies } from "../../src/index.js";
 
 /** The input of `work` is its duration in milliseconds. The nodes have no workers. */

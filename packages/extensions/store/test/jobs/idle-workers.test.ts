@@ -1,5 +1,5 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
 import { LongPolls } from "../../src/features/jobs/long-polls.js";
 import { connect, defineStore } from "../../src/index.js";
 import { ReleaseGate } from "../../src/schema/release-gate.js";

@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import {
   encodeJobInput,
   findJobInputError,

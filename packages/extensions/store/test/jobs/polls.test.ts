@@ -1,5 +1,5 @@
+import { defaultTiming } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { defaultTiming } from "../../../../../tools/suite/simulated-cluster.js";
 import { hang, startShop } from "./shop.js";
 
 async function startIdle(...[settings]: Parameters<typeof startShop>) {

@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { z } from "zod";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { EnqueueOptions, JobSettings, WorkerOptions } from "../../src/definition/jobs.js";
 import {
   connect,

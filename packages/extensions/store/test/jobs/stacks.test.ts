@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { describeStack } from "../../src/features/jobs/shared.js";
 import { defineStore, type StoreNodeOptions } from "../../src/index.js";
 

@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { EnqueueOptions } from "../../src/definition/jobs.js";
 import type { TimerOptions } from "../../src/definition/timers.js";
 import { type CommandContext, defineModule, defineStore } from "../../src/index.js";

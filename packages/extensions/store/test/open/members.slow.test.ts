@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { defineStore, openStore, table } from "../../src/index.js";
 
 const app = defineStore({

@@ -1,16 +1,8 @@
 import { noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
+import { asClient, asNode, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { beforeAll, beforeEach, describe, expect, expectTypeOf, it } from "vitest";
-import {
-  asClient,
-  asNode,
-  getAddress,
-  getSystem,
-} from "../../../../../tools/suite/simulated-cluster.js";
-import {
-  startCluster,
-  type TestCluster,
-} from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connectAdmin } from "../../src/admin.js";
 import { defineModule, defineStore, table } from "../../src/index.js";
 import { openConnection } from "../../src/remote/client/connect.js";

@@ -1,6 +1,6 @@
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { makeBlockable } from "../../../../../tools/suite/make-blockable.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore } from "../../src/index.js";
 
 async function start() {

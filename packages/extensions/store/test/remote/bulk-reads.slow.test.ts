@@ -1,6 +1,6 @@
+import { asClient, getSystem } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { asClient, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore } from "../../src/index.js";
 
 const mebibyte = 1024 * 1024;

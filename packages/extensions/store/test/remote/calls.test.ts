@@ -1,8 +1,8 @@
 import { createClient } from "@octopii/core";
 import { defineService, unary } from "@octopii/rpc";
+import { asClient, asNode, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { asClient, asNode, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
 import { connect, StoreError, StoreRejection } from "../../src/index.js";
 import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.js";
 import { toErrorCode } from "../support/error-code.js";

@@ -1,6 +1,6 @@
+import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { asClient, getAddress, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, table } from "../../src/index.js";
 import { testStore } from "../../src/testing.js";
 

@@ -7,8 +7,8 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createRealCluster } from "../../../../../tools/suite/real-cluster.js";
 import { connect, createStoreNode, defineStore, table } from "../../src/index.js";
 
 const cluster = "counter";

@@ -6,8 +6,8 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { connectAdmin, readOwnerFile } from "../../src/admin.js";
 import { connect, defineStore, type StartOptions, startNode } from "../../src/index.js";
 import { type Counter, defineCounter } from "./support.js";

@@ -1,8 +1,8 @@
+import { makeBlockable } from "@octopii/test-helpers/make-blockable";
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { makeBlockable } from "../../../../../tools/suite/make-blockable.js";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { Admission } from "../../src/execution/requests/admission.js";
 import type { Batch } from "../../src/execution/requests/batch.js";
 import { type RunCommand, runBatch } from "../../src/execution/requests/run-batch.js";

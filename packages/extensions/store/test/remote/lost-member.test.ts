@@ -1,6 +1,6 @@
+import { asClient, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { asClient, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
 import { connect } from "../../src/index.js";
 import { type Counter, startCounter } from "./support.js";
 

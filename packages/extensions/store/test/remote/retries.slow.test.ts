@@ -1,6 +1,6 @@
+import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { asClient } from "../../../../../tools/suite/simulated-cluster.js";
 import { getPrefixRange } from "../../src/data/encoding/keys.js";
 import type { RequestSummary } from "../../src/data/machine/entry.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";

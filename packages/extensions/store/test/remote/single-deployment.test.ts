@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { findProgram } from "../../../../../tools/shared/find-program.js";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { openStore, restoreNode, type StartOptions, startNode } from "../../src/index.js";
 import { defineCounter } from "./support.js";
 

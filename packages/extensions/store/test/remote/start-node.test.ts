@@ -7,8 +7,8 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { connect, startNode } from "../../src/index.js";
 import { completeOptions } from "../../src/node/io/environment.js";
 import { type Counter, defineCounter } from "./support.js";

@@ -1,9 +1,9 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-import { asClient, getAddress, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import {
   type StoreClusterSettings,
   startCluster,
-} from "../../../../../tools/suite/simulated-store-cluster.js";
+} from "@octopii/test-helpers/simulated-store-cluster";
 import { connect, defineStore, type StoreNode, table } from "../../src/index.js";
 
 /** `hooks.onAdd` lets a test inject a fault after a command has run and before it commits. */

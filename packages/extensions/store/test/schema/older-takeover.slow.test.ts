@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore, isStoreRejection, table } from "../../src/index.js";
 
 /** With `hasAdditions`, a release has a unique index, a longer TTL, a job type and a command. */

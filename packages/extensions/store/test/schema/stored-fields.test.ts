@@ -1,8 +1,8 @@
 import type { StandardSchema } from "@octopii/rpc";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
 import { addTable, updateCatalog } from "../../src/data/tables/row-access.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";

@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { FieldPath } from "../../src/definition/define-table.js";
 import { type Database, defineStore, missing, table } from "../../src/index.js";
 import { plain, startDirectory } from "./directory.js";

@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore, type TableDefinition, table } from "../../src/index.js";
 
 type Row = { name: unknown; id?: number; foreign?: string };

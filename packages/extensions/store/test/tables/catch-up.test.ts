@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { createPeople, defineDirectory, plain } from "./directory.js";
 
 it("replays a long log in small batches, so that a restarted node stays responsive", async () => {

@@ -1,4 +1,4 @@
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import {
   type Database,
   defineStore,

@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { FieldPath } from "../../src/definition/define-table.js";
 import {
   type CommandContext,

@@ -1,6 +1,6 @@
+import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type TableDefinition } from "../../src/index.js";
 import { byCity, createPeople, type Person, plain } from "./directory.js";
 

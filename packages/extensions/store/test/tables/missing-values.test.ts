@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { type Database, defineStore, missing, table } from "../../src/index.js";
 
 const users = table<{ team?: number | null; age?: number; apiKey?: string }>()

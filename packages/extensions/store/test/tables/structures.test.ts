@@ -1,6 +1,6 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { openBackup } from "../../src/admin.js";
 import { encodeKey, getPrefixRange } from "../../src/data/encoding/keys.js";
 import { readStructures } from "../../src/data/encoding/structures.js";

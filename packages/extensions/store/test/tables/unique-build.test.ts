@@ -1,5 +1,5 @@
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore } from "../../src/index.js";
 import { createPeople, type Person, plain } from "./directory.js";
 

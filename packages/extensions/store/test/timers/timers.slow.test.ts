@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
+import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { TimerOptions, TimerRetryOptions } from "../../src/definition/timers.js";
 import { defineStore, table } from "../../src/index.js";
 import { toErrorCode } from "../support/error-code.js";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
+import { selectShard } from "@octopii/test-helpers/select-shard";
 import { createRandom } from "@octopii/testing";
 import { it } from "vitest";
-import { selectShard } from "../../../../../../tools/suite/select-shard.js";
 import {
   applyStep,
   generateStep,

@@ -3,7 +3,7 @@
  * tests of core load this file, so it imports no extension: see simulated-store-cluster.ts.
  */
 
-import type { EmbeddedNodeDependencies } from "../../packages/core/src/embedding.js";
+import type { EmbeddedNodeDependencies } from "../../../packages/core/src/embedding.js";
 import {
   createNode,
   type Node,
@@ -11,17 +11,17 @@ import {
   type NodeEvent,
   type NodeOptions,
   type StateMachine,
-} from "../../packages/core/src/index.js";
-import type { Logger, PeerIdentity } from "../../packages/interfaces/src/index.js";
-import { noopLogger } from "../../packages/internal/common/src/index.js";
+} from "../../../packages/core/src/index.js";
+import type { Logger, PeerIdentity } from "../../../packages/interfaces/src/index.js";
+import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import {
   createSimulation,
   type DiskImage,
   type SimulatedProcess,
   type SimulationOptions,
   type World,
-} from "../../packages/testkit/testing/src/index.js";
-import { prepareWalrus } from "../../packages/walrus/src/index.js";
+} from "../../../packages/testkit/testing/src/index.js";
+import { prepareWalrus } from "../../../packages/walrus/src/index.js";
 
 // The WAL compiles WebAssembly on first use, and a simulation cannot wait for real work.
 await prepareWalrus();

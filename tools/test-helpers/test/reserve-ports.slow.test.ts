@@ -1,11 +1,11 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { reservePorts } from "../reserve-ports.js";
+import { reservePorts } from "../src/reserve-ports.js";
 
 it("gives no port to two callers, in this process or another", async () => {
   const own = (await Promise.all([reservePorts(3), reservePorts(3)])).flat();
-  const source = new URL("../reserve-ports.ts", import.meta.url);
+  const source = new URL("../src/reserve-ports.ts", import.meta.url);
   const program = `import { reservePorts } from "${source}";
     console.log(JSON.stringify(await reservePorts(3)));`;
   const args = ["--import", import.meta.resolve("tsx"), "--input-type=module", "--eval", program];

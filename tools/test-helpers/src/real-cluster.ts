@@ -11,8 +11,8 @@ import {
   createAuthority,
   issueClientCertificate,
   issueNodeCertificate,
-} from "../../packages/certificates/src/index.js";
-import type { TlsCredentials } from "../../packages/interfaces/src/index.js";
+} from "../../../packages/certificates/src/index.js";
+import type { TlsCredentials } from "../../../packages/interfaces/src/index.js";
 import { reservePorts } from "./reserve-ports.js";
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import { type KeyValueStore, keyValueClient } from "../../packages/core/src/index.js";
-import { bytes, text } from "../../packages/core/test/support/nodes.js";
+import { type KeyValueStore, keyValueClient } from "../../../packages/core/src/index.js";
+import { bytes, text } from "../../../packages/core/test/support/nodes.js";
 import type { TestCluster } from "./simulated-cluster.js";
 
 /** The timeout of one write attempt, including elections, in simulated time. */

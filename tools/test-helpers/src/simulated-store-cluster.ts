@@ -1,6 +1,6 @@
 /** The cluster of simulated-cluster.ts, with store nodes. */
 
-import type { Node } from "../../packages/core/src/index.js";
+import type { Node } from "../../../packages/core/src/index.js";
 import {
   createStoreNode,
   restoreNode,
@@ -8,7 +8,7 @@ import {
   type StoreNode,
   type StoreNodeDependencies,
   type StoreNodeOptions,
-} from "../../packages/extensions/store/src/index.js";
+} from "../../../packages/extensions/store/src/index.js";
 import { type ClusterSettings, SimulatedCluster } from "./simulated-cluster.js";
 
 interface StoreKind<D extends StoreDefinition> {
