@@ -11,7 +11,7 @@ const { values, positionals } = parseCommandLine(
   `Usage: pnpm docs:check [FILE...] [--json FILE]
 
 Checks the code blocks of the named Markdown files, or of all of them, and runs the blocks that are
-fenced as "ts run". CONTRIBUTING.md describes the conventions.
+fenced as "ts run". tools/docs/README.md describes the conventions.
 
   --json FILE   write the counts to FILE
 
