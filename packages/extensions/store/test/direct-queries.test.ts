@@ -157,7 +157,7 @@ it("lets a command commit during such a loop in testStore, whose time stands sti
   expect(await readUntilWritten(store)).toBe(true);
 });
 
-it("defers a query that a running query makes, instead of recursing", async () => {
+it("fails a query that makes another, and defers that one instead of recursing", async () => {
   const { run, node, hooks } = await start();
   const events: string[] = [];
   let inner: Promise<unknown> = Promise.resolve();
@@ -165,7 +165,7 @@ it("defers a query that a running query makes, instead of recursing", async () =
     if (events.push("start") === 1) inner = node.queries.hook();
     events.push("end");
   };
-  await run(node.queries.hook());
+  await expect(run(node.queries.hook())).rejects.toThrow("must be synchronous");
   await run(inner);
   expect(events).toEqual(["start", "end", "start", "end"]);
 });

@@ -42,7 +42,9 @@ it("uses another member after 2 s on a silent link, also after a pause of the cl
   cluster.hooks.onAdd = () => {
     delete cluster.hooks.onAdd;
     world.network.cut(host, leader.process.name);
-    calls = callBoth();
+    queueMicrotask(() => {
+      calls = callBoth();
+    });
   };
   const startedAt = world.now();
   await run(last);
