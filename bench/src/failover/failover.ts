@@ -9,8 +9,8 @@ import { checkNamespaces, isolate } from "./network.js";
 import type { EventName, Series } from "./series.js";
 import type { Outage } from "./writer.js";
 
-const goals: Readonly<Record<EventName, Pick<Figure, "goal" | "goalRatio">>> = {
-  rolling: { goal: 100 },
+const goals: Readonly<Record<EventName, Pick<Figure, "goalRatio">>> = {
+  rolling: { goalRatio: 0.39 },
   sigkill: { goalRatio: 0.5 },
   partitioned: { goalRatio: 1 },
 };

@@ -32,5 +32,5 @@ export async function measureFailoverBurst(cluster: LoadCluster): Promise<Row[]>
     samples.push(await time(() => Promise.all([leader.kill(), burst])));
   }
   const name = "busy/failover-under-a-burst";
-  return [createRow({ name, unit: "ms", better: "less", samples, peer, goal: 3_000 })];
+  return [createRow({ name, unit: "ms", better: "less", samples, peer, goalRatio: 6 })];
 }
