@@ -16,7 +16,9 @@ process.chdir(directory);
 const shell = await startKubernetes(archives);
 
 const folder = join(repositoryRoot, "docs/operations");
-const guide = readdirSync(folder).map((page) => readFileSync(join(folder, page), "utf8")).join("\n");
+const guide = readdirSync(folder)
+  .map((page) => readFileSync(join(folder, page), "utf8"))
+  .join("\n");
 const blockPattern = /kubernetes\.long\.test\.ts -->\s*```sh\n(.*?)```/gs;
 const blocks = [...guide.matchAll(blockPattern)].map(([, code = ""]) => code);
 const unusedBlocks = new Set(blocks);

@@ -9,7 +9,15 @@
 //   `<!-- not run: REASON -->`.
 
 import { execFile, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -21,7 +29,10 @@ import { repositoryRoot } from "../../shared/root.js";
 /** These pages build on each other, so they run last and in this order. */
 const ordered = ["replace-node.md", "rotate-secret.md", "rotate-certificates.md", "lost-quorum.md"];
 const folder = join(repositoryRoot, "docs/operations");
-const guide = readdirSync(folder).sort((a, b) => ordered.indexOf(a) - ordered.indexOf(b)).map((page) => readFileSync(join(folder, page), "utf8")).join("\n");
+const guide = readdirSync(folder)
+  .sort((a, b) => ordered.indexOf(a) - ordered.indexOf(b))
+  .map((page) => readFileSync(join(folder, page), "utf8"))
+  .join("\n");
 const blocks = [
   ...guide.matchAll(/(?:<!-- ((?:tested in|not run:) [^>]*) -->\s*)?```sh\n(.*?)```/gs),
 ].map(([, note, code = ""]) => ({ note, code }));

@@ -105,13 +105,13 @@ function toInput([selector, values]: [string, number | string]): object {
 
 test("has a runbook entry and a test case for each alert", () => {
   const entries = readdirSync(join(root, "docs/operations")).flatMap((page) => {
-const path = `docs/operations/${page}`;
-const names = findAll(readFileSync(join(root, path), "utf8"), /(?<=^## )Octopii\w+$/gm);
-return names.map((name) => `${path}#${name.toLowerCase()}`);
-});
-const links = findAll(rules, /(?<=runbook: )\S+/g);
-expect(entries.sort()).toEqual(links.toSorted());
-expect(links.map((link) => link.split("#")[1])).toEqual(alerts.map((a) => a.toLowerCase()));
+    const path = `docs/operations/${page}`;
+    const names = findAll(readFileSync(join(root, path), "utf8"), /(?<=^## )Octopii\w+$/gm);
+    return names.map((name) => `${path}#${name.toLowerCase()}`);
+  });
+  const links = findAll(rules, /(?<=runbook: )\S+/g);
+  expect(entries.sort()).toEqual(links.toSorted());
+  expect(links.map((link) => link.split("#")[1])).toEqual(alerts.map((a) => a.toLowerCase()));
   const tested = cases.flatMap(([, ...names]) => names.map((name) => `Octopii${name}`));
   expect(new Set(tested)).toEqual(new Set(alerts));
 });
