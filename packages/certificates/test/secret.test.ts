@@ -41,7 +41,7 @@ it("issues credentials with a key of their own", async () => {
   expect(readCertificate(client.certificate).role).toBe("read-write");
 });
 
-const years = [1970, 2030, 2200];
+const years = [1970, 2030, 2200, 9999];
 it.each(years)("issues in the year %i what every other clock accepts", async (issuedIn) => {
   const wallTime = vi.spyOn(systemClock, "wallTime").mockReturnValue(Date.UTC(issuedIn));
   const own = await loadSecret({ secret: await createSecret({ cluster }) });

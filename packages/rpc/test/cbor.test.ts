@@ -297,6 +297,20 @@ describe("cborCodec", () => {
       expect(() => codec.encode({ value })).toThrow(/does not support .* at value\.value/);
   });
 
+  it("accepts only a class without methods if dataClasses is set", () => {
+    class Point {
+      x = 1;
+    }
+    class MovablePoint extends Point {
+      move(): void {
+        this.x += 1;
+      }
+    }
+    const lenient = cborCodec({ dataClasses: true });
+    expect(lenient.decode(lenient.encode(new Point()))).toStrictEqual({ x: 1 });
+    expect(() => lenient.encode(new MovablePoint())).toThrow("an instance of MovablePoint");
+  });
+
   it("names the path and the remedy in a TypeError", () => {
     const encode = () => codec.encode({ ok: [1], "a b": [0, new Map([["k", [/x/]]])] });
     expect(encode).toThrow(TypeError);

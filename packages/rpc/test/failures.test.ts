@@ -184,6 +184,14 @@ describe("deadlines", () => {
     expect(server.stats()).toMatchObject({ runningHandlers: 0, handlersFailed: 0, lateResults: 1 });
   });
 
+  it("gives a call 10 seconds by default", async () => {
+    const { client, server, time } = createHarness();
+    server.router.handle(bytesMethod("left"), (_, context) => bytes(`${context.remainingMs()}`));
+    const response = client.call(bytesMethod("left"), none);
+    await time.settle();
+    expect(text(await response)).toBe("10000");
+  });
+
   it("applies the default timeout", async () => {
     const { client, server, time } = createHarness({ caller: { defaultTimeoutMs: 40 } });
     server.router.handle(bytesMethod("hang"), () => new Promise(() => undefined));

@@ -220,15 +220,18 @@ describe("on a real disk", () => {
   });
 });
 
-it.each(["../x", "a/../../x", "/etc/x", "a//x", "a\\..\\x", "C:/x", "a/NUL", "a/.. /x"])(
-  "a Windows receiver rejects the path %s",
-  (path) => {
+describe.each([
+  ["POSIX", []],
+  ["Windows", ["a\\..\\x", "C:/x", "a/NUL", "a/.. /x"]],
+])("a %s receiver", (system, ownPaths) => {
+  it.each(["../x", "a/../../x", "/etc/x", "a//x", ...ownPaths])("rejects the path %s", (path) => {
     const entries = [{ path, size: null, attributes }];
     const transfer = { id: content(16), name: "d", size: 0, chunkBytes: 1, metadata: {}, entries };
     const frame = new OutgoingProtocol("b", 0).offer(transfer).subarray(4);
-    expect(() => new IncomingProtocol("a").offer(frame, true)).toThrow("invalid name");
-  },
-);
+    const isWindows = system === "Windows";
+    expect(() => new IncomingProtocol("a").offer(frame, isWindows)).toThrow("invalid name");
+  });
+});
 
 const attributes = { permissions: 0o644, modifiedAtMs: 0 };
 const file = { path: "f", size: 300_000, checksum: "", attributes };

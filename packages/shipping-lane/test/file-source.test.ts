@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { createShippingLane } from "../src/index.js";
 import { captureError, content, LaneHarness } from "./support/harness.js";
 import { interrupt, openHarness, whole } from "./support/resume.js";
@@ -73,6 +73,18 @@ it("publishes nothing if the source is overwritten during a resumed transfer", a
   expect(written).not.toBeNull();
   await harness.world.runFor(100);
   expect(await harness.names()).toEqual([]);
+});
+
+it("opens and checks a source within the thread quota", async () => {
+  const harness = await LaneHarness.open();
+  await harness.put("/out/x", content(100));
+  const { fileSystem } = harness.a;
+  const spies = [vi.spyOn(fileSystem, "open"), vi.spyOn(fileSystem, "stat")];
+  await harness.wait(harness.sender.sendFile(await harness.connect(), "/out/x"));
+  for (const spy of spies) {
+    expect(spy).toHaveBeenCalled();
+    for (const [, options] of spy.mock.calls) expect(options).toMatchObject({ mayHang: true });
+  }
 });
 
 it("logs errors under the field err", async () => {

@@ -21,6 +21,7 @@ describe("a transfer", () => {
         name: "data.bin",
         size: 1_000_000,
         metadata: { kind: "test" },
+        peer: { name: "a" },
       });
       received = await offer.saveTo(`/in/${offer.name}`);
     };

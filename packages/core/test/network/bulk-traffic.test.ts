@@ -386,6 +386,23 @@ describe("a shipping lane between members with QUIC and TCP", () => {
     return { ...cluster, result, tookMs: world.now() - startedAt };
   }
 
+  it("does not offer a file again after it has sent all its content", async () => {
+    let offers = 0;
+    const { leader, followerId, run, world, from, to } = await start({
+      onOffer(offer) {
+        offers += 1;
+        const onProgress = () => void world.network.cut(to, `${from}.tcp`);
+        return offer.saveTo("/data/file", { onProgress });
+      },
+    });
+    const sending = leader.shippingLane.sendBytes(followerId, Uint8Array.of(1), { name: "file" });
+    await expect(run(sending)).rejects.toMatchObject({
+      code: "OCTOPII_LANE_INTERRUPTED",
+      outcome: "unknown",
+    });
+    expect(offers).toBe(1);
+  });
+
   it("continues if the QUIC connection is lost", async () => {
     const { result } = await send(({ overQuic }) => {
       for (const connection of overQuic) connection.close(0, "UDP is blocked");

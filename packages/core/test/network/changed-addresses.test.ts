@@ -46,6 +46,9 @@ it.each([
   await world.runFor(10_000);
   await world.runUntilSettled(keyValueClient(first).put("k", bytes("v")));
   expect(warnings.join()).toContain("octopii members move");
+  expect(first.status().members).toMatchObject(
+    members.map(({ id }) => ({ address: `n${id}:7000` })),
+  );
 
   for (const { id, address } of members)
     await world.runUntilSettled(first.updateAddress(id, address));

@@ -33,3 +33,18 @@ it.each([
   expect(share).toBeGreaterThan(0.9);
   expect(maxDelayMs).toBeLessThan(60);
 });
+
+it("grows to 16 MiB in flight on a link without a queue, and no further", () => {
+  let now = 0;
+  const window = new TransferWindow({}, { now: () => now, wallTime: () => now });
+  let written = 0;
+  let mostInFlight = 0;
+  for (let round = 0; round < 16; round++) {
+    const confirmed = written;
+    for (; !window.isFull; written += 65_536) window.add(65_536);
+    mostInFlight = Math.max(mostInFlight, written - confirmed);
+    now += 10;
+    window.confirm(written);
+  }
+  expect(mostInFlight).toBe(16 * 1024 * 1024);
+});

@@ -80,6 +80,17 @@ describe("early election after a refused connection", () => {
     },
   );
 
+  it.each([{ leaseReads: true }, { preVote: false }, { checkQuorum: false }])(
+    "is off with %o",
+    (options) => {
+      const cluster = createCluster(3, options);
+      cluster.stop(1);
+      for (const id of [2, 3]) cluster.run(id, { refused: [1] });
+      for (const id of [2, 3])
+        expect(cluster.at(id).status).toMatchObject({ role: "follower", leaderId: 1 });
+    },
+  );
+
   it("ignores a refusal by a node that is not the leader", () => {
     const cluster = createCluster(3);
     cluster.run(2, { refused: [3] });

@@ -1,7 +1,7 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
-import { expect, it } from "vitest";
-import { createQuicTransport } from "../../src/index.js";
+import { expect, it, vi } from "vitest";
+import { createQuicTransport, type QuicTransportDependencies } from "../../src/index.js";
 import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";
 import { simulatedSockets } from "./simulated-sockets.js";
@@ -9,7 +9,7 @@ import { simulatedSockets } from "./simulated-sockets.js";
 const cluster = await createCluster("silence");
 const options = await getNodeOptions(cluster, 1);
 
-function create(world: World, name: string) {
+function create(world: World, name: string, overrides: QuicTransportDependencies = {}) {
   const { clock, scheduler, random, datagrams } = world.process(name);
   return createQuicTransport(options, {
     clock,
@@ -18,6 +18,7 @@ function create(world: World, name: string) {
     sockets: simulatedSockets(datagrams),
     resolveHost: async (host) => [{ host, family: 4 }],
     loadEngine: () => Promise.resolve(fakeEngine(clock)),
+    ...overrides,
   });
 }
 
@@ -72,4 +73,30 @@ it("stops sending new data while it receives nothing, and continues afterwards",
   expect(await sendHeartbeats(20)).toBeLessThanOrEqual(13);
   fault.heal();
   expect(await sendHeartbeats(2)).toBe(32);
+});
+
+it("dials the next address of a name after 250 ms without a response", async () => {
+  const world = createSimulation({ seed: 1 });
+  const onDatagram = vi.fn();
+  const { host, port } = await world.runUntilSettled(
+    simulatedSockets(world.process("second").datagrams).open({
+      host: "second",
+      port: 0,
+      family: 4,
+      datagramBytes: 1_500,
+      systemBufferBytes: 65_536,
+      onDatagram,
+    }),
+  );
+  const client = create(world, "client", {
+    resolveHost: async () => [
+      { host: "first", family: 4 },
+      { host, family: 4 },
+    ],
+  });
+  client.connect(`db:${port}`).catch(() => undefined);
+  await world.runFor(249);
+  expect(onDatagram).not.toHaveBeenCalled();
+  await world.runFor(10);
+  expect(onDatagram).toHaveBeenCalled();
 });
