@@ -127,6 +127,17 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     },
   );
 
+  it.each([
+    [90, false],
+    [110, true],
+  ])("with turns of %i ms, hands over: %s", async (turnMs, expected) => {
+    const { world, leader, leaderProcess } = await start();
+    const first = leader();
+    leaderProcess().slowDown(turnMs);
+    await world.runFor(6_000);
+    expect(leader() !== first).toBe(expected);
+  });
+
   it("does not hand over to a voter that is busy with short turns", async () => {
     const { world, leader, load, getProcess } = await start();
     const { id } = leader().cluster;

@@ -200,3 +200,13 @@ it("sends keep-alives outside the async context of the request that took the loc
   expect(seen.get("commands.lockEnqueue")).toBe("POST");
   expect(seen.get("commands.leaseKeepAlive")).toBeUndefined();
 });
+
+it("grants a higher token than those that a restore has discarded", async () => {
+  const { run, world, a, node, restore } = await start();
+  await run(node(1).backup("/a.backup"));
+  const lost = await run(a.lock("x"));
+  await run(a.close());
+  await restore("/a.backup", "/restored");
+  const next = await run(connectCoordinator(world, "c").lock("x"));
+  expect(next.token).toBeGreaterThan(lost.token);
+});

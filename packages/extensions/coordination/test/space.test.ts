@@ -75,3 +75,14 @@ it("runs a cron job that only deletes at the quota, and keeps the schedule of on
   const runs = await run(leader().queries.runs());
   expect(runs.filter((second) => second > 1)).toEqual(Array.from({ length: 29 }, (_, i) => i + 2));
 });
+
+it("refuses a new lease or lock at the quota", async () => {
+  const { run, world } = await startCluster(coordinationStore, {
+    options: { maxDataBytes: 5_000 },
+  });
+  const a = connectCoordinator(world, "a");
+  await run(a.kv.put("big", "x".repeat(10_000)));
+  const noSpace = { code: "OCTOPII_NO_SPACE" };
+  await expect(run(a.grantLease())).rejects.toMatchObject(noSpace);
+  await expect(run(a.lock("x", { timeoutMs: 2_000 }))).rejects.toMatchObject(noSpace);
+});

@@ -1,11 +1,13 @@
 import { defineStore } from "@octopii/store";
 import { testStore } from "@octopii/store/testing";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type CronRun, withCron } from "../src/index.js";
 
 const dayMs = 86_400_000;
 
-it("runs every time of a cron job that a test store advances over", async () => {
+it.each(["real", "fake"])("advances over every time of a cron job with %s timers", async (kind) => {
+  if (kind === "fake") vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
   const runs: [scheduledAt: number, ranAt: number][] = [];
   const report = ({ scheduledAt }: CronRun): void => void runs.push([scheduledAt, t.now()]);
   const store = defineStore({ name: "reports", jobs: { report } });

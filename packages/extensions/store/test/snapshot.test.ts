@@ -111,6 +111,15 @@ describe("snapshots", () => {
     fc.assert(property, { numRuns: 300 });
   });
 
+  it("save only the first old value of a row that changes", () => {
+    const engine = memoryEngine();
+    const rows = new CheckedRows(engine);
+    for (let i = 0; i < 10; i++) rows.write(encodeKey("t", i), Uint8Array.of(1));
+    rows.snapshot();
+    for (const value of [2, 3]) rows.write(encodeKey("t", 5), Uint8Array.of(value));
+    expect([...engine.range("\xff", "\xff\xff", false)]).toHaveLength(1);
+  });
+
   it("end although rows are appended faster than they are read", () => {
     const { rows } = createMachine(10).machine;
     const view = rows.snapshot();

@@ -110,6 +110,16 @@ describe.each(["real", "fake"])("testStore with %s timers", (timers) => {
     expect(t.warnings).toEqual([]);
   });
 
+  it("retries a replaced handler with the settings of its job", async () => {
+    const mail = vi.fn().mockRejectedValue(new Error("down"));
+    const t = await startWithTimers({ jobs: { mail } });
+    const id = await t.jobs.enqueue("mail", "ada");
+    await t.advance(0);
+    expect(mail).toHaveBeenCalledTimes(1);
+    await t.advance(dayMs);
+    expect(await t.jobs.get(id)).toMatchObject({ state: "failed", attempts: 3 });
+  });
+
   it("waits for a handler's real I/O without moving the time", async () => {
     const t = await startWithTimers({
       maxJobWaitMs: minuteMs,
@@ -143,16 +153,6 @@ describe("testStore", () => {
     await t.commands.hold(10 * dayMs);
     await t.advance(30 * dayMs);
     expect(advanceTimers.mock.calls.length).toBeLessThan(10);
-  });
-
-  it("retries a replaced handler with the settings of its job", async () => {
-    const mail = vi.fn().mockRejectedValue(new Error("down"));
-    const t = await start({ jobs: { mail } });
-    const id = await t.jobs.enqueue("mail", "ada");
-    await t.advance(0);
-    expect(mail).toHaveBeenCalledTimes(1);
-    await t.advance(dayMs);
-    expect(await t.jobs.get(id)).toMatchObject({ state: "failed", attempts: 3 });
   });
 
   it("keeps the lease of a handler that hangs, until its timeout", async () => {

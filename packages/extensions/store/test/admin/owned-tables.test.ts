@@ -27,6 +27,10 @@ it("rejects edits of a module's tables, and marks them in a backup too", async (
   const rows = [{ table: "balances", key: "ada", value: 5 }];
   const [check] = await run(admin.checkImport({ rows, ifExists: "replace", validation: "strict" }));
   expect(check?.error).toMatch(remedy);
+  for (const validation of ["strict", "none"] as const) {
+    const imported = admin.importRows({ rows, ifExists: "replace", validation });
+    await expect(run(imported)).rejects.toThrow(remedy);
+  }
   await run(admin.edit(["notes", "users"].map((name) => ({ table: name, key: "a", value: 1 }))));
 
   await run(follower().backup("/a.backup"));

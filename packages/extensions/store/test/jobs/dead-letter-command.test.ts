@@ -1,7 +1,7 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import type { z } from "zod";
+import { z } from "zod";
 import {
   type CommandContext,
   connect,
@@ -149,6 +149,15 @@ describe("onDeadLetter", () => {
     await world.runFor(3_000);
     const counts = { completed: 20, failed: 0, active: 0, waiting: 0, blocked: 0 };
     expect(await run(jobs.status())).toMatchObject([{ counts }]);
+  });
+
+  it("commits with the dead letter of an input that a newer schema rejects", async () => {
+    const { run, leader, powerCycle, definition, readEnding } = await start(hang);
+    const id = await run(leader().jobs.enqueue("deliver", "a", { delayMs: 5_000 }));
+    const deliver = { input: z.number(), onDeadLetter: "record", run: hang };
+    await powerCycle([1, 2, 3], 0, { ...definition, release: 2, jobs: { deliver } } as never);
+    const error = expect.stringContaining("expected number");
+    expect(await readEnding(id)).toEqual(["failed", { id, input: "a", error }]);
   });
 
   it("commits with the dead letter at the quota", async () => {

@@ -23,7 +23,9 @@ it.each([1, 1_000])("gives every attempt the input of the enqueue (%i bytes)", a
     url: z.string().transform((text) => new URL(text)),
     reference: z.number().default(() => ++references),
   });
-  const run = (payment: unknown): never => {
+  const ids = new Set<string>();
+  const run = (payment: unknown, job: { id: string }): never => {
+    ids.add(job.id);
     seen.push(payment);
     throw new Error("No response");
   };
@@ -37,6 +39,7 @@ it.each([1, 1_000])("gives every attempt the input of the enqueue (%i bytes)", a
   await cluster.run(jobs.retry(id));
   await cluster.world.runFor(2_000);
   const decided = { ...raw, cents: 500, reference: Object(seen[0]).reference };
+  expect([...ids]).toEqual([id]);
   expect(decided.reference).toBeGreaterThan(0);
   expect(seen).toEqual(Array(4).fill({ ...decided, url: new URL(raw.url) }));
   expect((await cluster.run(jobs.get(id)))?.input).toEqual(decided);

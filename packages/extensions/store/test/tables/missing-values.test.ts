@@ -64,3 +64,12 @@ it("selects the rows that lack a field if the caller asks for them by name", asy
   ]);
   expect(found).toEqual(["--", ["2-"], ["--", "-1", "-2"], ["-1"]]);
 });
+
+it("accepts the constant in no input", async () => {
+  const accept = (_: unknown, _input: unknown) => true;
+  const store = defineStore({ name: "inputs", commands: { accept }, queries: { accept } });
+  const { run, leader } = await startCluster(store, { size: 1 });
+  for (const calls of [leader().commands, leader().queries])
+    for (const input of [missing, { apiKey: [missing] }])
+      await expect(run(calls.accept(input))).rejects.toThrow("cannot be encoded");
+});
