@@ -89,7 +89,12 @@ it.each([
   hasDiverged = true;
   await cluster.write(1);
   expect(cluster.node(1).status().alarms).toEqual([]);
-  await expect(run(cluster.node(1).backup("/a.backup"))).rejects.toThrow(message);
+  const startedAt = world.now();
+  const sent: unknown[] = [];
+  const backup = cluster.node(1).backup("/a.backup", { onProgress: (one) => sent.push(one) });
+  await expect(run(backup)).rejects.toThrow(message);
+  expect(world.now() - startedAt).toBeLessThan(5_500);
+  expect(sent).toEqual([]);
   expect(await run(world.process("n1").fileSystem.readDirectory("/"))).not.toContain("a.backup");
 });
 

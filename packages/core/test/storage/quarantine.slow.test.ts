@@ -120,6 +120,17 @@ describe("a member with damaged files", () => {
     },
   );
 
+  it("serves no read before its repair", async () => {
+    const { cluster, damaged } = await crashAfterWrites(1);
+    cluster.tamper(damaged, flip(segments, 700));
+    await cluster.start(damaged);
+    const client = keyValueClient(cluster.node(damaged));
+    for (const consistency of ["stale", "linearizable"] as const) {
+      const read = client.get("key 0", { consistency, timeoutMs: 200 });
+      await expect(cluster.run(read)).rejects.toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
+    }
+  });
+
   it("replaces and keeps a snapshot that it finds corrupt while sending it", async () => {
     const { cluster, leader, damaged, lagging } = await crashAfterWrites(9);
     await cluster.start(leader, damaged);

@@ -201,8 +201,8 @@ describe("memoryLow", () => {
       expect(await use(8 * mib, 1_100)).toEqual([]);
       await use(7 * mib, 0);
       await fill(world, leader(), 3);
-      expect(await use(7 * mib, 1_100)).toEqual([]);
-      expect(await use(8 * mib, 1_100)).toEqual(["memoryLow"]);
+      expect(await use(7.4 * mib, 1_100)).toEqual([]);
+      expect(await use(7.6 * mib, 1_100)).toEqual(["memoryLow"]);
       expect(leader().status().alarms[0]?.message).toMatch(/10 MiB.*LMDB.*maxDataBytes/);
       await fill(world, leader(), 4);
       expect(await use(mib, 30_000)).toEqual(["memoryLow"]);

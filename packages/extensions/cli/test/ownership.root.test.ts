@@ -11,8 +11,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { writeFileAtomic } from "../src/files/files.js";
+import { startApplication } from "./support/application.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
@@ -48,6 +49,14 @@ describe("a command that root runs", () => {
       expect(getAccess(path)).toMatch(/^54321:54321 /);
     expect(getAccess("etc/tls/node-1.key")).toBe("54321:54321 600");
     expect(getAccess("ca/authority.key")).toBe("0:0 600");
+  });
+
+  it("gives a backup to the owner of its directory", async () => {
+    const { at, getAccess } = await setUp("backup");
+    const { node, admin } = await startApplication(join(root, "node"));
+    onTestFinished(() => node.close());
+    expect(await octopii("backup", at("a.backup"), ...admin)).toMatchObject({ code: 0 });
+    expect(getAccess("a.backup")).toBe("54321:54321 600");
   });
 
   it("keeps the owner and mode of rotated files, and follows no planted link", async () => {

@@ -94,6 +94,18 @@ it("grants each permit by its caller's size while a deploy resizes a semaphore",
   expect((await run(waiting)).slot).toBe(0);
 });
 
+it("gives one token and distinct slots to the permits that are granted together", async () => {
+  const { run, world, leader, enqueue, readClaim } = await start();
+  await run(enqueue(3));
+  const blocker = await run(enqueue(1));
+  const waiters = [await run(enqueue(3)), await run(enqueue(3))];
+  await run(leader().commands.leaseRevoke(blocker.lease));
+  await world.runFor(200);
+  const [first, second] = await run(Promise.all(waiters.map((one) => readClaim(one.position))));
+  expect(first?.token).toBeGreaterThan(0);
+  expect([first, second]).toMatchObject([1, 2].map((slot) => ({ slot, token: first?.token })));
+});
+
 it("rejects another kind until the name is unused", async () => {
   const { run, a, b } = await start();
   const expectMismatch = (call: Promise<unknown>, text: string) =>

@@ -75,6 +75,13 @@ describe("an operator's edit", () => {
     expect(await run(admin.get("users", 3))).toBeUndefined();
   });
 
+  it("is logged with its first 20 keys", async () => {
+    const { run, admin, audits } = await start();
+    await run(admin.edit(Array.from({ length: 21 }, (_, key) => addUser(key))));
+    const rows = Array.from({ length: 20 }, (_, key) => `set 'users' ${key}`);
+    expect(audits.at(-1)).toMatchObject({ arguments: { count: 21, rows } });
+  });
+
   it("can be conditional on the old value", async () => {
     const { run, admin } = await start();
     const { value } = addUser(1);
