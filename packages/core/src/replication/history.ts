@@ -1,4 +1,5 @@
 import type { Entry, Index, LogStorage, RaftStatus, SnapshotStorage } from "@octopii/raft";
+import { memberGroup } from "@octopii/raft-server/internal";
 
 /** The snapshot and log from which a replica's state can be rebuilt. */
 export interface History {
@@ -32,8 +33,7 @@ export function createHistory(
     get appliedIndex() {
       return getStatus()?.appliedIndex ?? 0;
     },
-    // 0 is the ID of the node's only Raft group.
-    snapshot: (index) => snapshots.read(0, index),
-    read: (from, to) => log.read(0, from, to, maxReadBytes),
+    snapshot: (index) => snapshots.read(memberGroup, index),
+    read: (from, to) => log.read(memberGroup, from, to, maxReadBytes),
   };
 }

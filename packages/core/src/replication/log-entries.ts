@@ -1,4 +1,5 @@
 import type { Entry, LogStorage, RaftNode } from "@octopii/raft";
+import { memberGroup } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
 
 /**
@@ -64,8 +65,7 @@ export async function readCommittedEntries(
     const first = Math.max(from, compactedIndex + 1);
     const last = Math.min(to, commitIndex, durableIndex);
     if (first > last) return [];
-    // 0 is the ID of the node's only Raft group.
-    const entries = await storage.read(0, first, last, maxBytes);
+    const entries = await storage.read(memberGroup, first, last, maxBytes);
     // An empty result means that the range was compacted in the meantime. Retry from the new start.
     if (entries.length > 0) return entries.map(toLogEntry);
   }

@@ -1,6 +1,6 @@
 import type { Entry, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
 import { RaftServerError } from "@octopii/raft-server";
-import type { LogOutline } from "@octopii/raft-server/internal";
+import { type LogOutline, memberGroup } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
 import type { ScreenHooks } from "../types/screened.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
@@ -100,8 +100,7 @@ export class StateLoader {
 
   /** Returns the index of the newest snapshot within the log; 0 for none. */
   async #findSnapshot({ lastIndex }: Pick<StoredLog, "lastIndex">): Promise<Index> {
-    // 0 is the ID of the node's only Raft group.
-    const listed = await this.#snapshots.list(0);
+    const listed = await this.#snapshots.list(memberGroup);
     return listed.findLast(({ index }) => index <= lastIndex)?.index ?? 0;
   }
 }

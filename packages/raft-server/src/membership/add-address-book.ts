@@ -1,9 +1,8 @@
 import { andThen, ChunkReader, isIterable } from "@octopii/common";
 import type { SnapshotSource, SnapshotStorage, StateMachine } from "@octopii/raft";
 import { eagerIterator } from "@octopii/raft/internal";
+import { memberGroup } from "../storage/member-group.js";
 import type { AddressBook } from "./address-book.js";
-
-// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
 
 type Chunks = AsyncIterable<Uint8Array>;
 
@@ -26,8 +25,8 @@ export async function addAddressBook<Result>(
   }
   // Raft restores no snapshot for a state machine that resumes from its own files. Those files do
   // not contain the book, so the addresses from compacted entries are read from the snapshot here.
-  const newest = machine.resume && (await snapshots.list(0)).at(-1);
-  if (newest) await read(snapshots.read(0, newest.index));
+  const newest = machine.resume && (await snapshots.list(memberGroup)).at(-1);
+  if (newest) await read(snapshots.read(memberGroup, newest.index));
   return {
     apply: (commands, onProgress) => machine.apply(commands, onProgress),
     ...(machine.applySome && { applySome: machine.applySome.bind(machine) }),

@@ -7,9 +7,8 @@ import { isDamage } from "../directory/open-log.js";
 import { createSnapshotStorage, type StorageContext } from "../directory/storage-context.js";
 import { RaftServerError } from "../errors.js";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
+import { memberGroup } from "../storage/member-group.js";
 import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.js";
-
-// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
 
 /** What a recovery found in damaged or quarantined files. */
 export interface SalvageInfo {
@@ -75,9 +74,9 @@ export class NodeSalvage {
   async restore(source: string): Promise<void> {
     const { snapshot } = await this.#repair(source, { dryRun: false });
     if (snapshot === null || source === this.#context.config.directory) return;
-    const writer = await createSnapshotStorage(this.#context).create(0, snapshot);
+    const writer = await createSnapshotStorage(this.#context).create(memberGroup, snapshot);
     try {
-      for await (const chunk of this.#openSnapshots(source).read(0, snapshot.index))
+      for await (const chunk of this.#openSnapshots(source).read(memberGroup, snapshot.index))
         await writer.write(chunk);
       await writer.commit();
     } finally {

@@ -12,9 +12,8 @@ import {
   type StorageContext,
 } from "../directory/storage-context.js";
 import { AddressBook } from "../membership/address-book.js";
+import { memberGroup } from "../storage/member-group.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
-
-// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
 
 /** A snapshot of another cluster, from which the log of a new one continues. */
 interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {
@@ -80,7 +79,7 @@ export async function restoreMember(
       commitIndex: index,
       nonVotingUntilIndex: recoveringIndex,
     };
-    await new WalLogStorage(log.wal).install(0, hardState, metadata);
+    await new WalLogStorage(log.wal).install(memberGroup, hardState, metadata);
     await directory.recordRestore(log.wal.status().logId, checksum, voters);
   } catch (error) {
     // Report the original error, not a failure to close.
@@ -102,7 +101,7 @@ async function writeSnapshot(
   const addressBook = new AddressBook([]);
   const data = encodeConfiguration(metadata.configuration);
   addressBook.applyChanges([{ ...metadata, kind: "bootstrap", data }]);
-  const writer = await createSnapshotStorage(context).create(0, metadata);
+  const writer = await createSnapshotStorage(context).create(memberGroup, metadata);
   try {
     await writer.write(addressBook.encode());
     for await (const chunk of reader.remaining()) await writer.write(chunk);

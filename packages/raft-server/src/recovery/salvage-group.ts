@@ -19,14 +19,13 @@ import {
   hardStateBytes,
   joinedHardStateBytes,
 } from "../storage/entry-record.js";
+import { memberGroup } from "../storage/member-group.js";
 import {
   baseTopic,
   entryTopic,
   hardStateTopic,
   WalLogStorage,
 } from "../storage/wal-log-storage.js";
-
-// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
 
 /** The result of {@link salvageGroup}: a WAL with only the three topics of the group. */
 export interface SalvagedGroup extends LogContents {
@@ -65,7 +64,7 @@ export async function salvageGroup(
   minTerm: Term = 0,
 ): Promise<SalvagedGroup> {
   const { bases, hardStates, entries } = await findTopics(log);
-  const all = await explainSnapshotError(snapshots.list(0));
+  const all = await explainSnapshotError(snapshots.list(memberGroup));
   const snapshot = all.toSorted((a, b) => b.term - a.term || b.index - a.index)[0] ?? null;
   const resumeAt = (snapshot?.index ?? 0) + 1;
   const runs = await joinRanges(log, entries);
@@ -79,7 +78,7 @@ export async function salvageGroup(
   const lastEntry = await readNewest(log, entries, (bytes) => decodeEntry(0, bytes));
   const currentTerm = Math.max(stored?.currentTerm ?? 0, lastEntry?.term ?? 0, minTerm);
   const hardState = { votedFor: 0, commitIndex: 0, ...stored, currentTerm };
-  const records = new Map([[hardStateTopic(0), encodeHardState(hardState)]]);
+  const records = new Map([[hardStateTopic(memberGroup), encodeHardState(hardState)]]);
 
   // The base is the index and term of the entry before the log's first one.
   let base = await readNewest(log, bases, decodeBase);
@@ -88,10 +87,10 @@ export async function salvageGroup(
     const nextTerm = kept[0] === undefined ? snapshot.term : await readTerm(log, kept[0], first);
     if (nextTerm >= snapshot.term) base = snapshot;
   }
-  if (base !== null) records.set(baseTopic(0), encodeBase(base));
+  if (base !== null) records.set(baseTopic(memberGroup), encodeBase(base));
 
   const topics = [
-    { name: entryTopic(0), first, next: kept.at(-1)?.next ?? first, cursors: {} },
+    { name: entryTopic(memberGroup), first, next: kept.at(-1)?.next ?? first, cursors: {} },
     ...[...records.keys()].map((name) => ({ name, first: 1, next: 2, cursors: {} })),
   ];
   const read: LogContents["read"] = async (topic, from, options) => {
@@ -151,11 +150,11 @@ async function findTopics(log: LogContents) {
     return [];
   };
   return {
-    bases: await find(baseTopic(0), ({ length }) => length === baseBytes),
-    hardStates: await find(hardStateTopic(0), ({ length }) =>
+    bases: await find(baseTopic(memberGroup), ({ length }) => length === baseBytes),
+    hardStates: await find(hardStateTopic(memberGroup), ({ length }) =>
       [hardStateBytes, joinedHardStateBytes].includes(length),
     ),
-    entries: await find(entryTopic(0), ([version]) => version === formatVersion),
+    entries: await find(entryTopic(memberGroup), ([version]) => version === formatVersion),
   };
 }
 

@@ -1,8 +1,7 @@
 import type { Entry, Index, ResumePoint, SnapshotStorage } from "@octopii/raft";
 import { mismatchError } from "../directory/identity-file.js";
+import { memberGroup } from "../storage/member-group.js";
 import type { LoadObserver } from "../storage/wal-log-storage.js";
-
-// A member runs one Raft group. Its ID is the 0 that this file passes to the storage.
 
 /**
  * Checks that a state machine which keeps its state in its own files still matches the log. A
@@ -23,7 +22,7 @@ export function createResumeCheck(
       },
       async onLoaded(stored) {
         lastIndex = stored.lastIndex;
-        snapshotIndex = (await snapshots.list(0)).at(-1)?.index ?? 0;
+        snapshotIndex = (await snapshots.list(memberGroup)).at(-1)?.index ?? 0;
       },
     },
     check(point) {

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } from "@octopii/raft";
 import type { FileSnapshotStorage } from "@octopii/raft-server";
-import { isDamage } from "@octopii/raft-server/internal";
+import { isDamage, memberGroup } from "@octopii/raft-server/internal";
 import { cborCodec, defineStream, type Rpc, type StreamMethod } from "@octopii/rpc";
 import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
 import type { Settings } from "../../options/settings.js";
@@ -150,8 +150,7 @@ export class StateRepairer {
         if (message instanceof Uint8Array) await writer?.write(message);
         else {
           index = message.index;
-          // 0 is the ID of the node's only Raft group.
-          writer = await snapshots.create(0, message);
+          writer = await snapshots.create(memberGroup, message);
         }
       }
       await writer?.commit();
@@ -187,8 +186,7 @@ export class StateRepairer {
           throw new CoreError("OCTOPII_UNAVAILABLE", message);
         }
         yield metadata;
-        // 0 is the ID of the node's only Raft group.
-        for await (const chunk of snapshots.read(0, metadata.index))
+        for await (const chunk of snapshots.read(memberGroup, metadata.index))
           for (let at = 0; at < chunk.length; at += maxMessageBytes)
             yield chunk.subarray(at, at + maxMessageBytes);
       }

@@ -1,5 +1,5 @@
 import { emptyConfiguration } from "@octopii/raft";
-import { encodeSnapshotFile } from "@octopii/raft-server/internal";
+import { encodeSnapshotFile, memberGroup } from "@octopii/raft-server/internal";
 import type { StateChecker } from "../../cluster/consistency/state-checker.js";
 import type { Settings } from "../../options/settings.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
@@ -26,7 +26,7 @@ export interface SnapshotParts extends SpaceParts {
 
 /**
  * The group of the snapshot storage that holds the temporary snapshots of backups. The node's own
- * snapshots are in group 0.
+ * snapshots are in `memberGroup`.
  */
 export const copyGroup = 1;
 
@@ -59,7 +59,7 @@ export async function openSnapshotBackup(
   context: SnapshotSettings,
   { snapshots }: SnapshotParts,
   { index, time }: Pick<BackupMoment, "index" | "time">,
-  group = 0,
+  group: number = memberGroup,
 ): Promise<EncodedBackup> {
   const listed = await snapshots.list(group);
   const fileBytes = await snapshots.getFileBytes(group, index);
@@ -75,8 +75,7 @@ export async function openOldestSnapshot(
   { group, snapshots }: SnapshotParts,
   time: number,
 ): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }> {
-  // 0 is the ID of the node's only Raft group.
-  const stored = await snapshots.list(0);
+  const stored = await snapshots.list(memberGroup);
   const { compactedIndex } = group.raft.status();
   const empty = { index: 0, term: 0, configuration: emptyConfiguration };
   const [base] = [empty, ...stored]
@@ -84,7 +83,7 @@ export async function openOldestSnapshot(
     .sort((a, b) => a.index - b.index);
   if (base === undefined) throw new Error("its snapshot has just been replaced");
   const manifest = encodeManifest(createManifest(context, time));
-  const state = base === empty ? getEmptyState() : snapshots.read(0, base.index);
+  const state = base === empty ? getEmptyState() : snapshots.read(memberGroup, base.index);
   return { index: base.index, chunks: encodeSnapshotFile(base, manifest, state) };
 }
 

@@ -1,4 +1,5 @@
 import type { FileSnapshotStorage } from "@octopii/raft-server";
+import { memberGroup } from "@octopii/raft-server/internal";
 import type { Settings } from "../../options/settings.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
@@ -28,8 +29,8 @@ async function estimateSnapshotBytes(
   { group, snapshots }: SpaceParts,
 ): Promise<number> {
   const { snapshotIndex } = group.raft.status();
-  // 0 is the ID of the node's only Raft group.
-  const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
+  const lastBytes =
+    snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(memberGroup, snapshotIndex);
   return Math.max(lastBytes, dependencies.stateMachine.getDataBytes?.() ?? 0);
 }
 

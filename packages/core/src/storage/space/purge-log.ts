@@ -1,5 +1,4 @@
-import type { RaftMember } from "@octopii/raft-server/internal";
-import { entryTopic } from "@octopii/raft-server/internal";
+import { entryTopic, memberGroup, type RaftMember } from "@octopii/raft-server/internal";
 import type { Settings } from "../../options/settings.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
@@ -60,8 +59,9 @@ export async function purgeLog(
   };
   const snapshotsPath = `${config.directory}/snapshots`;
   const hasOnlySnapshotsFrom = async (index: number): Promise<boolean> => {
-    // 0 is the ID of the node's only Raft group.
-    const current = (await snapshots.list(0)).filter((snapshot) => snapshot.index >= index);
+    const current = (await snapshots.list(memberGroup)).filter(
+      (snapshot) => snapshot.index >= index,
+    );
     // A superseded snapshot is not listed, but its file stays until its last reader has finished.
     const names = await dependencies.fileSystem.readDirectory(snapshotsPath);
     return names.filter((name) => name.endsWith(".snapshot")).length === current.length;
@@ -86,7 +86,8 @@ export async function purgeLog(
   // `committed` and still hold deleted values. Repeat until a snapshot is new enough.
   for (let taken = 0; taken < committed; ) taken = (await raft.snapshot(limits, compaction)).index;
   await waitUntil(
-    async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
+    async () =>
+      wal.bounds(entryTopic(memberGroup)).first > index && (await hasOnlySnapshotsFrom(index)),
     "a member that is catching up or a backup is reading it. Retry when that has finished",
   );
   // `walrus` is null with a custom write-ahead log, which decides itself when to rewrite its files.
