@@ -20,9 +20,10 @@ export interface RowSource {
   readonly timeOffsetMs?: number | undefined;
   /**
    * Returns a table's cached structures: the lists of field names that its rows refer to, with the
-   * decoder for those rows. A running node validates the CBOR of rows when they arrive, so its
-   * decoder can skip that check. A source without this method, such as a backup file, gets a
-   * decoder that checks each row.
+   * decoder for those rows. A running node validates the CBOR of a snapshot's rows when it restores
+   * them, and trusts the rows in the log, which a leader encoded. Its decoder therefore skips that
+   * check. A source without this method, such as a backup file, gets a decoder that checks each
+   * row.
    */
   getStructures?(table: string): Structures;
 }
