@@ -134,6 +134,13 @@ export class Replay {
   /**
    * Throws if the writes on either side of `time` may really be on its other side. When two times
    * are out of order, nothing shows which of them is wrong, so neither is trusted.
+   *
+   * For example, each of these logs is refused for a `time` of 12:00:
+   * - `isLastEarly`: its times are 13:00 and 11:00. The second write may have happened after 13:00.
+   * - `isNextLate`: its times are 11:00, 15:00 and 13:00. If the clock was ahead at the second
+   *   write, that write may have happened before 12:00.
+   * - `isLost`: a leader committed a write at 11:59, and stopped before it uploaded it. The next
+   *   leader recorded it at 12:01, and the state machine keeps no time of its own.
    * @param next - The first entry that was left out.
    */
   #expectTrueTime(time: number, next: TimedEntry | undefined): void {
@@ -213,14 +220,18 @@ export class Replay {
   /** Applies the entries up to the target, and returns the first that was not applied in full. */
   async #apply(entries: TimedEntry[], target: ReplayTarget): Promise<TimedEntry | undefined> {
     const selected: TimedEntry[] = [];
-    const next = entries.find((entry) => {
+    let next: TimedEntry | undefined;
+    for (const entry of entries) {
       const isLater = target.time < Infinity && this.#getTime(entry) > target.time;
       // One entry of a store can hold several revisions. `truncate` returns the same array if all
       // are within the target, a shorter one if some are, and null if none is.
       const data = isLater ? null : this.#replica.truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
-      return data !== entry.data;
-    });
+      if (data !== entry.data) {
+        next = entry;
+        break;
+      }
+    }
     const last = selected.at(-1);
     if (last === undefined) return next;
     await this.#replica.apply(selected);
