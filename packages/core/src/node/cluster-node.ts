@@ -387,7 +387,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   async #start(): Promise<void> {
     const { backup, maxEntryBytes } = this.#context.config;
     if (backup) await prepareBackup(this.#context, this.#closed.signal);
-    const running = await openNode(this.#context);
+    const { components, features, listenLocally, close } = await openNode(this.#context);
+    const running = { ...components, ...features, listenLocally, close };
     this.#continuousBackup = backup?.start(createBackedUpNode(this.#context, running));
     this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
     const served: ServedNode = {

@@ -49,11 +49,13 @@ export function createNodeContext(
   };
 }
 
-/** A started node. Only the code that wires the node sees all of it. */
-export interface RunningNode
-  extends Omit<Components, "transport" | "creation" | "permissions">,
-    Features,
-    Pick<EmbeddedNode, "listenLocally"> {
+/** The result of `openNode`. */
+export interface OpenedNode extends Pick<EmbeddedNode, "listenLocally"> {
+  readonly components: Components;
+  readonly features: Features;
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }
+
+/** A started node. Only the code that wires the node sees all of it. */
+export type RunningNode = Components & Features & Pick<OpenedNode, "listenLocally" | "close">;
