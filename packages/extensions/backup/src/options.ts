@@ -58,11 +58,6 @@ export function resolveBackupOptions(
 ): BackupConfig {
   const validator = new OptionValidator();
   const given = typeof backup === "string" ? { destination: backup } : backup;
-  if (objectOrEmpty(given).restoreIfEmpty !== undefined)
-    validator.add(
-      "backup.restoreIfEmpty",
-      'must be removed, because an automatic restore cannot know that the previous node has stopped. To fill an empty data directory, stop that node and run "octopii restore"',
-    );
   const config = validator.resolve(backupTable, given, "backup.");
   for (const name of ["publicKey", "privateKey"] as const)
     if (!["string", "undefined"].includes(typeof objectOrEmpty(given)[name]))

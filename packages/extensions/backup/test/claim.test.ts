@@ -43,11 +43,6 @@ describe("a new cluster", () => {
     await expect(cluster.run(other.start())).rejects.toThrow("octopii restore");
   });
 
-  it("refuses the option restoreIfEmpty, and says how to restore", async () => {
-    const options: object = { restoreIfEmpty: true };
-    await expect(start(options, { size: 1 })).rejects.toThrow('run "octopii restore"');
-  });
-
   it("can be closed while the destination hangs", async () => {
     const cluster = await start({}, { size: 1 });
     cluster.destination.before = () => new Promise(() => undefined);

@@ -72,20 +72,3 @@ it("claims a destination, deletes only the earlier history, and turns the backup
   expect((await octopii("backup", "off", "--config", config)).code).toBe(0);
   await expect.poll(getStatus, { timeout: 20_000 }).not.toContain("backupLate");
 });
-
-it.each(["file", "variable"])(
-  "refuses restoreIfEmpty in a %s, and names the remedy",
-  async (source) => {
-    onTestFinished(() => void vi.unstubAllEnvs());
-    if (source === "variable") vi.stubEnv("OCTOPII_BACKUP_RESTORE_IF_EMPTY", "true");
-    const backup = { destination: "backups", ...(source === "file" && { restoreIfEmpty: true }) };
-    const members = [{ id: 1, address: "127.0.0.1:7001" }];
-    const options = { cluster, id: 1, members, directory: "empty", certificates: ".", backup };
-    const config = join(directory, "automatic.json");
-    writeFileSync(config, JSON.stringify(options));
-    expect(await octopii("node", "--config", config)).toMatchObject({
-      code: 2,
-      stderr: expect.stringMatching(/restoreIfEmpty.*"octopii restore"/),
-    });
-  },
-);
