@@ -44,11 +44,6 @@ export interface RaftOptions {
   readonly maxAppendBytes?: number;
   /** The maximum number of unacknowledged AppendEntries per follower. */
   readonly maxInflightMessages?: number;
-  /**
-   * With this many AppendEntries in flight to a follower, the next one waits until it is full or a
-   * response arrives. Batching is cheaper than a deep pipeline of small messages.
-   */
-  readonly maxEagerAppends?: number;
   /** The maximum unacknowledged data bytes per follower. */
   readonly maxInflightBytes?: number;
   /**
@@ -64,8 +59,6 @@ export interface RaftOptions {
    * not yet durable and applied may exceed it.
    */
   readonly maxCacheBytes?: number;
-  /** The maximum data bytes per apply batch. A batch also has at most 1,024 entries. */
-  readonly maxApplyBytes?: number;
   /**
    * How many election timeouts may pass without a write or an apply batch completing before the
    * node counts as stalled. A stalled node steps down and does not campaign. Raise it if a batch of
@@ -95,8 +88,19 @@ export interface RaftCoreOptions extends RaftOptions {
   readonly eagerCommits?: boolean;
 }
 
+/** Internal limits of the protocol, which the driver passes along with the options. */
+export interface CoreLimits {
+  /**
+   * With this many AppendEntries in flight to a follower, the next one waits until it is full or a
+   * response arrives. Batching is cheaper than a deep pipeline of small messages.
+   */
+  readonly maxEagerAppends: number;
+  /** The maximum data bytes per apply batch. A batch also has at most 1,024 entries. */
+  readonly maxApplyBytes: number;
+}
+
 /** {@link RaftCoreOptions} with defaults applied. */
-export type RaftCoreConfig = Required<RaftCoreOptions>;
+export type RaftCoreConfig = Required<RaftCoreOptions> & CoreLimits;
 
 const mebibyte = 1024 * 1024;
 
@@ -116,22 +120,26 @@ export const raftTable: OptionTable<Required<RaftOptions>> = {
   maxAppendBytes: [mebibyte, integer(1)],
   // The byte limit bounds memory. This count only bounds bookkeeping.
   maxInflightMessages: [256, integer(1)],
-  // A few messages keep a link busy while the follower writes. Beyond that, batching is faster.
-  maxEagerAppends: [4, integer(1)],
   maxInflightBytes: [16 * mebibyte, integer(1)],
   maxUncommittedBytes: [64 * mebibyte, integer(1)],
   maxEntryBytes: [defaultMaxEntryBytes, integer(1)],
   // One follower's in-flight window. A follower that lags further is served from storage.
   maxCacheBytes: [16 * mebibyte, integer(1)],
-  maxApplyBytes: [4 * mebibyte, integer(1)],
   // Ten seconds at the default tick: longer than a healthy disk takes, and equal to the request
   // timeout.
   stallTimeouts: [10, integer(1)],
   maxPendingReads: [65_536, integer(1)],
 };
 
+export const coreLimitTable: OptionTable<CoreLimits> = {
+  // A few messages keep a link busy while the follower writes. Beyond that, batching is faster.
+  maxEagerAppends: [4, integer(1)],
+  maxApplyBytes: [4 * mebibyte, integer(1)],
+};
+
 const coreTable: OptionTable<RaftCoreConfig> = {
   ...raftTable,
+  ...coreLimitTable,
   confirmChanges: [true, boolean],
   stepDownOnRemoval: [true, boolean],
   validateChanges: [true, boolean],

@@ -94,7 +94,7 @@ export interface BackedUpNode {
   getClusterTime(): number | null;
   /** Reads at least one committed entry of `[from, to]`, or none if `from` has been compacted. */
   readEntries(from: number, to: number): Promise<readonly Entry[]>;
-  /** Keeps the entries after `index` from being compacted, up to `maxCatchUpBytes` of log. */
+  /** Keeps the entries after `index` from being compacted, up to 1 GiB of log. */
   retainLog(index: number): void;
   /** Throws if the node's log conflicts with another member's. */
   expectConsistentLog(): void;

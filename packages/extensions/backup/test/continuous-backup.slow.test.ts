@@ -1,3 +1,4 @@
+import { hideRaftLimits } from "@octopii/common";
 import { createNode, keyValueClient, keyValueStore, readEnvironment } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
@@ -96,7 +97,10 @@ describe("a continuous backup", () => {
   });
 
   it("gives up the log beyond maxCatchUpBytes, and reports the gap", async () => {
-    const cluster = await start({}, { trailingEntries: 0, tuning: { maxCatchUpBytes: 0 } });
+    const cluster = await start(
+      {},
+      { trailingEntries: 0, tuning: hideRaftLimits({ maxCatchUpBytes: 0 }) },
+    );
     const { world, run, leader, destination, write, replay } = cluster;
     await write();
     destination.before = () => Promise.reject(new Error("down"));

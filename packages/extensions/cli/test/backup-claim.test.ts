@@ -1,4 +1,3 @@
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
@@ -6,7 +5,7 @@ import { createTransport } from "@octopii/core";
 import { createStoreNode } from "@octopii/store";
 import { systemClock } from "@octopii/system";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 import { writeClient } from "./support/lossy-node.js";

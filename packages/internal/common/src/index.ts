@@ -99,6 +99,7 @@ export {
 } from "./options.js";
 export { findPemCertificates, findPemPrivateKey } from "./pem.js";
 export { PendingWork } from "./pending-work.js";
+export { hideRaftLimits, readRaftLimits } from "./raft-limits.js";
 export { RangeIndex } from "./range-index.js";
 export { RejectionLog } from "./rejection-log.js";
 export { chooseLeaders, isNewer, isSameRelease, type Release, type VoterCode } from "./release.js";

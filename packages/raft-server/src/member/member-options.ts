@@ -5,6 +5,7 @@ import {
   aString,
   boolean,
   checkArgument,
+  hideRaftLimits,
   integer,
   maxTimerMs,
   optional,
@@ -52,7 +53,7 @@ export interface MemberConfig
     Required<
       Pick<RaftServerOptions, "members" | "join" | "bootstrap" | "listenAddress" | "reconnectMaxMs">
     > {
-  readonly raft: ReturnType<typeof resolveRaftNodeOptions>;
+  readonly raft: Required<RaftNodeOptions>;
   readonly electionTimeoutMs: number;
 }
 
@@ -78,7 +79,7 @@ export function resolveMemberOptions(options: RaftServerOptions): MemberConfig {
   const own = members.find((member) => member.id === id);
   if (own === undefined || new Set(ids).size < ids.length)
     throw new RangeError(`members must list node ${id}, and each ID once, but has [${ids}].`);
-  const raft = resolveRaftNodeOptions(raftOptions);
+  const raft = hideRaftLimits(resolveRaftNodeOptions(raftOptions));
   return {
     cluster,
     id,

@@ -5,8 +5,15 @@ import {
   type OptionTable,
   OptionValidator,
   positive,
+  readRaftLimits,
 } from "@octopii/common";
-import { type RaftOptions, raftTable, validateCombination } from "../options.js";
+import {
+  type CoreLimits,
+  coreLimitTable,
+  type RaftOptions,
+  raftTable,
+  validateCombination,
+} from "../options.js";
 
 /** Options of a {@link RaftNode}: the protocol's and the driver's. */
 export interface RaftNodeOptions extends RaftOptions {
@@ -68,29 +75,33 @@ export interface RaftNodeOptions extends RaftOptions {
    * machine's `snapshot()`. Default 600,000, enough for many gigabytes on a slow disk.
    */
   readonly snapshotSyncMs?: number;
+}
+
+/** Internal limits, which are set through `hideRaftLimits`. */
+interface NodeLimits extends CoreLimits {
   /**
    * How long an interrupted snapshot transfer can be resumed. Meanwhile the follower keeps the
    * partial data, and the leader keeps the snapshot and up to `maxCatchUpBytes` of log. An election
    * or a restart starts the transfer over. Default 120,000, longer than most outages.
    */
-  readonly snapshotResumeMs?: number;
+  readonly snapshotResumeMs: number;
   /**
    * How much log to keep, beyond `trailingEntries`, for followers that are receiving a snapshot or
-   * catching up from one. A follower that falls further behind needs another snapshot, so raise it
-   * if transfers are slow and the write rate is high. Default 1 GiB.
+   * catching up from one. A follower that falls further behind needs another snapshot.
+   * Default 1 GiB.
    */
-  readonly maxCatchUpBytes?: number;
+  readonly maxCatchUpBytes: number;
   /** How many rounds a new voter gets to catch up. Default 10, as in thesis §4.2.1. */
-  readonly catchUpRounds?: number;
+  readonly catchUpRounds: number;
 }
 
 /** {@link RaftNodeOptions} with defaults applied. */
-export type RaftNodeConfig = Required<RaftNodeOptions>;
+export type RaftNodeConfig = Required<RaftNodeOptions> & NodeLimits;
 
 const mebibyte = 1024 * 1024;
 const duration = positive(maxTimerMs);
 
-const table: OptionTable<RaftNodeConfig> = {
+const table: OptionTable<Required<RaftNodeOptions>> = {
   ...raftTable,
   tickMs: [100, duration],
   requestTimeoutMs: [10_000, duration],
@@ -103,13 +114,17 @@ const table: OptionTable<RaftNodeConfig> = {
   snapshotBytesPerSecond: [256 * mebibyte, integer(0)],
   snapshotStallMs: [10_000, duration],
   snapshotSyncMs: [600_000, duration],
+};
+
+const limitTable: OptionTable<NodeLimits> = {
+  ...coreLimitTable,
   snapshotResumeMs: [120_000, duration],
   maxCatchUpBytes: [1024 * mebibyte, integer(0)],
   catchUpRounds: [10, integer(1)],
 };
 
 /** The defaults of {@link RaftNodeOptions}. */
-export const raftDefaults: RaftNodeConfig = getDefaults(table);
+export const raftDefaults: Required<RaftNodeOptions> = getDefaults(table);
 
 /**
  * Applies the defaults and validates the options, as `openRaftNode` does.
@@ -118,6 +133,7 @@ export const raftDefaults: RaftNodeConfig = getDefaults(table);
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
   const validator = new OptionValidator();
   const config = validator.resolve(table, options);
+  const limits = validator.applyDefaults(limitTable, readRaftLimits(options));
   validateCombination(config, validator);
-  return config;
+  return { ...config, ...limits };
 }

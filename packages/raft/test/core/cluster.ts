@@ -2,7 +2,7 @@ import type { MemberChange } from "../../src/configuration/index.js";
 import type { RaftInput } from "../../src/core/index.js";
 import type { ChangeResult } from "../../src/core/input-output.js";
 import type { Configuration, ConfigurationChange, HardState, Message } from "../../src/index.js";
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import { group, TestReplica } from "./replica.js";
 
 export { bytes, group, TestReplica, texts } from "./replica.js";
@@ -14,10 +14,10 @@ export class TestCluster {
   filter: (message: Message) => boolean = () => true;
   /** Stopped nodes. They receive no messages and no ticks. */
   readonly down: Set<number> = new Set();
-  readonly #options: RaftCoreOptions;
+  readonly #options: Partial<RaftCoreConfig>;
 
   /** @param members - the number of initial voters, or the initial configuration. */
-  constructor(members: number | Configuration, options: RaftCoreOptions = {}) {
+  constructor(members: number | Configuration, options: Partial<RaftCoreConfig> = {}) {
     this.#options = options;
     const configuration =
       typeof members === "number"

@@ -17,7 +17,7 @@ import type {
   SnapshotMetadata,
   TraceEvent,
 } from "../../src/index.js";
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import { TestDisk } from "./disk.js";
 
 /**
@@ -51,7 +51,7 @@ export const group = (
 /** The initial options and disk contents of a test replica. */
 export interface Setup {
   readonly identity?: Pick<RaftNodeIdentity, "storageId" | "mayReplace">;
-  readonly options?: RaftCoreOptions;
+  readonly options?: Partial<RaftCoreConfig>;
   /** Default: voters 1, 2 and 3. */
   readonly configuration?: Configuration;
   /** The terms of the entries in its log, from index 1 on. Each entry's text is `term.index`. */

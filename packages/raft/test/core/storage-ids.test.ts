@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { Message } from "../../src/index.js";
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import { recoveringIndex } from "../../src/types.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import {
@@ -46,14 +46,14 @@ class DirectoryCluster extends TestCluster {
   }
 }
 
-function start(options: RaftCoreOptions = {}) {
+function start(options: Partial<RaftCoreConfig> = {}) {
   const cluster = new DirectoryCluster({ options });
   if (options.leaseReads === true) cluster.tick(11);
   return { cluster, leader: cluster.elect(1) };
 }
 
 /** Node 3 runs on another directory, which has caught up and responds like any follower. */
-function startWithoutVote(options: RaftCoreOptions = {}) {
+function startWithoutVote(options: Partial<RaftCoreConfig> = {}) {
   const { cluster, leader } = start(options);
   cluster.isAtAddress = false;
   cluster.mount(3, newId);

@@ -1,3 +1,4 @@
+import { hideRaftLimits } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import type { Message } from "../../src/index.js";
 import {
@@ -65,7 +66,10 @@ describe("a node with a scripted leader", () => {
     machine.applying.isOpen = false;
     // After a restart, all 20 entries are read from storage, two at a time. The leader has
     // compacted far beyond them.
-    const scripted = await openScriptedNode({ log, snapshots, machine }, { maxApplyBytes: 20 });
+    const scripted = await openScriptedNode(
+      { log, snapshots, machine },
+      hideRaftLimits({ maxApplyBytes: 20 }),
+    );
     await scripted.advance(5);
     const taken = scripted.receiver.receiveSnapshot(2, offer(50), oneChunk(50));
     await scripted.advance(5);

@@ -1,3 +1,4 @@
+import { hideRaftLimits } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { createManualTime, createRandom, type ManualTime } from "@octopii/testing";
 import {
@@ -17,9 +18,9 @@ import {
   type RaftNode,
   type RaftNodeEvent,
   type RaftNodeIdentity,
-  type RaftNodeOptions,
 } from "../../src/index.js";
 import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
+import type { RaftNodeConfig } from "../../src/node/node-options.js";
 import {
   createMemoryKeyValue,
   encodeKeyValueCommand,
@@ -109,7 +110,7 @@ export class Member {
 
   async open(
     configuration: Configuration,
-    options: RaftNodeOptions,
+    options: Partial<RaftNodeConfig>,
     change: OverrideDependencies,
   ): Promise<void> {
     if (this.#node !== null) this.machine = createMemoryKeyValue();
@@ -126,7 +127,7 @@ export class Member {
     this.#node = await openRaftNode(
       { id: this.id, group: this.#group, configuration, ...this.identity },
       all,
-      options,
+      hideRaftLimits(options),
       (event) => this.events.push(event),
     );
   }
@@ -199,7 +200,7 @@ export class FakePeer {
 export interface GroupOptions {
   /** The initial members, all of them voters. Default: 1, 2 and 3. */
   readonly voters?: readonly number[];
-  readonly options?: RaftNodeOptions;
+  readonly options?: Partial<RaftNodeConfig>;
   /** The duration of a write. Default: 0, which makes writes durable immediately. */
   readonly writeMs?: number;
   /** The id of the Raft group. Default 0. */
@@ -243,7 +244,7 @@ export class Group {
    */
   async start(
     id: number,
-    options: RaftNodeOptions = {},
+    options: Partial<RaftNodeConfig> = {},
     dependencies: OverrideDependencies = () => ({}),
   ): Promise<Member> {
     const member =

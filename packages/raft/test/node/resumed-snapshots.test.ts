@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { RaftNodeOptions } from "../../src/index.js";
+import type { RaftNodeConfig } from "../../src/node/node-options.js";
 import { catchError, Group } from "./group.js";
 
-interface Scenario extends RaftNodeOptions {
+interface Scenario extends Partial<RaftNodeConfig> {
   readonly isCorrupt?: boolean;
   /** Only the sender notices the interruption. */
   readonly isHalfOpen?: boolean;
@@ -138,7 +138,7 @@ describe("an interrupted snapshot transfer", () => {
       await group.advance(10);
     }
     expect(await group.waitFor(added, 1)).toMatchObject({
-      message: expect.stringContaining("maxCatchUpBytes"),
+      message: expect.stringContaining("Raise trailingEntries"),
     });
   });
 });

@@ -1,6 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { PeerNetwork, RaftNodeOptions, SnapshotStorage } from "../../src/index.js";
+import type { PeerNetwork, SnapshotStorage } from "../../src/index.js";
+import type { RaftNodeConfig } from "../../src/node/node-options.js";
 import {
   catchError,
   createRecordingLogger,
@@ -58,7 +59,7 @@ const bound = (storage: SnapshotStorage): SnapshotStorage => ({
  * started but not yet added.
  */
 async function busyGroup(
-  options: RaftNodeOptions,
+  options: Partial<RaftNodeConfig>,
   setup: GroupOptions = {},
 ): Promise<{ group: Group; leader: Member; joiner: Member }> {
   const group = await Group.open({
@@ -128,7 +129,7 @@ describe("a follower that receives a snapshot under load", () => {
     expect(most).toBeLessThan(200);
     expect(held(leader)).toBeLessThanOrEqual(5);
     expect(warnings).toMatchObject([
-      { fields: { peer: 4 }, message: expect.stringContaining("raise maxCatchUpBytes") },
+      { fields: { peer: 4 }, message: expect.stringContaining("Stopped retaining the log") },
     ]);
     await group.close();
   });

@@ -1,3 +1,4 @@
+import { hideRaftLimits } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
 import { openRaftNode, type RaftNodeDependencies, type RaftNodeIdentity } from "../../src/index.js";
@@ -123,14 +124,19 @@ describe("argument validation", () => {
       expect(() => resolveRaftNodeOptions({ [name]: false })).toThrow(`${name} is not an option`);
   });
 
+  it.each([
+    "maxEagerAppends",
+    "maxApplyBytes",
+    "snapshotResumeMs",
+    "maxCatchUpBytes",
+    "catchUpRounds",
+  ])("accepts %s only as an internal limit", (name) => {
+    expect(() => resolveRaftNodeOptions({ [name]: 7 })).toThrow(`${name} is not an option`);
+    expect(resolveRaftNodeOptions(hideRaftLimits({ [name]: 7 }))).toMatchObject({ [name]: 7 });
+  });
+
   it("rejects fractional counts but accepts fractional durations", () => {
-    const valid = [
-      "maxQueuedProposals",
-      "snapshotThreshold",
-      "snapshotBytes",
-      "trailingEntries",
-      "catchUpRounds",
-    ];
+    const valid = ["maxQueuedProposals", "snapshotThreshold", "snapshotBytes", "trailingEntries"];
     for (const name of valid)
       expect(() => resolveRaftNodeOptions({ [name]: 10.5 })).toThrow(
         new RegExp(`${name} must be (a positive|an) integer`),

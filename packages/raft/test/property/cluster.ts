@@ -7,7 +7,7 @@ import {
   type Message,
   type TraceEvent,
 } from "../../src/index.js";
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import { jointVoteResult } from "../../src/quorum.js";
 import type { StoredSnapshot } from "./disk.js";
 import { Oracle, type OracleLike } from "./oracle.js";
@@ -22,7 +22,7 @@ export interface ClusterSetup {
   readonly voters: number;
   /** The total number of nodes. Those beyond the initial members wait to be added. */
   readonly nodes: number;
-  readonly options: RaftCoreOptions;
+  readonly options: Partial<RaftCoreConfig>;
   /** Each node's ticks per tick of a perfect clock. */
   readonly clockRates: readonly number[];
   /** If false, a crash loses acknowledged writes. Default: true. */

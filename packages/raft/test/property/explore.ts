@@ -1,4 +1,4 @@
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import type { SimulatedCluster } from "./cluster.js";
 import {
   type Action,
@@ -17,7 +17,7 @@ export interface Profile {
   readonly voters: readonly number[];
   /** The number of nodes in addition to the initial members. */
   readonly others: number;
-  readonly options?: RaftCoreOptions;
+  readonly options?: Partial<RaftCoreConfig>;
   readonly actions: number;
   readonly hasStorageIds?: boolean;
 }

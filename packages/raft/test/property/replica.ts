@@ -9,7 +9,7 @@ import {
   type TraceEvent,
 } from "../../src/index.js";
 import { Inbox } from "../../src/node/inbox.js";
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import { Disk, type StoredSnapshot } from "./disk.js";
 import { SimulatedMachine } from "./machine.js";
 import type { OracleLike } from "./oracle.js";
@@ -47,7 +47,7 @@ export class SimulatedReplica {
   status: RaftStatus;
   readonly #host: ReplicaHost;
   readonly #initialConfiguration: Configuration;
-  readonly #options: RaftCoreOptions;
+  readonly #options: Partial<RaftCoreConfig>;
   readonly #random: SeededRandom;
   /** Local ticks per tick of a perfect clock. */
   readonly #clockRate: number;
@@ -65,7 +65,7 @@ export class SimulatedReplica {
     initialConfiguration: Configuration,
     parts: {
       host: ReplicaHost;
-      options: RaftCoreOptions;
+      options: Partial<RaftCoreConfig>;
       random: SeededRandom;
       clockRate: number;
       isDiskHonest: boolean;

@@ -1,7 +1,7 @@
 import type { Transition } from "../../src/configuration/change.js";
 import type { MemberChange } from "../../src/configuration/index.js";
 import type { ConfigurationChange } from "../../src/index.js";
-import type { RaftCoreOptions } from "../../src/options.js";
+import type { RaftCoreConfig } from "../../src/options.js";
 import { type ClusterSetup, SimulatedCluster } from "./cluster.js";
 import type { SimulatedReplica } from "./replica.js";
 import type { SeededRandom } from "./seeded-random.js";
@@ -237,7 +237,10 @@ export function drawActions(random: SeededRandom, weights: Weights, count: numbe
 }
 
 /** Picks random options with limits low enough to be reached. */
-export function drawOptions(random: SeededRandom, given: RaftCoreOptions): RaftCoreOptions {
+export function drawOptions(
+  random: SeededRandom,
+  given: Partial<RaftCoreConfig>,
+): Partial<RaftCoreConfig> {
   const electionTicks = random.pick([3, 4, 6]);
   const checkQuorum = random.chance(0.75);
   return {
@@ -265,7 +268,7 @@ export function drawOptions(random: SeededRandom, given: RaftCoreOptions): RaftC
 export function drawClockRates(
   random: SeededRandom,
   nodes: number,
-  { maxClockDrift = 0 }: RaftCoreOptions,
+  { maxClockDrift = 0 }: Partial<RaftCoreConfig>,
 ): number[] {
   const slowest = Math.sqrt(1 - maxClockDrift);
   return Array.from({ length: nodes }, () => random.pick([slowest, 1, 1 / slowest]));

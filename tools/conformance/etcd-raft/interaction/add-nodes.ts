@@ -2,7 +2,7 @@ import type { Arguments } from "./arguments.js";
 import type { Environment } from "./environment.js";
 import { MemoryStorage } from "./memory-storage.js";
 import type { LogLine } from "./printer.js";
-import { emptyConfiguration, type RaftCoreOptions } from "./raft.js";
+import { emptyConfiguration, type RaftCoreConfig } from "./raft.js";
 import { type NodeDependencies, type NodeSettings, ScenarioNode } from "./scenario-node.js";
 import { StateMachine } from "./state-machine.js";
 
@@ -40,7 +40,7 @@ export const electionTicks = 3;
 const unlimited = Number.MAX_SAFE_INTEGER;
 
 /** Returns the defaults of etcd's scenarios: short timeouts, and no limits unless they are set. */
-function coreOptions(args: Arguments): RaftCoreOptions {
+function coreOptions(args: Arguments): Partial<RaftCoreConfig> {
   const readOnly = args.text("read-only", "safe");
   if (readOnly !== "safe" && readOnly !== "lease-based")
     throw new Error(`invalid read-only option "${readOnly}"`);

@@ -24,7 +24,7 @@ export type {
 } from "../../../../packages/raft/src/core/input-output.js";
 export { RaftCore, type RaftCoreStart } from "../../../../packages/raft/src/core/raft-core.js";
 export type { Message } from "../../../../packages/raft/src/messages.js";
-export type { RaftCoreOptions } from "../../../../packages/raft/src/options.js";
+export type { RaftCoreConfig, RaftCoreOptions } from "../../../../packages/raft/src/options.js";
 export type { TraceEvent } from "../../../../packages/raft/src/trace.js";
 export type {
   Entry,

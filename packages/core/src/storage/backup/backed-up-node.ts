@@ -1,4 +1,4 @@
-import { raftDefaults } from "@octopii/raft";
+import { resolveRaftNodeOptions } from "@octopii/raft/internal";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import { readIdentity } from "@octopii/raft-server/internal";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
@@ -47,7 +47,7 @@ export async function prepareBackup(context: BackupSettings, signal: AbortSignal
 export function createBackedUpNode(context: BackupSettings, running: BackupParts): BackedUpNode {
   const { config, dependencies } = context;
   const { group, backup, bootstrap, timekeeper, wal } = running;
-  const { maxCatchUpBytes = raftDefaults.maxCatchUpBytes } = config.raft;
+  const { maxCatchUpBytes } = resolveRaftNodeOptions(config.raft);
   return {
     id: config.id,
     cluster: config.cluster,

@@ -1,4 +1,4 @@
-import { sleep } from "@octopii/common";
+import { hideRaftLimits, sleep } from "@octopii/common";
 import { recoverCluster, restoreBackup } from "@octopii/core";
 import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import { createSimulation, type DiskImage, type SimulatedProcess } from "@octopii/testing";
@@ -218,7 +218,7 @@ export class Scenario {
       return {
         backup: { destination, retentionMs, maxLagMs: 1_000, ...site.backup },
         trailingEntries: 0,
-        tuning: process.random.chance(1, 2) ? { maxCatchUpBytes: 0 } : {},
+        tuning: process.random.chance(1, 2) ? hideRaftLimits({ maxCatchUpBytes: 0 }) : {},
       };
     });
     for (const [at, image] of images.entries())

@@ -7,6 +7,7 @@ import {
   checkArgument,
   createDefaultLogger,
   defaultMaxEntryBytes,
+  hideRaftLimits,
   objectOrEmpty,
   optional,
 } from "@octopii/common";
@@ -285,7 +286,8 @@ function withApplyTuning(options: NodeOptions): NodeOptions {
   const { tuning = {} } = options;
   // Pass an invalid value on unchanged, so that core's validation reports it.
   if (!anObject.accepts(tuning)) return options;
-  return { ...options, tuning: { maxApplyBytes: 128 * 1024, snapshotApplyMs: 10_000, ...tuning } };
+  const defaults = hideRaftLimits({ maxApplyBytes: 128 * 1024, snapshotApplyMs: 10_000 });
+  return { ...options, tuning: { ...defaults, ...tuning } };
 }
 
 /** Any caller can make a handler fail, so each handler's failures are logged at most this often. */

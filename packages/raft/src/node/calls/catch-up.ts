@@ -136,7 +136,7 @@ export class CatchUp {
     if (learner.usedSnapshots > this.#maxRounds) {
       const what = `Node ${id} was sent ${learner.usedSnapshots} snapshots but could not catch up from any of them. It remains a learner.`;
       return waiter.reject(
-        catchUpFailed(`${what} Raise maxCatchUpBytes, or retry under less load.`),
+        catchUpFailed(`${what} Raise trailingEntries and snapshotBytes, or retry under less load.`),
       );
     }
     learner.applyTarget ??= appliedIndex;

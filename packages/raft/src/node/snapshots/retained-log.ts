@@ -137,8 +137,8 @@ export class RetainedLog {
     const bytes = this.#bytesAfter(index);
     if (bytes <= this.#maxBytes) return false;
     this.#logger?.warn(
-      { peer, bytes, maxCatchUpBytes: this.#maxBytes },
-      "Stopped retaining the log for a slow follower; raise maxCatchUpBytes, or check its disk and network",
+      { peer, bytes, maxBytes: this.#maxBytes },
+      "Stopped retaining the log for a slow follower; check its disk and network, or reduce the write rate",
     );
     return true;
   }

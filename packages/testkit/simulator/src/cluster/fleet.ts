@@ -1,3 +1,4 @@
+import { hideRaftLimits } from "@octopii/common";
 import type { Member } from "@octopii/core";
 import { nodeOptionNames } from "@octopii/core/embedding";
 import type { SeededRandom, World } from "@octopii/testing";
@@ -121,7 +122,7 @@ export class Fleet {
     const member = new SimulatedMember(
       id,
       world,
-      { ...pick(true), ...setup, tuning: pick(false) },
+      { ...pick(true), ...setup, tuning: hideRaftLimits(pick(false)) },
       source,
       observer,
       getOptions,

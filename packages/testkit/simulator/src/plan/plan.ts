@@ -3,7 +3,7 @@ import type { NodeTuning } from "@octopii/core/embedding";
 import { type DiskConfig, diskDefaults } from "@octopii/testing";
 import type { ChangeKind, FaultKind } from "./kinds.js";
 
-/** The node options that a plan can set. */
+/** The node options that a plan can set, and two of Raft's internal limits. */
 export type PlanTuning = Pick<
   NodeOptions & NodeTuning,
   | "tickMs"
@@ -12,9 +12,7 @@ export type PlanTuning = Pick<
   | "logSegmentBytes"
   | "maxCacheBytes"
   | "maxAppendBytes"
-  | "maxApplyBytes"
   | "maxInflightMessages"
-  | "maxEagerAppends"
   | "preVote"
   | "autoPromote"
   | "leaseReads"
@@ -25,7 +23,7 @@ export type PlanTuning = Pick<
   | "maxApplyMs"
   | "trailingEntries"
   | "snapshotBytesPerSecond"
->;
+> & { readonly maxApplyBytes?: number; readonly maxEagerAppends?: number };
 
 /**
  * The faults, operator steps and client operations to execute, by their sequence numbers in the
