@@ -239,4 +239,16 @@ export const coreMutants: readonly Mutant[] = [
     ],
     profile: "no-faults",
   },
+  {
+    name: "ignore a revocation on a halted replica",
+    file: "packages/core/src/replication/command-applier.ts",
+    patches: [{ find: 'isExempt = envelope.kind === "revoke" ||', replace: "isExempt =" }],
+    tests: ["replication/command-applier"],
+  },
+  {
+    name: "send a held call whose timer fires early",
+    file: "packages/core/src/protocol/call-route.ts",
+    patches: [{ find: "run(delayMs)", replace: "run(0)" }],
+    tests: ["protocol/call-route"],
+  },
 ];

@@ -328,4 +328,10 @@ export const raftElectionsMutants: readonly Mutant[] = [
     ],
     profile: "swarm",
   },
+  {
+    name: "do not persist a vote in a stored term",
+    file: "packages/raft/src/core/output.ts",
+    patches: [{ find: "votedFor !== last.votedFor ||", replace: "" }],
+    tests: ["core/writes"],
+  },
 ];

@@ -136,4 +136,10 @@ export const raftNodeMutants: readonly Mutant[] = [
     ],
     tests: ["node"],
   },
+  {
+    name: "resume with an infinite byte count",
+    file: "packages/raft/src/node/snapshots/snapshots.ts",
+    patches: [{ find: "Math.min(bytes, this.#context.config.snapshotBytes)", replace: "bytes" }],
+    tests: ["node/open-raft-node"],
+  },
 ];

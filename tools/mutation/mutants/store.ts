@@ -368,4 +368,16 @@ export const storeMutants: readonly Mutant[] = [
     patches: [{ find: ' && holder.group.mode === "read"', replace: "" }],
     profile: "store-locks",
   },
+  {
+    name: "commit the repeats of a migration that gets stuck later",
+    file: "packages/extensions/store/src/schema/migration-run.ts",
+    patches: [{ find: " || progress?.repeats === 2", replace: "" }],
+    tests: ["schema/migration-progress"],
+  },
+  {
+    name: "count a stall as the slowness of a lane",
+    file: "packages/extensions/store/src/execution/requests/admission.ts",
+    patches: [{ find: "if (this.#hasRun) lane.elapsedMs", replace: "lane.elapsedMs" }],
+    tests: ["admission"],
+  },
 ];

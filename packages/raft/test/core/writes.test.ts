@@ -42,6 +42,16 @@ describe("the write of a step", () => {
     expect(replica.writes[1]).toMatchObject({ sequence: 2, hardState: null, lazy: true });
   });
 
+  it("syncs a vote in a term that it has already stored", () => {
+    const replica = new TestReplica(1, { log: [1] });
+    // Node 3 has an empty log, so its request raises the term but gets no vote.
+    replica.receiveAndSync(requestVote({ from: 3, to: 1, term: 2 }));
+    replica.receive(requestVote({ ...route, term: 2 }, 1, 1));
+    expect(replica.writes).toMatchObject([
+      { hardState: { currentTerm: 2, votedFor: 2 }, lazy: false, releases: [{ granted: true }] },
+    ]);
+  });
+
   it("syncs a new term", () => {
     const replica = new TestReplica(1);
     replica.receive(heartbeat(route));

@@ -275,3 +275,19 @@ it("reports the applied index while it replays the log", async () => {
   expect(seen).toEqual([1, 2, 3, 4, 5]);
   await group.close();
 });
+
+it("still drops a large trailing log after resuming with an infinite byte count", async () => {
+  const group = await Group.open({ voters: [1] });
+  const leader = await group.elect(1);
+  await group.write(leader, 2);
+  const { appliedIndex: index } = leader.node.status();
+  await leader.node.close();
+  const resume = () => ({ index, membershipEntries: [], bytesSinceSnapshot: Infinity });
+  await group.start(1, { snapshotBytes: 1_000, trailingEntries: 1_000 }, ({ stateMachine }) => ({
+    stateMachine: Object.assign(stateMachine, { resume }),
+  }));
+  await group.until(() => leader.isLeader);
+  for (let count = 0; count < 20; count++) await group.write(leader, 1);
+  expect(leader.node.status().compactedIndex).toBeGreaterThan(index);
+  await group.close();
+});

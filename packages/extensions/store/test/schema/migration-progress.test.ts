@@ -89,6 +89,34 @@ describe("a migration step", () => {
     expect(entries.map(({ value }) => value)).toEqual([400, 400, 400]);
   });
 
+  it("fails before it converts a row twice if it gets stuck after its first step", async () => {
+    const stuck = defineStore({
+      name: "prices",
+      version: 2,
+      tables: { prices: table<number>() },
+      commands: { set: ({ db }, price: number) => db.prices.set("tea", price) },
+      queries: { get: ({ db }) => db.prices.get("tea") },
+      migrations: {
+        2({ db }, cursor) {
+          const step = Number(cursor ?? 0);
+          if (step > 0) db.prices.set("tea", (db.prices.get("tea") ?? 0) * 100);
+          return step + 1;
+        },
+      },
+    });
+    const engines: Engine[] = [];
+    const { run, leader, restart, nodes } = await startCluster(definePrices(), {
+      options: (id) => {
+        engines[id] = memoryEngine();
+        return { engine: engines[id] };
+      },
+    });
+    await run(leader().commands.set(4));
+    for (const id of [1, 2, 3]) await restart(id, stuck);
+    for (const { queries } of nodes) await expect(run(queries.get())).rejects.toMatchObject(failed);
+    expect(readTables(stuck, engines[1] as Engine).prices.get("tea")).toBe(400);
+  });
+
   it("may modify its cursor and return it", async () => {
     const count = (cursor = { steps: 0 }) => (++cursor.steps < 3 ? cursor : undefined);
     expect((await upgrade(count)).result).toBe(4_000_000);

@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { encodePlain, encodeRevoke } from "../../src/protocol/envelope.js";
+import {
+  type ApplyWork,
+  CommandApplier,
+  emptyResult,
+} from "../../src/replication/command-applier.js";
+import type { Damage } from "../../src/replication/damage.js";
+
+it("applies a revocation, but no command, after it has halted", async () => {
+  const machine = {
+    apply(): never {
+      throw new Error("A bug");
+    },
+  };
+  const intact = { description: null, signal: new AbortController().signal } as Damage;
+  const applier = new CommandApplier(machine, intact, () => undefined);
+  const command = encodePlain(Uint8Array.of(1));
+  const log = [command, encodeRevoke("1234"), command];
+  const work: ApplyWork = {
+    commands: log.map((data, at) => ({ index: at + 1, term: 1, kind: "command", data })),
+    results: [],
+  };
+  await applier.applyBatch(work);
+  const halted = { halted: { index: 1 } };
+  expect(work.results).toMatchObject([halted, emptyResult, halted]);
+  expect(applier.revoked.list()).toEqual(["1234"]);
+});
