@@ -390,7 +390,7 @@ function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io
     config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
   const option = isDefault ? "" : ` --config ${quoteForShell(shortPath(config))}`;
   view.printMessage(` The application is at ${appUrl}`);
-  view.print([` To see its data, run: ${command} data${option}`]);
+  view.print([` To see a store's data, run: ${command} data${option}`]);
 }
 
 /** Prints a line of a node's log. Removes control characters, which stored values may contain. */

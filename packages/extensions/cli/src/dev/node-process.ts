@@ -170,7 +170,7 @@ export class NodeProcess {
       stopFollowing?.();
       this.#onEnd(by, logStart);
     });
-    const hint = `octopii dev is still waiting for this script to call startNode() on ${this.address}.`;
+    const hint = `octopii dev is still waiting for this script to start a node on ${this.address}.`;
     const slow = setTimeout(() => this.onOutput?.(hint), slowStartMs);
     await Promise.race([started, this.#ended]);
     clearTimeout(slow);
