@@ -1,7 +1,7 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { createQuicTransport, type QuicTransportDependencies } from "../../src/index.js";
+import { createQuicTransport, type QuicTransportDependencies } from "../../src/quic-transport.js";
 import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";
 import { simulatedSockets } from "./simulated-sockets.js";
