@@ -395,6 +395,9 @@ importers:
       '@octopii/store-lmdb':
         specifier: workspace:^
         version: link:../packages/extensions/store-lmdb
+      '@octopii/test-helpers':
+        specifier: workspace:^
+        version: link:../tools/test-helpers
       '@octopii/testing':
         specifier: workspace:^
         version: link:../packages/testkit/testing
