@@ -502,14 +502,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   #createRetryContext(options: CallOptions): RetryContext {
-    const { dependencies, config } = this.#context;
-    return new RetryContext(
-      dependencies.clock,
-      this.#retryTimers,
-      options,
-      config.requestTimeoutMs,
-      this.#describeUnreachable,
-    );
+    const { clock } = this.#context.dependencies;
+    const { requestTimeoutMs: limitMs } = this.#context.config;
+    return new RetryContext(clock, this.#retryTimers, options, limitMs, this.#describeUnreachable);
   }
 
   readonly #describeUnreachable = (): string[] => {

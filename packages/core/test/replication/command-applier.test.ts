@@ -12,6 +12,7 @@ it("applies a revocation, but no command, after it has halted", async () => {
     apply(): never {
       throw new Error("A bug");
     },
+    query: () => new Uint8Array(),
   };
   const intact = { description: null, signal: new AbortController().signal } as Damage;
   const applier = new CommandApplier(machine, intact, () => undefined);
