@@ -95,3 +95,14 @@ it("reports a disabled bootstrap only until the node finds its cluster", async (
   await set.expectVoters(...ids);
   for (const id of ids) expect(set.node(id).status()).not.toHaveProperty("isBootstrapDisabled");
 });
+
+it.each(kinds)("does not tell a %s that creates its cluster slowly to join", async (kind) => {
+  // A waiting node first warns after 5 s. One of these delays puts that time into the bootstrap.
+  for (const ms of [300, 400, 500]) {
+    const { start, write, disk, logs } = createMembers(kind);
+    for (const id of [2, 3, 1]) await start(id);
+    disk(1).configure({ syncLatency: { minMs: ms, meanMs: ms } });
+    await write();
+    expect(logs.join("\n")).not.toContain("does not add it");
+  }
+});
