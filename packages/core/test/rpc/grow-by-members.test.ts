@@ -25,3 +25,23 @@ it("advises join to nodes that were only listed in members, and that advice work
   cluster.crash(1);
   expect(await run(keyValueClient(await cluster.elect()).get("k"))).toEqual(Uint8Array.of(7));
 });
+
+it("advises new nodes to start over if a node of an earlier cluster has reached them", async () => {
+  const cluster = createCluster(keyValueStore, { size: 4 });
+  const { world, logs } = cluster;
+  for (const id of [1, 2, 3, 4]) await cluster.startNode(id);
+  await cluster.elect();
+  const install = async (directory: string) => {
+    for (const { id } of members) cluster.crash(id);
+    for (const { id } of members) {
+      await cluster.startNode(id, { options: { members, directory } });
+      await world.runFor(10_000);
+    }
+  };
+  await install("/second");
+  expect(logs).toContainEqual(expect.stringMatching(/is not a member: .*"Start over"/));
+
+  cluster.crash(4);
+  await install("/third");
+  expect((await cluster.elect()).membership()).toHaveLength(3);
+});
