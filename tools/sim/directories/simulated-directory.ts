@@ -7,7 +7,7 @@ import {
 } from "../../../packages/core/src/index.js";
 import { nodeOptionNames } from "../../../packages/core/src/options/resolve-options.js";
 import type { Transport } from "../../../packages/interfaces/src/index.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
+import { hideRaftLimits, noopLogger } from "../../../packages/internal/common/src/index.js";
 import type { Message, PeerNetwork, PeerReceiver } from "../../../packages/raft/src/index.js";
 import {
   createInitialMembers,
@@ -129,7 +129,7 @@ export class SimulatedDirectory {
       Object.fromEntries(options.filter(([name]) => nodeOptionNames.includes(name) === isStable));
     return {
       ...pick(true),
-      tuning: pick(false),
+      tuning: hideRaftLimits(pick(false)),
       // Without this, empty directories of all members may create a second cluster.
       bootstrap: this.isInitial,
       cluster,
