@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { cborCodec, defineOneWay } from "../src/index.js";
 import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import { createHarness } from "./support/harness.js";
@@ -25,6 +25,27 @@ describe.each([10, 20_000, 100_000])("a reused buffer of %i bytes", (size) => {
     buffer.fill(2);
     await time.settle();
     expect(received).toEqual(["1"]);
+  });
+
+  it("does not change the request of a call that has timed out", async () => {
+    const { client, server, time } = createHarness();
+    const received: Uint8Array[] = [];
+    server.router.handle(bytesMethod("store"), (payload) => {
+      received.push(payload);
+      return payload;
+    });
+    const delayed: (() => void)[] = [];
+    const delay = vi.spyOn(time, "deliver").mockImplementation((one) => void delayed.push(one));
+    const call = client.call(bytesMethod("store"), buffer.fill(1), { timeoutMs: 100 });
+    const failure = call.catch((error: unknown) => error);
+    await time.advance(200);
+    expect(await failure).toMatchObject({ status: "DEADLINE_EXCEEDED" });
+    expect(received).toEqual([]);
+    buffer.fill(2);
+    delay.mockRestore();
+    for (const one of delayed) time.deliver(one);
+    await time.settle();
+    expect(received.map(listValues)).toEqual(["1"]);
   });
 
   it("does not change one-way messages, whether the caller or a codec reuses it", async () => {

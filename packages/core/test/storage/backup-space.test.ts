@@ -1,7 +1,12 @@
-import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import {
+  asClient,
+  createCluster,
+  defaultTiming,
+  getSystem,
+} from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
+import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
 
 const dataBytes = 400_000;
 const minFreeBytes = 2_000_000;
@@ -109,4 +114,22 @@ describe("a backup on a low data volume", () => {
     await expect(run(cluster.node(1).backup("/a.backup"))).rejects.toThrow(/needs \d+ free bytes/);
     expect(await run(getHost().fileSystem.readDirectory("/"))).toEqual(["data"]);
   });
+});
+
+it("closes a node without waiting for a client's backup", async () => {
+  const { cluster, world, run } = await start(defaultTiming);
+  const node = cluster.node(1);
+  // More than the stream's flow control lets the node send to a client that does not read.
+  for (let key = 0; key < 10; key++)
+    await run(keyValueClient(node).put(`${key}`, new Uint8Array(dataBytes)));
+  const host = world.process("client", { identity: asClient("admin") });
+  const client = createClient({ addresses: ["n1:7000"] }, getSystem(host));
+  let writes = 0;
+  const stalled = new WritableStream({ write: () => new Promise(() => void writes++) });
+  client.backup(stalled).catch(() => undefined);
+  await world.runFor(2_000);
+  expect(writes).toBe(1);
+  const startedAt = world.now();
+  await run(node.close());
+  expect(world.now() - startedAt).toBeLessThan(500);
 });

@@ -181,6 +181,20 @@ describe("minFreeBytes", () => {
 });
 
 describe("memoryLow", () => {
+  it.each([
+    [1.9, []],
+    [2.1, ["memoryLow"]],
+  ])("with data of %d percent of the limit, raises %j", async (percent, alarms) => {
+    const limitBytes = (value.length * 100) / percent;
+    const full = { usedBytes: limitBytes, limitBytes };
+    const { world, leader } = await startCluster(keyValueStore, {
+      dependencies: () => ({ measureMemory: () => ({ heap: full, resident: full }) }),
+    });
+    await fill(world, leader(), 1);
+    await world.runFor(2_100);
+    expect(getAlarms(leader())).toEqual(alarms);
+  });
+
   it.each(["heap", "resident"] as const)(
     "warns before the data fills the memory: %s",
     async (kind) => {

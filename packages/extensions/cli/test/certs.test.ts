@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readCertificate } from "@octopii/certificates";
+import { issueClientCertificate, readCertificate } from "@octopii/certificates";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { temporaryDirectory } from "./support/directories.js";
@@ -243,4 +243,24 @@ describe("octopii certs", () => {
     expect(code).toBe(2);
     expect(stderr).toMatch(message);
   });
+});
+
+it.each([
+  [0.1, 1],
+  [2.4, 2],
+  [2.6, 3],
+])("rotates a certificate of %d days to one of %i", async (validityDays, expected) => {
+  const out = join(directory, `rounded-${expected}`);
+  const read = (name: string) => readFileSync(join(out, name), "utf8");
+  await certs("init", "--cluster", "reef", "--authority", out);
+  const ca = { certificate: read("authority.pem"), privateKey: read("authority.key") };
+  const old = await issueClientCertificate(ca, { cluster: "reef", name: "ada", validityDays });
+  writeFileSync(join(out, "ada.pem"), old.certificate);
+  writeFileSync(join(out, "ada.key"), old.privateKey, { mode: 0o600 });
+  const config = join(out, "ada.json");
+  const paths = { certificate: "ada.pem", privateKey: "ada.key", authorities: "authority.pem" };
+  writeFileSync(config, JSON.stringify(paths));
+  await certs("rotate", "--offline", "--config", config, "--authority", out);
+  const { notAfterMs } = readCertificate(read("ada.pem"));
+  expect((notAfterMs - Date.now()) / 86_400_000).toBeCloseTo(expected, 1);
 });

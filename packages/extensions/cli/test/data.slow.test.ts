@@ -335,8 +335,9 @@ describe("octopii data import", () => {
       expect(await data("import", file, "--resume")).toMatchObject(failure(2, "has changed"));
       write(lines, file);
       const checkpoint = readFileSync(`${file}.checkpoint`, "utf8");
+      const hoursAgo = (hours: number) => `${Math.round(Date.now() - hours * 3_600_000)}`;
       for (const [field, value, problem] of [
-        ["sentAt", "1", "sent too long ago"],
+        ["sentAt", hoursAgo(23.1), "sent too long ago"],
         ["target", '"other/app"', "is for other/app"],
       ]) {
         write(
@@ -345,7 +346,7 @@ describe("octopii data import", () => {
         );
         expect((await data("import", file, "--resume")).stderr).toContain(problem);
       }
-      write([checkpoint], `${file}.checkpoint`);
+      write([checkpoint.replace(/(?<="sentAt":)[^,}]+/, hoursAgo(22.9))], `${file}.checkpoint`);
 
       expect(await data("import", file, "--resume", "--replace")).toMatchObject({ code: 0 });
       const values = [await read("counts", 0), await read("counts", 500), await read("things", 1)];

@@ -138,6 +138,24 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     expect(leader() !== first).toBe(expected);
   });
 
+  it.each([
+    [0.48, 0, false],
+    [0.52, 0.23, true],
+    [0.52, 0.27, false],
+  ])("at a utilization of %d, and %d on the voters, hands over: %s", async (own, others, moves) => {
+    const { world, leader, leaderProcess, getProcess } = await start();
+    const first = leader();
+    for (const { id } of members) {
+      const { clock } = getProcess(id);
+      const idleShare = 1 - (id === first.cluster.id ? own : others);
+      Object.assign(clock, { idleTime: () => clock.now() * idleShare });
+    }
+    await world.runFor(4_000);
+    leaderProcess().slowDown(110);
+    await world.runFor(6_000);
+    expect(leader() !== first).toBe(moves);
+  });
+
   it("does not hand over to a voter that is busy with short turns", async () => {
     const { world, leader, load, getProcess } = await start();
     const { id } = leader().cluster;

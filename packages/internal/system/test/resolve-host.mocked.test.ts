@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { systemResolveHost } from "../src/resolve-host.js";
 
 const { system, lookup } = vi.hoisted(() => ({
-  system: { files: {} as Record<string, string>, server: "", timeout: 0 },
+  system: { files: {} as Record<string, string>, server: "", timeout: 0, requested: {} },
   lookup: vi.fn<(host: string, options: object, done: (...result: unknown[]) => void) => void>(),
 }));
 vi.mock("node:dns", () => ({ lookup }));
@@ -12,8 +12,9 @@ vi.mock("node:fs/promises", () => ({ readFile: async (path: string) => system.fi
 vi.mock("node:dns/promises", async (original) => {
   const dns = await original<typeof import("node:dns/promises")>();
   class Resolver extends dns.Resolver {
-    constructor() {
+    constructor(options: object) {
       super({ timeout: system.timeout, tries: 1 });
+      system.requested = options;
       this.setServers([system.server]);
     }
   }
@@ -77,6 +78,12 @@ describe("systemResolveHost", () => {
     vi.stubEnv("LOCALDOMAIN", "a.test b.test");
     onTestFinished(() => void vi.unstubAllEnvs());
     expect(await systemResolveHost("db")).toEqual(found);
+  });
+
+  it("gives a name server 2 s, and then one retry, whose timeout the resolver doubles", async () => {
+    await startNameServer(() => noError);
+    await systemResolveHost("db");
+    expect(system.requested).toEqual({ timeout: 2_000, tries: 2 });
   });
 
   it("passes a name that DNS does not have to the system", async () => {

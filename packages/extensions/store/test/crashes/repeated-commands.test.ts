@@ -8,10 +8,13 @@ import { runContained } from "../../src/execution/executor/io/run-contained.js";
 import { type BatchResponse, isFailure } from "../../src/execution/requests/batch.js";
 import { decodeError } from "../../src/execution/requests/wire-error.js";
 import { defineStore, table } from "../../src/index.js";
-import { commandMethod } from "../../src/remote/rpc/protocol.js";
+import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.js";
 
 const { request, response } = commandMethod;
-const service = defineService("octopii-store.v1", { command: unary({ request, response }) });
+const service = defineService("octopii-store.v1", {
+  command: unary({ request, response }),
+  query: unary({ request: queryMethod.request, response: queryMethod.response }),
+});
 const user = new AsyncLocalStorage<number>();
 
 async function start() {
@@ -40,7 +43,12 @@ async function start() {
       logIn: () => user.enterWith(7),
       getUser: () => user.getStore(),
     },
-    queries: { count: ({ db }) => db.rows.get("count") ?? 0 },
+    queries: {
+      count: ({ db }) => db.rows.get("count") ?? 0,
+      spin(): void {
+        for (;;);
+      },
+    },
   });
   const cluster = createCluster(app, { options: { tickMs: 100 } });
   const { world, run, leader, leaderProcess } = cluster;
@@ -95,6 +103,22 @@ it("fails and undoes only the command that the shared watchdog terminates", asyn
   const results = await user.run(1, () => run(repeat(["add", "loop", "add"])));
   expect(results).toEqual([1, expect.stringMatching(/Command loop threw.*timed out/), 2]);
   expect(state.loops).toBe(1);
+}, 30_000);
+
+it("fails a repeated query that loops, and keeps serving", async () => {
+  const { run, leader, follower } = await start();
+  const target = follower().cluster.service(service, leader().cluster.id);
+  const batch = {
+    id: "batch",
+    time: 0,
+    calls: [["spin", null]],
+    consistency: "linearizable",
+    isSuspect: true,
+  } as const;
+  const { results } = (await run(target.query(batch))) as BatchResponse;
+  const errors = results?.map((one) => isFailure(one) && String(decodeError(one[0])));
+  expect(errors).toEqual([expect.stringMatching(/spin threw.*timed out/)]);
+  expect(await run(leader().queries.count())).toBe(0);
 }, 30_000);
 
 it("blames no command and applies each once if the watchdog fires outside a handler", async () => {

@@ -134,6 +134,27 @@ describe("a deploy without a migration", () => {
     await expect(run(node(id).commands.place(euros))).rejects.toMatchObject(refused);
   });
 
+  it("keeps handing over to a release that leads for ten minutes between crashes", async () => {
+    const { world, run, node, create, getProcess, follower, elect } = await startShop();
+    const { id } = follower().cluster;
+    await run(node(id).close());
+    for (let starts = 0; starts < 6; starts++) {
+      const { name, scheduler } = getProcess(id).restart();
+      // Simulating an hour of heartbeats would be slow, so this shortens the ten minutes.
+      const setTimer = scheduler.setTimer.bind(scheduler);
+      scheduler.setTimer = (ms, callback) => setTimer(ms === 600_000 ? 200 : ms, callback);
+      const canary = create(id, { application: shops.field });
+      await run(canary.start());
+      await world.runFor(2_000);
+      expect(canary.cluster.isLeader).toBe(true);
+      world.network.isolate(name);
+      await world.runFor(1_000);
+      await run(canary.close());
+      world.network.heal();
+      await elect();
+    }
+  });
+
   it("counts all code without a release as equal, and warns once if it differs", async () => {
     const { world, run, restart, follower, leader, logs } = await startShop();
     const countWarnings = () => logs.filter((line) => line.includes("without a release")).length;

@@ -1,0 +1,16 @@
+import { expect, it, vi } from "vitest";
+import { defineStore } from "../src/index.js";
+import { extendJobTimeouts } from "../src/node/io/development.js";
+import { completeOptions } from "../src/node/io/environment.js";
+
+vi.mock("../src/node/io/development.js", async (original) => ({
+  ...(await original<object>()),
+  isDebugging: () => true,
+}));
+
+it("gives calls and jobs ten minutes under a debugger", () => {
+  const options = completeOptions("app", { directory: "/data" }, undefined);
+  expect(options.requestTimeoutMs).toBe(600_000);
+  const { jobs } = extendJobTimeouts(defineStore({ name: "app", jobs: { send: () => undefined } }));
+  expect(jobs.send).toMatchObject({ leaseMs: 600_000, timeoutMs: 600_000 });
+});
