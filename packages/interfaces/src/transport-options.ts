@@ -25,7 +25,7 @@ export interface TlsTransportOptions {
   readonly handshakeTimeoutMs?: number;
   /**
    * How long a connection may receive nothing before it is closed. Keep-alives are sent at a third
-   * of this interval on TCP, and after half of it on QUIC. Detection can take up to a third longer
+   * of this interval on TCP, and after half of it on QUIC. Detection can take two thirds longer
    * on TCP. A peer whose certificate expires or loses its authority is also disconnected within
    * this time. Default: 10,000.
    */
