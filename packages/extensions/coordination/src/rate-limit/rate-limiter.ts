@@ -118,7 +118,7 @@ export function rateLimiter(name: string, options: RateLimiterOptions): RateLimi
     return debt > 0n ? debt : 0n;
   }
 
-  // This runs again after a rollback, which may have undone a reset. So it reads the bucket anew.
+  // This runs again after a rollback, which may have undone a reset. So it rereads the bucket.
   function addDebt(context: CommandContext, key: string, added: bigint): void {
     const total = getDebt(context, key) + added;
     const debt = total < maxDebt ? total : maxDebt;
