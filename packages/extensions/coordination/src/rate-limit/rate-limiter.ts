@@ -118,7 +118,8 @@ export function rateLimiter(name: string, options: RateLimiterOptions): RateLimi
     return debt > 0n ? debt : 0n;
   }
 
-  // This runs again after a rollback, which may have undone a reset. So it rereads the bucket.
+  // If a command fails, the store undoes its writes and calls this again, so that the take counts.
+  // The undone writes may include a reset of this bucket, so the debt is read here each time.
   function addDebt(context: CommandContext, key: string, added: bigint): void {
     const total = getDebt(context, key) + added;
     const debt = total < maxDebt ? total : maxDebt;

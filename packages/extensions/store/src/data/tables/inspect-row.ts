@@ -49,7 +49,7 @@ export function inspectStoredRow(table: string, schema: StandardSchema, row: unk
     // or it would fail the command that repairs the row.
     return forbidPromises(
       () => inspectRow(table, schema, row),
-      () => new Error("The schema threw on this row, or is not synchronous"),
+      (problem) => new Error(`The schema ${problem}`),
     );
   } catch (error) {
     const issues = [{ path: [], message: getErrorMessage(error) }];
