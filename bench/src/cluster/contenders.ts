@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { withDirectory } from "../store/cluster.js";
 import { type Cluster, findFreePort, loopback, type Member } from "./cluster.js";
@@ -87,7 +87,11 @@ async function startContender(name: ContenderName, directory: string): Promise<C
   }
   const isTyped = name === "typed";
   const getCommand = (home: string): string[] =>
-    getScriptCommand(isTyped ? "typed/items-node.ts" : "databases/accounts-node.ts", home);
+    getScriptCommand(
+      isTyped ? "typed/items-node.ts" : "databases/accounts-node.ts",
+      home,
+      getProfileFlags(`${name}-${basename(home)}`),
+    );
   const cluster = await startOctopiiCluster({
     directory,
     ...(name === "tcp" && { transport: name }),

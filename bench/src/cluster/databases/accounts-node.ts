@@ -4,3 +4,5 @@ import { readNodeOptions } from "../node-options.js";
 import { accountsStore } from "./accounts.js";
 
 await startNode(accountsStore, readNodeOptions(process.argv[2] ?? ""));
+// Node.js writes no CPU profile if a signal ends the process.
+process.on("SIGTERM", () => process.exit());

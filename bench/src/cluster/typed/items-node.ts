@@ -5,3 +5,5 @@ import { itemsMachine } from "./items.js";
 
 const options = readNodeOptions(process.argv[2] ?? "") as NodeOptions;
 await createNode(options, { stateMachine: itemsMachine.create() }).start();
+// Node.js writes no CPU profile if a signal ends the process.
+process.on("SIGTERM", () => process.exit());
