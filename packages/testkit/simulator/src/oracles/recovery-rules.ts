@@ -14,6 +14,8 @@ interface Loss {
   /** The leader of `term` had received an acknowledgement of `acknowledgedIndex`. */
   readonly term: Term;
   readonly acknowledgedIndex: Index;
+  /** The storage IDs that the node had before the one that sent that acknowledgement. */
+  readonly formerStorageIds: readonly number[];
   unawareResponses: number;
   /** `noticed` ends with the process. `reported` must survive restarts. */
   phase: "unaware" | "noticed" | "reported" | "recovered";
@@ -24,6 +26,8 @@ export class RecoveryRules {
   readonly #history: GroupHistory;
   readonly #replicas: ReadonlyMap<NodeId, ObservedReplica>;
   readonly #losses = new Map<NodeId, Loss>();
+  /** The storage IDs in each node's acknowledgements. The latest is last. */
+  readonly #storageIds = new Map<NodeId, readonly number[]>();
 
   constructor(history: GroupHistory, replicas: ReadonlyMap<NodeId, ObservedReplica>) {
     this.#history = history;
@@ -32,7 +36,8 @@ export class RecoveryRules {
 
   loseData(id: NodeId, term: Term, acknowledgedIndex: Index, isEvident: boolean): void {
     const phase = isEvident ? "reported" : "unaware";
-    this.#losses.set(id, { term, acknowledgedIndex, unawareResponses: 0, phase });
+    const formerStorageIds = this.#storageIds.get(id)?.slice(0, -1) ?? [];
+    this.#losses.set(id, { term, acknowledgedIndex, formerStorageIds, unawareResponses: 0, phase });
   }
 
   observe(id: NodeId, event: NodeEvent): void {
@@ -52,15 +57,25 @@ export class RecoveryRules {
   }
 
   sent({ id, log }: ObservedReplica, message: Message): void {
+    if (message.type === "AppendEntriesResponse") this.#recordStorageId(id, message);
     const loss = this.#losses.get(id);
     if (loss === undefined || loss.phase === "recovered") return;
     if (message.type === "Recover") loss.phase = "reported";
+    // A rollback can bring back a directory that was replaced. It never acknowledged the lost
+    // entries, so it catches up without a recovery. The leader does not count it until then.
+    if (loss.formerStorageIds.some((former) => former === message.storageId)) return;
     const isUnaware =
       message.type === "HeartbeatResponse" &&
       message.term === loss.term &&
       log.lastIndex < loss.acknowledgedIndex;
     if (isUnaware && ++loss.unawareResponses > maxUnawareResponses)
       fail(id, `did not notice that it lost the acknowledged entry ${loss.acknowledgedIndex}`);
+  }
+
+  #recordStorageId(id: NodeId, { storageId }: Message): void {
+    const known = this.#storageIds.get(id) ?? [];
+    if (storageId === undefined || storageId === known.at(-1)) return;
+    this.#storageIds.set(id, [...known.filter((one) => one !== storageId), storageId]);
   }
 
   /** The entry that ends a recovery must have been committed without the recovering node. */
