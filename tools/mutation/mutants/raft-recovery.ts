@@ -54,7 +54,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
       {
         find: "if (!raft.isRecovering && hasLostEntries(raft, message)) beginRecovery(raft, message);",
         replace:
-          "if (!raft.isRecovering && hasLostEntries(raft, message)) message = { ...message, commitIndex: 0 };",
+          "if (!raft.isRecovering && hasLostEntries(raft, message)) Object.assign(message, { commitIndex: 0 });",
       },
     ],
     tests: ["core/recovery"],
