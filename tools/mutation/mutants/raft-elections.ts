@@ -43,7 +43,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
       },
     ],
     tests: ["core/election", "property/log"],
-    profile: "swarm",
+    profile: "stale-membership",
   },
   {
     name: "send a vote before it is durable",
