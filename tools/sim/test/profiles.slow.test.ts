@@ -43,7 +43,15 @@ it.each([
       "worker killed",
     ],
   ],
-  ["deploys-typed", ["typed: migrated", "typed: migration failed"]],
+  [
+    "deploys-typed",
+    [
+      "typed: migrated",
+      "typed: migration failed",
+      "typed: large collections emptied",
+      "typed: thousands of items",
+    ],
+  ],
   ["deploys", ["deploy: canaryRollback", "deploy: migration", "deploy: job"]],
   [
     "store-overload",

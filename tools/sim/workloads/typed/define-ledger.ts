@@ -6,6 +6,7 @@ import {
   type StateMachineDefinition,
 } from "../../../../packages/core/src/index.js";
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { type Collections, changeCollections, createCollections } from "./collections.js";
 
 /** One release of the ledger. */
 export interface Build {
@@ -23,10 +24,19 @@ export interface Ledger {
   receipts: Map<number, string>;
   /** The last keys of `receipts`. */
   recent: number[];
+  /** Changed once for each receipt. */
+  collections: Collections;
+}
+
+interface Write {
+  readonly caller: Build;
+  readonly number: number;
+  /** How far each collection grows at its peak. The same in all writes of a run. */
+  readonly extraItems: number;
 }
 
 export type LedgerDefinition = StateMachineDefinition<
-  { write(state: Ledger, input: { caller: Build; number: number }): string },
+  { write(state: Ledger, input: Write): string },
   { count(state: Ledger, caller: Build): number }
 >;
 
@@ -54,7 +64,13 @@ export function defineLedger({ release, version, isFaulty }: Build): LedgerDefin
       sometimes("typed: migration failed");
       throw new Error("This migration is faulty.");
     };
-  const initial: Ledger = { version, total: 0, receipts: new Map(), recent: [] };
+  const initial: Ledger = {
+    version,
+    total: 0,
+    receipts: new Map(),
+    recent: [],
+    collections: createCollections(),
+  };
   return defineStateMachine({
     name: "ledger",
     release,
@@ -62,9 +78,10 @@ export function defineLedger({ release, version, isFaulty }: Build): LedgerDefin
     migrations,
     state: { ...initial, [`addedBy${release}`]: release } as Ledger,
     commands: {
-      write(state, { caller, number }: { caller: Build; number: number }) {
+      write(state, { caller, number, extraItems }: Write) {
         checkCall(state, caller);
         state.total += 10 ** version;
+        changeCollections(state.collections, state.receipts.size, extraItems);
         // Each release refuses some writes that the others have accepted.
         if (number % 8 === release) throw new Rejection("This release refuses the number.");
         const receipt = `${Date.now()}/${Math.random() < 0.1 ? randomUUID() : release}`;
