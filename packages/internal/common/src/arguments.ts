@@ -52,6 +52,10 @@ export function findOptionsError(
     if (value === undefined) continue;
     const expects = Object.hasOwn(rules, key) ? rules[key] : undefined;
     if (expects?.accepts(value)) continue;
+    // Inherited options take effect, so they are checked. But a property that other code has added
+    // to `Object.prototype` appears in every object, and rejecting it would fail every call.
+    const isShared = key in Object.prototype && !Object.hasOwn(options as object, key);
+    if (expects === undefined && isShared) continue;
     const problem =
       expects === undefined
         ? `is unknown; the known keys are ${Object.keys(rules).join(", ")}`

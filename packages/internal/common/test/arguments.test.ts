@@ -6,6 +6,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  findOptionsError,
 } from "../src/index.js";
 
 /** Passes a value that the types forbid. */
@@ -38,4 +39,20 @@ test.each<[string, () => unknown]>([
 test("names the method that a logger lacks", () => {
   const logger = { ...console, trace: undefined };
   expect(() => checkDependencies("open()", wrong({ logger }), {})).toThrow("but it lacks trace().");
+});
+
+test("checks inherited options, but ignores an unknown property of Object.prototype", () => {
+  const find = (options: object) => findOptionsError("f()", options, { n: aNumber })?.message;
+  const all = [{ n: 1 }, { added: 1 }, Object.create({ n: "1" }), Object.create({ typo: 1 })];
+  Object.assign(Object.prototype, { added: 1 });
+  try {
+    expect(all.map(find)).toEqual([
+      undefined,
+      expect.stringContaining("options.added is unknown"),
+      expect.stringContaining("options.n must be"),
+      expect.stringContaining("options.typo is unknown"),
+    ]);
+  } finally {
+    Reflect.deleteProperty(Object.prototype, "added");
+  }
 });

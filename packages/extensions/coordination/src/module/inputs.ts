@@ -80,7 +80,7 @@ export function objectOf(fields: Readonly<Record<string, Rule | Check>>): Check 
   return (value, path) => {
     if (!anObject.accepts(value)) return toCheck(anObject)(value, path);
     const given = value as Record<string, unknown>;
-    for (const name in given)
+    for (const name of Object.keys(given))
       if (!Object.hasOwn(fields, name))
         return `${path}.${name} is unknown; the known keys are ${Object.keys(fields).join(", ")}`;
     for (const { name, check } of checks) {

@@ -333,7 +333,7 @@ function measureMessage(topic: string, message: unknown): number {
     else if (typeof value === "object" && value !== null && depth <= maxDepth) {
       if (Symbol.iterator in value) for (const part of value as unknown[]) add(part, depth + 1);
       else
-        for (const key in value) {
+        for (const key of Object.keys(value)) {
           bytes += key.length;
           add((value as Record<string, unknown>)[key], depth + 1);
         }

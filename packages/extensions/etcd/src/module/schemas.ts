@@ -36,7 +36,7 @@ function objectOf(fields: Record<string, Rule | Check>, required: readonly strin
     if (typeof value !== "object" || value === null) return `${path} must be an object`;
     const given = value as Record<string, unknown>;
     for (const name of required) if (given[name] === undefined) return `${path}.${name} is missing`;
-    for (const name in given) {
+    for (const name of Object.keys(given)) {
       const check = checks.get(name);
       if (check === undefined) return `${path}.${name} is unknown`;
       const problem = given[name] === undefined ? undefined : check(given[name], `${path}.${name}`);

@@ -123,7 +123,7 @@ export function isKept(input: unknown, output: unknown): boolean {
   if (!hasFields(input)) return true;
   if (!hasFields(output)) return false;
   if (Array.isArray(input)) return input.every((item, index) => isKept(item, output[index]));
-  for (const key in input) {
+  for (const key of Object.keys(input)) {
     if (input[key] === undefined) continue;
     if (!Object.hasOwn(output, key) || !isKept(input[key], output[key])) return false;
   }

@@ -34,7 +34,7 @@ function copy(value: unknown, depth: number, left: { bytes: number }): unknown {
     // Spreading is several times as fast as adding each property, but it also copies symbols.
     const record: Record<string, unknown> = { ...value };
     if (Object.getOwnPropertySymbols(record).length > 0) throw notPlain;
-    for (const key in record) {
+    for (const key of Object.keys(record)) {
       if (key === "__proto__") throw notPlain;
       left.bytes -= headBytes + 3 * key.length;
       const child = copy(record[key], depth + 1, left);
