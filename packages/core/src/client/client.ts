@@ -154,6 +154,7 @@ export function createClient(options: ClientOptions, provided: ClientDependencie
 class ClusterClient extends AdminBase implements Client {
   readonly #clock: Clock;
   readonly #files: { readonly fileSystem: FileSystem; readonly random: Random };
+  readonly #scheduler: Scheduler;
   readonly #retryTimers: RetryTimers;
   readonly #channel: Channel;
   readonly #tracker: LeaderTracker;
@@ -173,6 +174,7 @@ class ClusterClient extends AdminBase implements Client {
     } = provided;
     this.#clock = clock;
     this.#files = { fileSystem: provided.fileSystem ?? nodeFileSystem, random };
+    this.#scheduler = scheduler;
     this.#retryTimers = new RetryTimers(scheduler);
     this.#maxEntryBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
@@ -217,6 +219,7 @@ class ClusterClient extends AdminBase implements Client {
   openSession(options: CallOptions = {}): Promise<Session> {
     const host = {
       clock: this.#clock,
+      scheduler: this.#scheduler,
       retryTimers: this.#retryTimers,
       requestTimeoutMs: this.#requestTimeoutMs,
       findCommandError: (command: Uint8Array) => findCommandError(command, this.#maxEntryBytes),

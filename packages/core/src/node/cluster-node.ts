@@ -167,10 +167,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
-    const { clock } = this.#context.dependencies;
+    const { clock, scheduler } = this.#context.dependencies;
     const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
     const host = {
       clock,
+      scheduler,
       retryTimers: this.#retryTimers,
       requestTimeoutMs,
       findCommandError: (command: Uint8Array) => findCommandError(command, maxEntryBytes),

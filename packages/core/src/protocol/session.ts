@@ -1,12 +1,13 @@
 import { anObject, checkArgument, copyBytes } from "@octopii/common";
-import type { Clock } from "@octopii/interfaces";
+import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { CallOptions, QueryOptions, Replicated } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 import { encodeClose, encodeOpen, encodeSessionCommand } from "./envelope.js";
 import { PendingCommands } from "./pending-commands.js";
-import { RetryContext, RetryState } from "./retry.js";
+import { findCallOptionsError, RetryContext, RetryState } from "./retry.js";
 import type { RetryTimers } from "./retry-timers.js";
+import { SessionQueue } from "./session-queue.js";
 
 /** The timeout of the first attempt. It doubles each time it expires, up to the call's deadline. */
 const firstAttemptMs = 1_000;
@@ -15,6 +16,8 @@ const firstAttemptMs = 1_000;
  * that are retried too early delay each other.
  */
 const bytesPerMs = 1_000;
+/** Extends the timeout for each other command in flight, which the leader may run first. */
+const perCommandMs = 10;
 
 /**
  * Whether a retry cannot produce another result, although the outcome is unknown: the session or
@@ -53,22 +56,31 @@ export interface Session extends Replicated<SessionCallOptions> {
    * Like `Node.propose`, but the command is applied at most once. Concurrent commands may be
    * applied in any order.
    *
+   * A session has up to 256 commands or 16 MiB in flight. Up to 16,384 further commands or 256 MiB
+   * wait in call order. Waiting counts toward `timeoutMs` and ends when the signal aborts. A
+   * command that times out before it is sent has the outcome `failed`. A retry never waits.
+   *
    * An `unknown` outcome means that the deadline passed. To resolve it, retry with the same command
    * and the error: `propose(command, { again: error })`. Without `again`, it is a new command and
-   * may be applied in addition. A command can be retried until 128 later commands have finished, or
-   * until the session runs out of space for results. Aborting the signal abandons it immediately.
-   * @throws {CoreError} also `SESSION_EXPIRED`, or `BUSY` if the session has too many
-   *   unacknowledged results.
+   * may be applied in addition. A command can be retried until 128 new commands have returned a
+   * result, or until the session runs out of space for results. Aborting the signal abandons it
+   * immediately.
+   * @throws {CoreError} also `SESSION_EXPIRED`, or `BUSY` if the session has too many waiting
+   *   commands or unacknowledged results.
    */
   propose(command: Uint8Array, options?: SessionCallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
-  /** Removes the session from the cluster, without waiting for commands in flight. Idempotent. */
+  /**
+   * Removes the session from the cluster, without waiting for commands in flight. Commands that
+   * have not been sent fail with `SESSION_EXPIRED`. Idempotent.
+   */
   close(options?: CallOptions): Promise<void>;
 }
 
 /** The node or client that a session sends its commands through. */
 export interface SessionDependencies {
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly retryTimers: RetryTimers;
   readonly requestTimeoutMs: number;
   /** Returns an error if the command must not be sent, otherwise null. */
@@ -98,12 +110,13 @@ class OpenSession implements Session {
   readonly id: number;
   readonly #dependencies: SessionDependencies;
   readonly #commands: PendingCommands;
-  #bytesInFlight = 0;
+  readonly #queue: SessionQueue;
 
   constructor(id: number, dependencies: SessionDependencies) {
     this.id = id;
     this.#dependencies = dependencies;
     this.#commands = new PendingCommands(id);
+    this.#queue = new SessionQueue(this.#commands, dependencies.clock, dependencies.scheduler);
   }
 
   async propose(command: Uint8Array, options: SessionCallOptions = {}): Promise<Uint8Array> {
@@ -114,28 +127,12 @@ class OpenSession implements Session {
     // A rejection is the command's final result.
     if (isRejection(again)) throw again;
     const isNew = again === undefined || (isCoreError(again) && again.outcome === "failed");
-    const sequence = isNew ? this.#commands.begin() : this.#commands.retry(command, again);
     // Every attempt must send the same bytes, even if the caller reuses its buffer.
     const copy = copyBytes(command);
-    this.#bytesInFlight += copy.length;
-    try {
-      const send = (limits: CallOptions): Promise<Uint8Array> => this.#send(sequence, copy, limits);
-      const state = new RetryState(true);
-      state.mayHaveRun = !isNew;
-      const getBytes = (): number => this.#bytesInFlight;
-      const result = await sendUntilDone(this.#dependencies, send, callOptions, state, getBytes);
-      this.#commands.end(sequence);
-      return result;
-    } catch (error) {
-      const isUnknown = isCoreError(error) && error.outcome === "unknown" && !isFinal(error);
-      // An aborted retry changes nothing: the earlier error can still be used to retry again.
-      const isAbortedRetry = !isNew && !isCoreError(error) && !isRejection(error);
-      if (isUnknown || isAbortedRetry) this.#commands.markUnknown(sequence, copy);
-      else this.#commands.end(sequence);
-      throw isUnknown ? withCommandId(error, this.id, sequence) : error;
-    } finally {
-      this.#bytesInFlight -= copy.length;
-    }
+    // A retry skips the queue, because the cluster cannot drop later results until it has finished.
+    if (!isNew) return this.#run(this.#commands.retry(copy, again), copy, callOptions, false);
+    if (!this.#commands.hasRoom) return this.#runQueued(copy, callOptions);
+    return this.#run(this.#commands.begin(copy.length), copy, callOptions, true);
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
@@ -143,11 +140,60 @@ class OpenSession implements Session {
   }
 
   async close(options: CallOptions = {}): Promise<void> {
+    checkCall(options);
+    const message =
+      "The session was closed before this command was sent. Await commands before close().";
+    this.#queue.rejectAll(new CoreError("OCTOPII_CORE_SESSION_EXPIRED", message));
     await sendUntilDone(
       this.#dependencies,
       (limits) => this.#dependencies.send(encodeClose(this.id), limits),
       options,
     );
+  }
+
+  async #runQueued(command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    checkCall(options);
+    const { clock, retryTimers, requestTimeoutMs } = this.#dependencies;
+    if (!this.#queue.accepts(command.length)) {
+      // If the application retried in the same turn, the queue would never drain.
+      await retryTimers.sleep(0, undefined);
+      const message = "Too many commands are waiting in this session. Send fewer commands at once.";
+      throw new CoreError("OCTOPII_BUSY", message);
+    }
+    const context = new RetryContext(clock, retryTimers, options, requestTimeoutMs);
+    const sequence = await this.#queue.wait(command.length, context.limits);
+    return this.#run(sequence, command, { ...options, ...context.limits }, true);
+  }
+
+  /** Sends a command that has a place in the window, and then frees that place. */
+  async #run(
+    sequence: number,
+    command: Uint8Array,
+    options: CallOptions,
+    isNew: boolean,
+  ): Promise<Uint8Array> {
+    const commands = this.#commands;
+    try {
+      const send = (limits: CallOptions) => this.#send(sequence, command, limits);
+      const state = new RetryState(true);
+      state.mayHaveRun = !isNew;
+      const getBacklogMs = (): number =>
+        commands.bytesInFlight / bytesPerMs + (commands.inFlight - 1) * perCommandMs;
+      const result = await sendUntilDone(this.#dependencies, send, options, state, getBacklogMs);
+      commands.end(sequence, command);
+      if (isNew) commands.countResult();
+      return result;
+    } catch (error) {
+      const isUnknown = isCoreError(error) && error.outcome === "unknown" && !isFinal(error);
+      // An aborted retry changes nothing: the earlier error can still be used to retry again.
+      const isAbortedRetry = !isNew && !isCoreError(error) && !isRejection(error);
+      if (isUnknown || isAbortedRetry) commands.markUnknown(sequence, command);
+      else commands.end(sequence, command);
+      if (isNew && isRejection(error)) commands.countResult();
+      throw isUnknown ? withCommandId(error, this.id, sequence) : error;
+    } finally {
+      this.#queue.advance();
+    }
   }
 
   async #send(sequence: number, command: Uint8Array, limits: CallOptions): Promise<Uint8Array> {
@@ -168,22 +214,29 @@ class OpenSession implements Session {
   }
 }
 
+/** Throws if the options are invalid or their signal has aborted. */
+function checkCall(options: CallOptions): void {
+  const invalid = findCallOptionsError(options);
+  if (invalid !== null) throw invalid;
+  options.signal?.throwIfAborted();
+}
+
 /**
  * Retries until there is a result or the deadline passes. This is safe because sessions
  * deduplicate.
- * @param getBytes - Returns the session's bytes in flight.
+ * @param getBacklogMs - Returns the time allowed for the session's commands in flight.
  */
 function sendUntilDone(
   dependencies: SessionDependencies,
   send: (limits: CallOptions) => Promise<Uint8Array>,
   options: CallOptions,
   state = new RetryState(true),
-  getBytes = () => 0,
+  getBacklogMs = () => 0,
 ): Promise<Uint8Array> {
   const { clock, retryTimers, requestTimeoutMs } = dependencies;
   let attemptMs = firstAttemptMs;
   return new RetryContext(clock, retryTimers, options, requestTimeoutMs).run(async (limits) => {
-    const timeoutMs = Math.min(limits.timeoutMs, attemptMs + getBytes() / bytesPerMs);
+    const timeoutMs = Math.min(limits.timeoutMs, attemptMs + getBacklogMs());
     const startedAt = clock.now();
     try {
       return await send({ ...options, timeoutMs, retry: false });

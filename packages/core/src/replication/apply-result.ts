@@ -1,13 +1,9 @@
 import { decodeRejection } from "../protocol/encode-rejection.js";
+import { maxResults } from "../protocol/pending-commands.js";
 import { CoreError } from "../types/errors.js";
 import { type Halt, haltedError } from "../types/state-machine.js";
 import { damagedError } from "./damage.js";
-import {
-  type CachedResult,
-  maxResultBytes,
-  maxResults,
-  type SessionError,
-} from "./session-table.js";
+import { type CachedResult, maxResultBytes, type SessionError } from "./session-table.js";
 
 /**
  * The outcome of one command: a result, a rejection, a session error, the refusal of an orphan (see

@@ -9,6 +9,7 @@ import {
 } from "@octopii/common";
 import type { EncodedRejection } from "../protocol/encode-rejection.js";
 import type { SessionCommand } from "../protocol/envelope.js";
+import { maxResults } from "../protocol/pending-commands.js";
 
 /** A command's outcome, kept for retries. */
 export type CachedResult = { readonly result: Uint8Array } | EncodedRejection;
@@ -36,8 +37,6 @@ interface Session {
  * Raft thesis §6.3.
  */
 export const maxSessions = 4_096;
-/** The results kept per session: a window of sequences starting at the lowest pending one. */
-export const maxResults = 1_024;
 /** The total size of the results kept for all sessions. */
 export const maxResultBytes: number = 16 * 1024 * 1024;
 

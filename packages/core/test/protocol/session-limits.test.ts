@@ -1,11 +1,12 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, it } from "vitest";
 import { decodeEnvelope } from "../../src/protocol/envelope.js";
+import { maxResults } from "../../src/protocol/pending-commands.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { openSession } from "../../src/protocol/session.js";
 import type { ApplyResult } from "../../src/replication/apply-result.js";
 import { unwrapResult } from "../../src/replication/apply-result.js";
-import { maxResultBytes, maxResults, SessionTable } from "../../src/replication/session-table.js";
+import { maxResultBytes, SessionTable } from "../../src/replication/session-table.js";
 import { CoreError } from "../../src/types/errors.js";
 
 // Lost commands are retried after later commands have filled the result cache. Only the responses
@@ -46,6 +47,8 @@ it.each([
     const session = await openSession(
       {
         clock: { now: () => now } as never,
+        // No queued command reaches its deadline.
+        scheduler: { setTimer: () => ({ cancel: () => undefined }) } as never,
         retryTimers: new RetryTimers(scheduler as Scheduler),
         requestTimeoutMs: 10_000,
         findCommandError: () => null,

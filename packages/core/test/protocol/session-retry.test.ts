@@ -2,10 +2,11 @@ import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { CoreError, createClient, Rejection } from "../../src/index.js";
 import { decodeEnvelope } from "../../src/protocol/envelope.js";
+import { maxResults } from "../../src/protocol/pending-commands.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { openSession } from "../../src/protocol/session.js";
 import { unwrapResult } from "../../src/replication/apply-result.js";
-import { maxResults, SessionTable } from "../../src/replication/session-table.js";
+import { SessionTable } from "../../src/replication/session-table.js";
 import { counter, counterClient } from "../support/counter.js";
 import { bytes } from "../support/nodes.js";
 
@@ -71,6 +72,7 @@ async function openTestSession(table: SessionTable) {
   };
   const dependencies = {
     clock: { now: () => now } as never,
+    scheduler: { setTimer } as never,
     retryTimers: new RetryTimers({ setTimer } as never),
     requestTimeoutMs: 1_000,
   };
@@ -166,22 +168,23 @@ describe("retrying with `again`", () => {
     expect(link.applied).toBe(0);
   });
 
-  it("evicts the oldest command after 128 later ones, without blocking the session", async () => {
+  it("evicts the oldest command after 128 later results, without blocking the session", async () => {
     const {
       session,
       link,
       lose: proposeAndLoseResponse,
     } = await openTestSession(new SessionTable());
     const oldest = await proposeAndLoseResponse("a");
+    await session.propose(bytes("c"));
     const second = await proposeAndLoseResponse("b");
     for (let i = 0; i < 127; i++) await session.propose(bytes("c"));
     expect(await expectError(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
       resultEvicted,
     );
-    expect(await session.propose(bytes("b"), { again: second })).toEqual(new Uint8Array([2]));
+    expect(await session.propose(bytes("b"), { again: second })).toEqual(new Uint8Array([3]));
     await proposeAndLoseResponse("d");
     for (let i = 0; i < 2 * maxResults; i++) await session.propose(bytes("e"));
-    expect(link.applied).toBe(130 + 2 * maxResults);
+    expect(link.applied).toBe(131 + 2 * maxResults);
   });
 
   it("evicts the oldest command earlier if its results reach the size limit", async () => {
@@ -216,6 +219,7 @@ it("scales the attempt timeout with the number of bytes in flight", async () => 
   };
   const dependencies = {
     clock: { now: () => 0 } as never,
+    scheduler: {} as never,
     retryTimers: new RetryTimers({} as never),
     requestTimeoutMs: 60_000,
   };

@@ -8,12 +8,8 @@ import {
   encodePlain,
   encodeSessionCommand,
 } from "../../src/protocol/envelope.js";
-import {
-  maxResultBytes,
-  maxResults,
-  maxSessions,
-  SessionTable,
-} from "../../src/replication/session-table.js";
+import { maxResults } from "../../src/protocol/pending-commands.js";
+import { maxResultBytes, maxSessions, SessionTable } from "../../src/replication/session-table.js";
 
 const command = (session: number, sequence: number, lowestPendingSequence = 0) =>
   ({
