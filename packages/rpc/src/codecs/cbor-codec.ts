@@ -137,7 +137,9 @@ export function encodeCbor(
   structures?: CborStructures,
   dataClasses = false,
 ): Uint8Array {
-  const encoded = cbor.encode(toEncodable(value, maxDepth, structures?.select, dataClasses));
+  const encoded = cbor.encode(
+    toEncodable(value, maxDepth, maxItems, structures?.select, dataClasses),
+  );
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
   const problem =
     encoded.length > maxItems

@@ -71,27 +71,36 @@ const isMapKey = (key: string): boolean => isText(key) && key !== "__proto__";
 export function toEncodable(
   value: unknown,
   maxDepth: number,
+  maxItems: number,
   select?: SelectStructure,
   dataClasses = false,
 ): unknown {
   if (typeof value === "string" && isText(value)) return value;
-  return new Converter(maxDepth, select, dataClasses).convert(value, 0);
+  return new Converter(maxDepth, maxItems, select, dataClasses).convert(value, 0);
 }
 
 type SelectStructure = (keys: readonly string[]) => number;
 
 class Converter {
   readonly #maxDepth: number;
+  readonly #maxItems: number;
+  #arrayItems = 0;
   readonly #select: SelectStructure | undefined;
   readonly #dataClasses: boolean;
   /** The containers around the current value, outermost first, and its key in each of them. */
   readonly #ancestors: object[] = [];
   readonly #path: (string | number)[] = [];
 
-  constructor(maxDepth: number, select: SelectStructure | undefined, dataClasses: boolean) {
+  constructor(
+    maxDepth: number,
+    maxItems: number,
+    select: SelectStructure | undefined,
+    dataClasses: boolean,
+  ) {
     this.#select = select;
     this.#dataClasses = dataClasses;
     this.#maxDepth = maxDepth;
+    this.#maxItems = maxItems;
   }
 
   convert(value: unknown, depth: number): unknown {
@@ -133,6 +142,10 @@ class Converter {
       return this.#convertRecord(value as Record<string, unknown>, depth);
     const name = prototype.constructor?.name;
     if (name === "Array" && Array.isArray(value)) {
+      // After `items[2e9] = item`, an array takes no memory, but a copy of its holes would.
+      this.#arrayItems += value.length;
+      if (this.#arrayItems > this.#maxItems)
+        this.#reject(`more than ${this.#maxItems} items (maxItems)`, "Split it.");
       const copy: unknown[] = [];
       for (let index = 0; index < value.length; index++)
         copy.push(this.#convertChild(index, value[index], depth + 1));
