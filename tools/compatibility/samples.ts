@@ -6,7 +6,7 @@ import { decodeText, encodeText, type Format, packMessages, unpackMessages } fro
 export interface Sample {
   encode(): Uint8Array;
   /** Throws unless the bytes decode to the value. */
-  verify(bytes: Uint8Array): void;
+  verify(bytes: Uint8Array): void | Promise<void>;
 }
 
 /** The encoder must keep producing the recorded bytes, because older peers read them. */
@@ -47,7 +47,7 @@ export function defineSamples(samples: Readonly<Record<string, Sample>>): Format
         const sample = samples[name];
         assert(sample, `The recorded message "${name}" has no sample.`);
         try {
-          sample.verify(bytes);
+          await sample.verify(bytes);
         } catch (cause) {
           throw new Error(`The format of "${name}" has changed.`, { cause });
         }

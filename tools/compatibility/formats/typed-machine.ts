@@ -1,5 +1,6 @@
 /** The entries, snapshots and calls of `defineStateMachine`. */
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import {
   decodeCall,
   decodeResult,
@@ -7,9 +8,15 @@ import {
   encodeFailure,
   encodeResult,
 } from "../../../packages/core/src/machines/typed/call-codec.js";
-import { hashState } from "../../../packages/core/src/machines/typed/hash-state.js";
+import { describeInitial } from "../../../packages/core/src/machines/typed/drafts/find-delta.js";
 import { ReplicatedState } from "../../../packages/core/src/machines/typed/replicated-state.js";
-import { findDelta } from "../../../packages/core/src/machines/typed/state-delta.js";
+import { recordChanges } from "../../../packages/core/src/machines/typed/run-handler.js";
+import {
+  applyDelta,
+  type Delta,
+  unchanged,
+} from "../../../packages/core/src/machines/typed/state/delta.js";
+import { absent, hashState } from "../../../packages/core/src/machines/typed/state/stored-value.js";
 import {
   decodeSnapshot,
   type Effect,
@@ -25,21 +32,24 @@ import { createConstants, createSample, defineSamples, type Sample } from "../sa
 
 const position = 2 ** 40 + 7;
 const [ada, bob] = [{ name: "ada" }, { name: "bob" }];
+const store = (state: object): object => applyDelta(absent, describeInitial(state)) as object;
+const initial = {
+  users: new Map([
+    [1, ada],
+    [2, bob],
+  ]),
+  queue: [ada, bob, { name: "eve", age: 1 }],
+  tags: new Set(["a", "b"]),
+  owner: ada,
+};
+const values = [1.5, 2n ** 60n, true, null, undefined];
 const before: Root = {
-  state: {
-    users: new Map([
-      [1, ada],
-      [2, bob],
-    ]),
-    queue: [ada, bob, { name: "eve", age: 1 }],
-    tags: new Set(["a", "b"]),
-    owner: ada,
-  },
+  state: store(initial),
   schema: { version: 1, fields: new Map([["owner", new Map([["name", new Map()]])]]) },
 };
 /** Has removed, added, renamed and reordered keys, and moved and changed items. */
 const after: Root = {
-  state: {
+  state: store({
     users: new Map([
       [2, bob],
       [1, ada],
@@ -47,10 +57,31 @@ const after: Root = {
     queue: [bob, { name: "eve", age: 2 }],
     tags: new Set(["b", "c"]),
     admin: ada,
-    values: [1.5, 2n ** 60n, true, null, undefined],
-  },
+    values,
+  }),
   schema: { version: 2, fields: new Map([["tags", new Map()]]) },
 };
+
+const change = recordChanges(before.state as object, Number.POSITIVE_INFINITY, (view) => {
+  const { users, queue, tags, owner } = view as typeof initial;
+  const first = users.get(1) as typeof ada;
+  users.delete(1);
+  users.set(1, first);
+  queue.shift();
+  Object.assign(queue[1] as object, { age: 2 });
+  tags.add("c").delete("a");
+  return { users, queue, tags, admin: owner, values };
+});
+
+const listNumbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
+/** Has collections on both sides of each limit at which they become trees. */
+const atThresholds = store([
+  [64, 65].map((size) => [listNumbers(size), new Set(listNumbers(size))]),
+  [511, 512].map((units) => ({ text: "x".repeat(32 * units) })),
+]);
+
+const toSnapshot = (at: number, root: Root): Uint8Array =>
+  new Uint8Array(Buffer.concat([...encodeSnapshot(at, root)]));
 
 /** An entry whose bytes must not change. `check` applies it to a replica in the state `base`. */
 function createEntry(
@@ -60,22 +91,22 @@ function createEntry(
 ): Sample {
   return {
     encode: () => encodeEntry(position, effect),
-    verify(bytes) {
+    async verify(bytes) {
       assert.deepEqual(new Uint8Array(encodeEntry(position, effect)), bytes);
       const replica = new ReplicatedState();
-      replica.restore(encodeSnapshot(position, base));
+      await replica.restore(Readable.from(encodeSnapshot(position, base)));
       check(replica, bytes);
     },
   };
 }
 
-function createChange(base: Root, root: Root): Sample {
+function createChange(base: Root, delta: Delta, root: Root): Sample {
   const schema = root.schema === base.schema ? null : root.schema;
-  const effect: Effect = [findDelta(base.state, root.state), encodeResult("done"), schema];
+  const effect: Effect = [[delta], encodeResult("done"), schema];
   return createEntry(base, effect, (replica, entry) => {
     assert.equal(decodeResult(replica.apply(entry)), "done");
     // Unlike deep equality, the bytes show the order of keys.
-    assert.deepEqual(replica.snapshot(), encodeSnapshot(position + 1, root));
+    assert.deepEqual(toSnapshot(replica.position, replica.root), toSnapshot(position + 1, root));
   });
 }
 
@@ -84,27 +115,36 @@ const createRejection = (rejection: Rejection): Sample =>
     assert.throws(() => replica.apply(entry), rejection),
   );
 
-const createSnapshot = (root: Root): Sample =>
-  createSample(
-    { position, root },
-    { encode: () => encodeSnapshot(position, root), decode: decodeSnapshot },
-  );
+const createSnapshot = (root: Root): Sample => ({
+  encode: () => toSnapshot(position, root),
+  async verify(bytes) {
+    const restored = await decodeSnapshot(Readable.from([bytes]));
+    assert.deepEqual(restored, { position, root });
+    assert.equal(hashState(restored.root.state), hashState(root.state));
+    assert.deepEqual(toSnapshot(position, root), bytes);
+  },
+});
 
 const callCodec = { encode: encodeCall, decode: decodeCall };
 const failure = { code: "OCTOPII_CORE_HANDLER_FAILED", message: "A bug." } as const;
 
 export const typedMachine: Format = defineSamples({
-  "first entry": createChange(emptyRoot, before),
-  "command entry": createChange(before, { ...after, schema: before.schema }),
-  "entry without changes": createChange(before, before),
-  "migration entry": createChange(before, after),
+  "first entry": createChange(emptyRoot, describeInitial(initial), before),
+  "command entry": createChange(before, change, { ...after, schema: before.schema }),
+  "entry without changes": createChange(before, unchanged, before),
+  "migration entry": createChange(before, change, after),
   "rejection entry": createRejection(new Rejection("Sold out.")),
   "rejection entry with a code": createRejection(
     new Rejection("Sold out.", { code: "SOLD_OUT", data: { left: 0 } }),
   ),
   snapshot: createSnapshot(after),
+  "snapshot in parts": createSnapshot({ ...after, state: store({ zeros: Array(4_100).fill(0) }) }),
   "empty snapshot": createSnapshot(emptyRoot),
-  digests: createConstants({ state: hashState(after.state), schema: hashState(after.schema) }),
+  digests: createConstants({
+    state: hashState(after.state),
+    schema: hashState(after.schema),
+    thresholds: hashState(atThresholds),
+  }),
   call: createSample({ name: "add", input: ada, release: { version: 3, number: 7 } }, callCodec),
   "call for the names": createSample({ name: null, input: undefined, release: null }, callCodec),
   result: createSample(ada, { encode: encodeResult, decode: decodeResult }),

@@ -9,6 +9,11 @@ export interface ScreenHost {
   readonly maxEntryBytes: number;
   readonly clock: Pick<Clock, "now">;
   readonly logger: Logger;
+  /**
+   * Gives queries views of small collections too, as they get of large ones. Tests set it to find
+   * what would fail once the state has grown. Nodes do not, because it slows down scans.
+   */
+  readonly alwaysUsesViews?: boolean;
 }
 
 /**

@@ -66,7 +66,11 @@ export class TestReplica {
     const hooks = getScreenHooks(this.machine);
     if (hooks === undefined) return;
     const logger = createFailureLogger((_command, error) => this.failures.push(error));
-    hooks.attach({ maxEntryBytes: defaultMaxEntryBytes, clock: { now: () => 0 }, logger });
+    // A query gets native data while a collection is small, and a view later. The replica that
+    // records gets views, and all others must then read the same from native data.
+    const alwaysUsesViews = this.#recording.states.length === 0;
+    const clock = { now: () => 0 };
+    hooks.attach({ maxEntryBytes: defaultMaxEntryBytes, clock, logger, alwaysUsesViews });
     await this.machine.apply(hooks.screenMigration(true), { index: 0, term: 1 });
   }
 

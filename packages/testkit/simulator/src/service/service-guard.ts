@@ -39,8 +39,9 @@ export class ServiceGuard {
         new OracleViolation("state machine", `${method} failed on node ${id}: ${getStack(error)}`),
       );
     const hooks = getScreenHooks(machine);
-    const typed =
-      hooks && this.typed.wrap(machine, hooks, getEnvironment, createFailureLogger(fail));
+    // A query gets native data while a collection is small, and a view later. Both must work.
+    const host = { logger: createFailureLogger(fail), alwaysUsesViews: id % 2 === 1 };
+    const typed = hooks && this.typed.wrap(machine, hooks, getEnvironment, host);
     return guardStateMachine(typed ?? machine, {
       applied: ({ index, term }, entry, result, wasRejected) => {
         const command = typed === undefined ? entry : this.typed.findCall(entry, term);

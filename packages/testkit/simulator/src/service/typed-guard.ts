@@ -1,6 +1,6 @@
 import { noopLogger, objectOrEmpty } from "@octopii/common";
 import type { StateMachine } from "@octopii/core";
-import { type ScreenHooks, screenKey } from "@octopii/core/embedding";
+import { type ScreenHooks, type ScreenHost, screenKey } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
 import { type HandlerEnvironment, withEnvironment } from "../io/handler-environment.js";
 import { quoteBytes } from "../oracles/command-ledger.js";
@@ -40,7 +40,7 @@ export class TypedGuard {
     machine: StateMachine,
     hooks: ScreenHooks,
     getEnvironment: GetEnvironment,
-    logger: Logger,
+    overrides: Pick<ScreenHost, "logger" | "alwaysUsesViews">,
   ): StateMachine & { [screenKey]: ScreenHooks } {
     const run = <T>(work: () => T): T => withEnvironment(getEnvironment(), work);
     return {
@@ -51,7 +51,7 @@ export class TypedGuard {
         get stateVersion() {
           return hooks.stateVersion;
         },
-        attach: (host) => hooks.attach({ ...host, logger }),
+        attach: (host) => hooks.attach({ ...host, ...overrides }),
         screen: (call, isIdle) => {
           const entry = run(() => hooks.screen(call, isIdle));
           this.#calls.set(`${getEnvironment().term}/${quoteBytes(entry)}`, new Uint8Array(call));

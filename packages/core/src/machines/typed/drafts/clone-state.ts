@@ -1,0 +1,31 @@
+import { types } from "node:util";
+import { addNativeChild, createNative } from "../state/native-collection.js";
+import { absent, forEachChild, getKind, isCollection, kinds } from "../state/stored-value.js";
+import { findDraft } from "./scope.js";
+
+/**
+ * Returns a deep, mutable copy of any part of the state of `defineStateMachine`. Use it in a
+ * handler, where `structuredClone` throws because the state consists of views. Changes to the copy
+ * and to the original do not affect each other.
+ */
+export function cloneState<Value>(value: Value): Value {
+  if (!isCollection(value)) return value;
+  const kind = getKind(value);
+  if (kind === undefined) return cloneInstance(value) as Value;
+  const copy = createNative(kind);
+  const add = (child: unknown, key: unknown): void => {
+    if (child === absent) (copy as unknown[]).length++;
+    else addNativeChild(copy, kind, kind === kinds.set ? cloneState(key) : key, cloneState(child));
+  };
+  const draft = findDraft(value);
+  if (draft !== undefined) draft.forEach(add);
+  else if (Array.isArray(value)) return value.map(cloneState) as Value;
+  else forEachChild(value, add);
+  return copy as Value;
+}
+
+/** The state holds no instances of classes, but a command's input can have dates and bytes. */
+function cloneInstance(instance: object): object {
+  if (types.isDate(instance) || ArrayBuffer.isView(instance)) return structuredClone(instance);
+  return Object.setPrototypeOf(cloneState({ ...instance }), Object.getPrototypeOf(instance));
+}

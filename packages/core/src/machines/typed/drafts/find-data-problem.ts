@@ -1,0 +1,30 @@
+import { types } from "node:util";
+import { isRecordKind, type Kind, kinds } from "../state/stored-value.js";
+
+export const holesProblem = "is an array with holes or named properties. Use a Map";
+
+/**
+ * Checks an object that a handler has created, without its children.
+ * @returns Why the log cannot preserve it, as the rest of a sentence that starts with its path.
+ */
+export function findDataProblem(value: object, kind: Kind | undefined): string | null {
+  if (kind === undefined)
+    return types.isDate(value) || ArrayBuffer.isView(value)
+      ? "is a date or a byte array, which cannot be frozen. Store a number or a string"
+      : `is an instance of ${value.constructor?.name}, or has inherited properties. Store plain data`;
+  if (kind === kinds.array) {
+    // Unlike a loop over the indexes, this does not visit the holes of `items[2e9] = item`.
+    const keys = Object.keys(value);
+    const { length } = value as unknown[];
+    const isDense = keys.length === length && (length === 0 || keys.at(-1) === String(length - 1));
+    return isDense ? null : holesProblem;
+  }
+  if (!isRecordKind(kind))
+    return Object.keys(value).length > 0 ? "is a Map or a Set with named properties" : null;
+  for (const name of Reflect.ownKeys(value)) {
+    const property = Object.getOwnPropertyDescriptor(value, name);
+    if (typeof name === "symbol" || !property?.enumerable || !("value" in property))
+      return `has the getter or hidden property ${String(name)}. Use a plain property`;
+  }
+  return null;
+}

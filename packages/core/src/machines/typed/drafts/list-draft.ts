@@ -1,0 +1,138 @@
+import { List } from "../state/list.js";
+import { absent, countChildren, isCollection, type VisitChild } from "../state/stored-value.js";
+import { Draft } from "./draft.js";
+
+/**
+ * A command may leave holes in an array and fill them later. Array methods visit every hole,
+ * however, so `seats[2e9] = guest` must fail before the handler can call one.
+ */
+const maxHoles = 2 ** 20;
+
+/** Consecutive items that have consecutive slots. */
+interface Piece {
+  readonly slot: number;
+  count: number;
+}
+
+/**
+ * The draft of an array, as a piece table. Each item has a "slot", which stays the same when the
+ * item moves. The slot of an old item is its index in `base`, and new items get the numbers after
+ * those. The pieces list the slots in their current order, so `shift` and `splice` move no item.
+ */
+export class ListDraft extends Draft {
+  readonly baseLength: number = countChildren(this.base);
+  length: number = this.baseLength;
+  readonly pieces: Piece[] = this.length === 0 ? [] : [{ slot: 0, count: this.length }];
+  /** The views and the assigned values, by slot. A new slot without a value is a hole. */
+  touched: Map<number, unknown> | null = null;
+  /** The slots of the items that `splice` has returned, which the handler may insert elsewhere. */
+  readonly removedSlots: number[] = [];
+  #nextSlot = this.baseLength;
+  #createdHoles = 0;
+  /** The piece that was used last, and the index of its first item. */
+  #cursor = 0;
+  #cursorStart = 0;
+
+  /** Returns what the handler sees of an item, or {@link absent}. */
+  get(index: number): unknown {
+    if (index >= this.length) return absent;
+    const slot = this.#findSlot(index);
+    if (this.touched?.has(slot)) return this.touched.get(slot);
+    const stored = this.#getStored(slot);
+    if (!isCollection(stored)) return stored;
+    const value = this.owner.open(stored, this, slot);
+    if (value !== stored) this.#touch(slot, value);
+    return value;
+  }
+
+  /** @param value - {@link absent} makes a hole. */
+  set(index: number, value: unknown): void {
+    this.owner.beginWrite();
+    if (index > this.length) this.resize(index);
+    if (index === this.length) this.#replaceSlots(index, 0, 1);
+    this.#touch(this.#findSlot(index), value);
+  }
+
+  resize(length: number): void {
+    this.owner.beginWrite();
+    if (length >>> 0 !== length) throw new RangeError("Invalid array length");
+    if (length <= this.length) return this.#replaceSlots(length, this.length - length, 0);
+    const holes = length - this.length;
+    if (this.#createdHoles + holes > maxHoles)
+      throw new RangeError(
+        `Growing an array from ${this.length} to ${length} items would make an array with holes. Use a Map, or push the items.`,
+      );
+    this.#createdHoles += holes;
+    this.#replaceSlots(this.length, 0, holes);
+  }
+
+  /** The range must be inside the array. */
+  splice(index: number, count: number, values: readonly unknown[]): void {
+    this.owner.beginWrite();
+    for (let at = index; at < index + count; at++) this.removedSlots.push(this.#findSlot(at));
+    const firstSlot = this.#nextSlot;
+    this.#replaceSlots(index, count, values.length);
+    for (const [offset, value] of values.entries()) this.#touch(firstSlot + offset, value);
+  }
+
+  /** Visits a hole as {@link absent}. */
+  forEach(visit: VisitChild): void {
+    for (let index = 0; index < this.length; index++) {
+      const slot = this.#findSlot(index);
+      visit(this.touched?.has(slot) ? this.touched.get(slot) : this.#getStored(slot), index);
+    }
+  }
+
+  #getStored(slot: number): unknown {
+    if (slot >= this.baseLength) return absent;
+    return this.base instanceof List ? this.base.get(slot) : (this.base as unknown[])[slot];
+  }
+
+  #touch(slot: number, value: unknown): void {
+    this.touched ??= new Map();
+    this.touched.set(slot, value);
+  }
+
+  /** Also moves the cursor to the piece of `index`, which must be below `length`. */
+  #findSlot(index: number): number {
+    while (index < this.#cursorStart) {
+      this.#cursor--;
+      this.#cursorStart -= (this.pieces[this.#cursor] as Piece).count;
+    }
+    for (;;) {
+      const { slot, count } = this.pieces[this.#cursor] as Piece;
+      if (index < this.#cursorStart + count) return slot + index - this.#cursorStart;
+      this.#cursor++;
+      this.#cursorStart += count;
+    }
+  }
+
+  /** Makes a piece start at `index`, and returns the number of pieces before that one. */
+  #split(index: number): number {
+    if (index === this.length) return this.pieces.length;
+    const slot = this.#findSlot(index);
+    const piece = this.pieces[this.#cursor] as Piece;
+    const headCount = slot - piece.slot;
+    if (headCount === 0) return this.#cursor;
+    this.pieces.splice(this.#cursor + 1, 0, { slot, count: piece.count - headCount });
+    piece.count = headCount;
+    return this.#cursor + 1;
+  }
+
+  #replaceSlots(index: number, removedCount: number, addedCount: number): void {
+    const first = this.#split(index);
+    const end = this.#split(index + removedCount);
+    this.pieces.splice(first, end - first);
+    this.#cursor = first;
+    this.#cursorStart = index;
+    const previous = this.pieces[first - 1];
+    if (previous !== undefined && previous.slot + previous.count === this.#nextSlot) {
+      previous.count += addedCount;
+      this.#cursorStart += addedCount;
+    } else if (addedCount > 0) {
+      this.pieces.splice(first, 0, { slot: this.#nextSlot, count: addedCount });
+    }
+    this.#nextSlot += addedCount;
+    this.length += addedCount - removedCount;
+  }
+}

@@ -1,0 +1,158 @@
+import {
+  absent,
+  countChildren,
+  forEachChild,
+  getChild,
+  isCollection,
+  type VisitChild,
+} from "../state/stored-value.js";
+import { type Item, Table } from "../state/table.js";
+import { Draft, iteratorPrototype } from "./draft.js";
+
+/**
+ * The draft of an object, a Map or a Set. Its keys are those of `base` that are not removed, and
+ * then the added ones. A scan creates a draft for each row, so the collections here start as null.
+ */
+export class TableDraft extends Draft {
+  /** The views and the assigned values of the keys that are still in their old place. */
+  touched: Map<unknown, unknown> | null = null;
+  removed: Set<unknown> | null = null;
+  added: Map<unknown, unknown> | null = null;
+  /** Whether all keys of `base` are removed. */
+  isCleared = false;
+  /**
+   * The items of `base` before this position are all removed. Iterators start here, because a loop
+   * that deletes the first key again and again would otherwise take quadratic time.
+   */
+  firstPosition: number | undefined;
+  /** The children of a large `base`, once {@link listKeys} has read them all. */
+  #listed: Map<unknown, unknown> | null = null;
+
+  get size(): number {
+    const kept = this.isCleared ? 0 : countChildren(this.base) - (this.removed?.size ?? 0);
+    return kept + (this.added?.size ?? 0);
+  }
+
+  has(key: unknown): boolean {
+    return this.added?.has(key) === true || this.#findKept(key) !== absent;
+  }
+
+  /** Returns what the handler sees of a child, or {@link absent}. */
+  get(key: unknown): unknown {
+    if (this.touched?.has(key)) return this.touched.get(key);
+    if (this.added?.has(key)) return this.added.get(key);
+    return this.open(key, this.#findKept(key));
+  }
+
+  set(key: unknown, value: unknown): void {
+    this.owner.beginWrite();
+    if (this.touched?.has(key) || this.#findKept(key) !== absent) return this.#touch(key, value);
+    this.added ??= new Map();
+    this.added.set(key, value);
+  }
+
+  delete(key: unknown): boolean {
+    this.owner.beginWrite();
+    if (this.#findKept(key) === absent) return this.added?.delete(key) ?? false;
+    this.touched?.delete(key);
+    this.removed ??= new Set();
+    this.removed.add(key);
+    return true;
+  }
+
+  clear(): void {
+    this.owner.beginWrite();
+    this.isCleared = true;
+    this.touched = null;
+    this.added?.clear();
+  }
+
+  /** Like {@link get}, for a key that is in its old place, and whose stored value is known. */
+  open(key: unknown, stored: unknown): unknown {
+    if (this.touched?.has(key)) return this.touched.get(key);
+    if (!isCollection(stored)) return stored;
+    const value = this.owner.open(stored, this, key);
+    if (value !== stored) this.#touch(key, value);
+    return value;
+  }
+
+  forEach(visit: VisitChild): void {
+    const { touched, removed } = this;
+    if (!this.isCleared)
+      forEachChild(this.base, (stored, key) => {
+        if (!removed?.has(key)) visit(touched?.has(key) ? touched.get(key) : stored, key);
+      });
+    this.added?.forEach(visit);
+  }
+
+  /** `Object.values` looks up each listed key twice, so this also builds a faster index. */
+  listKeys(): unknown[] {
+    if (this.base instanceof Table && this.#listed === null) {
+      const listed = new Map<unknown, unknown>();
+      this.base.forEach((child, key) => void listed.set(key, child));
+      this.#listed = listed;
+    }
+    const keys: unknown[] = [];
+    this.forEach((_, key) => void keys.push(key));
+    return keys;
+  }
+
+  #findKept(key: unknown): unknown {
+    if (this.isCleared || this.removed?.has(key)) return absent;
+    return this.#listed?.get(key) ?? getChild(this.base, key);
+  }
+
+  #touch(key: unknown, value: unknown): void {
+    this.touched ??= new Map();
+    this.touched.set(key, value);
+  }
+}
+
+/** What an iterator yields. The entries of a Set are `keyPairs`. */
+export type Selection = "keys" | "values" | "entries" | "keyPairs";
+
+/** Like the iterator of a native Map, it sees the changes that are made while it runs. */
+export class TableIterator implements Iterator<unknown> {
+  readonly #draft: TableDraft;
+  readonly #selection: Selection;
+  readonly #kept: Iterator<[position: number, item: Item]>;
+  #added: Iterator<[key: unknown, value: unknown]> | undefined;
+  #isAtStart = true;
+
+  constructor(draft: TableDraft, selection: Selection) {
+    const { base, firstPosition } = draft;
+    this.#draft = draft;
+    this.#selection = selection;
+    this.#kept = base instanceof Table ? base.entries(firstPosition) : listItems(base).entries();
+  }
+
+  next(): IteratorResult<unknown> {
+    const draft = this.#draft;
+    while (!draft.isCleared) {
+      const step = this.#kept.next();
+      if (step.done) break;
+      const { key, value } = step.value[1];
+      if (this.#isAtStart) draft.firstPosition = step.value[0];
+      if (draft.removed?.has(key)) continue;
+      this.#isAtStart = false;
+      const seen = this.#selection === "keys" ? undefined : draft.open(key, value);
+      return { value: this.#select(key, seen), done: false };
+    }
+    this.#added ??= (draft.added ?? []).entries();
+    const step = this.#added.next();
+    return step.done ? step : { value: this.#select(...step.value), done: false };
+  }
+
+  #select(key: unknown, value: unknown): unknown {
+    if (this.#selection === "values") return value;
+    if (this.#selection === "keys") return key;
+    return [key, this.#selection === "entries" ? value : key];
+  }
+}
+Object.setPrototypeOf(TableIterator.prototype, iteratorPrototype);
+
+function listItems(native: object): Item[] {
+  const items: Item[] = [];
+  forEachChild(native, (value, key) => items.push({ key, value }));
+  return items;
+}

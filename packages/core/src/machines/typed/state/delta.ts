@@ -1,0 +1,126 @@
+import { CollectionBuilder, toStored } from "./collection-builder.js";
+import { List, ListBuilder } from "./list.js";
+import {
+  absent,
+  countChildren,
+  forEachChild,
+  getChild,
+  getKind,
+  isCollection,
+  isRecordKind,
+  type Kind,
+  kinds,
+} from "./stored-value.js";
+import { Table } from "./table.js";
+
+/**
+ * Turns an old stored value into a new one, including the order of its keys. It is one of these:
+ *
+ * - A primitive, which stands for itself.
+ * - `[kind, key, delta, ...]`: a new collection. An array lists no keys.
+ * - `[keep]`: the old value.
+ * - `[editKeys, removedKeys, key, delta, ...]`: the old object, Map or Set, after deleting some
+ *   keys and then setting some. Each delta applies to the old value of its key.
+ * - `[editItems, start, count, ...]`: an array that consists of ranges of the old one. In place of
+ *   a range, `~index, delta` adds one item: the result of `delta` on the old item, if there is one.
+ * - `[move, path, delta]`: the result of `delta` on the value at `path` in the old state.
+ *
+ * The pairs are not nested, because the codec's limit allows two arrays for each level of a state.
+ */
+export type Delta = unknown;
+
+/** These continue the numbers of {@link kinds}. */
+export const operations = { keep: 5, editKeys: 6, editItems: 7, move: 8 } as const;
+
+export const unchanged: Delta = Object.freeze([operations.keep]);
+
+export const isKind = (tag: unknown): tag is Kind =>
+  Number.isInteger(tag) && (tag as number) >= kinds.object && (tag as number) <= kinds.array;
+
+export function expectWellFormed(condition: boolean, problem: string): asserts condition {
+  if (!condition)
+    throw new Error(
+      `The data of defineStateMachine() is corrupt: it has ${problem}. Replace this node, or restore another backup.`,
+    );
+}
+
+/**
+ * Returns a stored value that shares its unchanged parts with `before`. Nothing else creates a
+ * state, so the leader, a follower and a restore all get the same one.
+ * @param before - May be {@link absent}. The delta can then only create a value.
+ * @param root - The old state, for the paths of moved values.
+ * @throws {Error} if the delta is malformed, or does not fit `before`.
+ */
+export function applyDelta(before: unknown, delta: Delta, root: unknown = before): unknown {
+  if (!isCollection(delta)) return delta;
+  expectWellFormed(Array.isArray(delta), "a value that is not plain data");
+  const tag: unknown = delta[0];
+  if (isKind(tag)) return addChildren(new CollectionBuilder(tag), delta, root).finish();
+  if (tag === operations.move && Array.isArray(delta[1]))
+    return applyDelta(delta[1].reduce(getChild, root), delta[2], root);
+  expectWellFormed(before !== absent, "a change of a missing value");
+  if (tag === operations.keep) return before;
+  const kind = getKind(before);
+  const edit = kind === kinds.array ? operations.editItems : operations.editKeys;
+  expectWellFormed(kind !== undefined && tag === edit, "a change of the wrong kind");
+  return kind === kinds.array
+    ? editItems(before as object, delta, root)
+    : editKeys(before as object, kind, delta, root);
+}
+
+/** Adds the children that the delta of a new collection lists. */
+export function addChildren(
+  builder: CollectionBuilder,
+  delta: readonly unknown[],
+  root: unknown,
+): CollectionBuilder {
+  const { kind } = builder;
+  if (kind === kinds.array)
+    for (let at = 1; at < delta.length; at++)
+      builder.add(applyDelta(absent, delta[at], root), undefined);
+  else
+    for (let at = 1; at < delta.length; at += 2)
+      builder.add(applyDelta(absent, delta[at + 1], root), readKey(kind, delta, at));
+  return builder;
+}
+
+/** Returns the key of the pair that starts at `at`. */
+export function readKey(kind: Kind, delta: readonly unknown[], at: number): unknown {
+  const key = delta[at];
+  const isValid = isRecordKind(kind) ? typeof key === "string" : !isCollection(key);
+  const hasValue = kind === kinds.set ? delta[at + 1] === true : at + 1 < delta.length;
+  expectWellFormed(isValid && hasValue, "an invalid key");
+  return key;
+}
+
+function editKeys(before: object, kind: Kind, delta: unknown[], root: unknown): object {
+  const after = before instanceof Table ? new Table(kind, before) : new Map<unknown, unknown>();
+  if (after instanceof Map) forEachChild(before, (child, key) => after.set(key, child));
+  for (const key of delta[1] as unknown[]) after.delete(key);
+  for (let at = 2; at < delta.length; at += 2) {
+    const key = readKey(kind, delta, at);
+    const change = delta[at + 1];
+    const needsOld = Array.isArray(change) && !isKind(change[0]);
+    after.set(key, applyDelta(needsOld ? getChild(before, key) : absent, change, root));
+  }
+  if (after instanceof Table) return toStored(after);
+  return new CollectionBuilder(kind).addAll(after).finish();
+}
+
+function editItems(before: object, delta: unknown[], root: unknown): object {
+  const after = new ListBuilder();
+  for (let at = 1; at < delta.length; at += 2) {
+    const start = delta[at] as number;
+    expectWellFormed(Number.isInteger(start), "an invalid index");
+    if (start < 0) {
+      after.push(applyDelta(getChild(before, ~start), delta[at + 1], root));
+      continue;
+    }
+    const end = start + (delta[at + 1] as number);
+    const isInBounds = Number.isInteger(end) && end > start && end <= countChildren(before);
+    expectWellFormed(isInBounds, "a range outside its array");
+    if (before instanceof List) after.pushRange(before.root, start, end);
+    else for (const item of (before as unknown[]).slice(start, end)) after.push(item);
+  }
+  return toStored(after.finish());
+}

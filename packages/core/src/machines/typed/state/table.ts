@@ -1,0 +1,148 @@
+import { hashWord } from "@octopii/common";
+import { BTreeEx } from "sorted-btree/extended/index.js";
+import {
+  absent,
+  countLevels,
+  hashState,
+  isCollection,
+  isIndex,
+  isRecordKind,
+  type Kind,
+  Tree,
+  type VisitChild,
+  weighChild,
+} from "./stored-value.js";
+
+export interface Item {
+  readonly key: unknown;
+  readonly value: unknown;
+}
+
+const comparePositions = (a: number, b: number): number => a - b;
+
+/** Orders all keys that a state can hold: by their type, and then by their value. */
+function compareKeys(a: unknown, b: unknown): number {
+  const areStrings = typeof a === "string" && typeof b === "string";
+  if (!areStrings && typeof a !== typeof b) return typeof a < typeof b ? -1 : 1;
+  if (a === b) return 0;
+  return (a as string) < (b as string) ? -1 : 1;
+}
+
+/** sorted-btree needs each key to equal itself, so this stands for NaN. */
+const nanKey = Symbol("NaN");
+const toTreeKey = (key: unknown): unknown => (Number.isNaN(key) ? nanKey : key);
+
+const hashPair = (first: number, second: number): number => hashWord(0, hashWord(first, second));
+
+/**
+ * A large object, Map or Set. These iterate in the order of insertion, so one B-tree maps each key
+ * to its "position" in that order, and another maps the position to the item. A restore numbers the
+ * items again, so positions differ between replicas, and must affect nothing but the order.
+ *
+ * Only the code that has constructed a table may modify it, and only until it shares the table.
+ */
+export class Table extends Tree {
+  readonly kind: Kind;
+  readonly #positions: BTreeEx<unknown, number>;
+  readonly #items: BTreeEx<number, Item>;
+  #childWeight = 0;
+  #levels = 1;
+  /**
+   * The sum of one hash for each item, and one for each two adjacent keys. It covers the order of
+   * the keys, and a change can subtract the terms that it replaces.
+   */
+  #sum = 0;
+
+  /** @param source - A table to copy, which takes constant time. */
+  constructor(kind: Kind, source?: Table) {
+    super();
+    this.kind = kind;
+    if (source === undefined) {
+      this.#positions = new BTreeEx(undefined, compareKeys);
+      this.#items = new BTreeEx(undefined, comparePositions);
+      return;
+    }
+    this.#positions = source.#positions.clone();
+    this.#items = source.#items.clone();
+    this.#childWeight = source.#childWeight;
+    this.#levels = source.#levels;
+    this.#sum = source.#sum;
+  }
+
+  get size(): number {
+    return this.#items.size;
+  }
+
+  get childWeight(): number {
+    return this.#childWeight;
+  }
+
+  get hash(): number {
+    return hashPair(this.kind, this.#sum);
+  }
+
+  get levels(): number {
+    return this.#levels;
+  }
+
+  get(key: unknown): unknown {
+    // A handler may look up such keys, but they are never stored, and cannot be compared.
+    if (isCollection(key) || typeof key === "symbol") return absent;
+    const position = this.#positions.get(toTreeKey(key));
+    return position === undefined ? absent : (this.#items.get(position) as Item).value;
+  }
+
+  forEach(visit: VisitChild): void {
+    this.#items.forEachPair((_, item) => void visit(item.value, item.key));
+  }
+
+  /** Iterates in order, from the start or from a position. Each step overwrites the last pair. */
+  entries(from?: number): IterableIterator<[position: number, item: Item]> {
+    return this.#items.entries(from, []);
+  }
+
+  set(key: unknown, value: unknown): void {
+    const position = this.#positions.get(toTreeKey(key));
+    const old = position === undefined ? undefined : this.#items.get(position);
+    // Both B-trees refer to the key. Keep its first string, so that it is in memory only once.
+    const item = { key: old === undefined ? key : old.key, value };
+    if (old !== undefined) this.#account(old, -1);
+    this.#items.set(position ?? this.#addKey(key), item);
+    this.#account(item, 1);
+    this.#levels = Math.max(this.#levels, 1 + countLevels(value));
+  }
+
+  delete(key: unknown): void {
+    const position = this.#positions.get(toTreeKey(key));
+    if (position === undefined) return;
+    this.#account(this.#items.get(position) as Item, -1);
+    this.#sum = (this.#sum - this.#hashLinks(position, key)) | 0;
+    this.#positions.delete(toTreeKey(key));
+    this.#items.delete(position);
+  }
+
+  /** Returns the new key's position. An object's integer keys come first, in ascending order. */
+  #addKey(key: unknown): number {
+    const position =
+      isRecordKind(this.kind) && isIndex(key)
+        ? Number(key) - 2 ** 32
+        : Math.max(0, (this.#items.maxKey() ?? 0) + 1);
+    this.#positions.set(toTreeKey(key), position);
+    this.#sum = (this.#sum + this.#hashLinks(position, key)) | 0;
+    return position;
+  }
+
+  #account({ key, value }: Item, sign: 1 | -1): void {
+    this.#childWeight += sign * weighChild(value, key);
+    this.#sum = (this.#sum + sign * hashPair(~hashState(key), hashState(value))) | 0;
+  }
+
+  /** Returns what `key` adds to the sum by standing between its two neighbors. */
+  #hashLinks(position: number, key: unknown): number {
+    const hashNeighbor = (pair?: [number, Item]): number => (pair ? hashState(pair[1].key) : 0);
+    const previous = hashNeighbor(this.#items.nextLowerPair(position));
+    const next = hashNeighbor(this.#items.nextHigherPair(position));
+    const own = hashState(key);
+    return hashPair(previous, own) + hashPair(own, next) - hashPair(previous, next);
+  }
+}

@@ -1,0 +1,208 @@
+import { Readable } from "node:stream";
+import { inspect, isDeepStrictEqual } from "node:util";
+import { serialize } from "node:v8";
+import { noopLogger } from "@octopii/common";
+import { describe, expect, it } from "vitest";
+import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
+import { cloneState } from "../../src/machines/typed/drafts/clone-state.js";
+import { applyDelta, operations } from "../../src/machines/typed/state/delta.js";
+import type { List } from "../../src/machines/typed/state/list.js";
+import { PartJoiner } from "../../src/machines/typed/state/snapshot-parts.js";
+import { absent, kinds } from "../../src/machines/typed/state/stored-value.js";
+import { describeExactly, separate } from "../support/random-handler.js";
+import { copySnapshot, readChunks, ScriptedReplica } from "../support/typed-replica.js";
+
+function createState(length: number, textLength = 1) {
+  const rows = Array.from({ length }, (_, id) => ({ id, text: `${id}`.padEnd(textLength) }));
+  return separate({
+    rows,
+    lines: rows.map((row) => row.text),
+    byId: Object.fromEntries(rows.map((row) => [2 * row.id, row])),
+    map: new Map(rows.map((row) => [row.id, row])),
+    tags: new Set(rows.map((row) => row.id)),
+  });
+}
+type State = ReturnType<typeof createState>;
+type Row = State["rows"][number];
+type Case = [name: string, handler: (state: State) => unknown];
+
+describe.each([5, 300])("with %i items", (size) => {
+  it.each<Case>([
+    ["a new integer key", ({ byId }) => Object.assign(byId, { 1: "new" })],
+    ["a spread", (state) => Object.assign(state, { byId: { ...state.byId, 1: "new" } })],
+    ["a spread row", ({ map }) => map.set(1, { ...(map.get(1) as Row), id: -1 })],
+    ["an item that moves", ({ rows }) => rows.unshift(...rows.splice(3, 1))],
+    ["a string that moves", ({ lines }) => lines.unshift(...lines.splice(3, 1))],
+    [
+      "a moved and changed item",
+      ({ rows }) => Object.assign((rows.shift() && rows[3]) as Row, { id: -1 }),
+    ],
+    [
+      "filtered rows",
+      (state) => Object.assign(state, { rows: state.rows.filter(({ id }) => id !== 2) }),
+    ],
+    ["filtered strings", (state) => Object.assign(state, { lines: state.lines.toSpliced(2, 1) })],
+    [
+      "a key that moves",
+      ({ map }) => [map.get(0) as Row].map((row) => map.delete(0) && map.set(0, row)),
+    ],
+    ["a row under a new key", ({ map }) => map.set(-1, map.get(0) as Row).delete(0)],
+    ["a row in another collection", ({ map, rows }) => map.set(-1, rows.pop() as Row)],
+    [
+      "a renamed field",
+      (state) => Reflect.deleteProperty(Object.assign(state, { list: state.rows }), "rows"),
+    ],
+  ])("logs no unchanged value for %s", async (_, command) => {
+    const model = createState(size, 500);
+    const replica = new ScriptedReplica(model);
+    await replica.write((state) => void command(state));
+    command(model);
+    expect(await replica.read((state) => state)).toEqual(model);
+    expect(replica.entry.length).toBeLessThan(80);
+  });
+
+  it("keeps the views readable after their command, and refuses writes", async () => {
+    const model = createState(size);
+    const replica = new ScriptedReplica(model);
+    const created = { id: -1, text: "" };
+    let kept = model;
+    await replica.write((state) => {
+      state.rows.push(created);
+      kept = state;
+    });
+    model.rows.push(created);
+    await replica.write(({ map }) => map.clear());
+    expect(describeExactly(kept)).toBe(describeExactly(model));
+    expect(JSON.stringify(kept)).toBe(JSON.stringify(model));
+    expect(inspect(kept.map)).toContain("{ id: 1, text: '1' }");
+    const lateWrites = [
+      () => kept.map.delete(1),
+      () => kept.tags.add(-1),
+      () => kept.rows.shift(),
+      () => (kept.byId[0] as Row).id++,
+      () => created.id++,
+    ];
+    for (const write of lateWrites) expect(write).toThrow(/read.only/);
+    await replica.write((state) => void Object.assign(state, { map: kept.map }));
+    expect(await replica.read(({ map }) => map)).toEqual(model.map);
+  });
+
+  it.each<Case>([
+    ["a Map", ({ map }) => map.clear()],
+    ["a Set", ({ tags }) => tags.add(-1)],
+    ["an array", ({ rows }) => rows.shift()],
+    ["an object", ({ byId }) => delete byId[0]],
+    ["a row", ({ map }) => (map.get(0) as Row).id++],
+  ])("refuses a query that changes %s", async (_, query) => {
+    await expect(new ScriptedReplica(createState(size)).read(query)).rejects.toThrow();
+  });
+
+  it("equals plain data, and its copy, in a query", async () => {
+    const model = createState(size);
+    const compare = (state: State) =>
+      [state, cloneState(state), { ...state, tags: new Set() }].map((one) =>
+        isDeepStrictEqual(one, model),
+      );
+    for (const alwaysUsesViews of [false, true])
+      expect(await new ScriptedReplica(model, { alwaysUsesViews }).read(compare)).toEqual([
+        true,
+        true,
+        false,
+      ]);
+  });
+});
+
+it.each<Case>([
+  ["Object.freeze", ({ byId }) => Object.freeze(byId)],
+  ["structuredClone", ({ map }) => structuredClone(map)],
+  ["v8.serialize", ({ tags }) => serialize(tags)],
+])("fails a query with %s in testClient(), as on a large state", async (_, query) => {
+  const queries = { query: (state: object) => query(state as State) };
+  const small = defineStateMachine({ name: "a", state: createState(1), commands: {}, queries });
+  const error = await new ScriptedReplica(createState(100)).read(query).catch((thrown) => thrown);
+  await expect(small.testClient().query()).rejects.toThrow((error as Error).message);
+});
+
+it("writes a snapshot in small chunks, and refuses a truncated one", async () => {
+  const model = { nested: [createState(10_000)] };
+  const [source, target] = [new ScriptedReplica(model), new ScriptedReplica({})];
+  const chunks = [...readChunks(source.machine)];
+  expect(Math.max(...chunks.map((chunk) => chunk.length))).toBeLessThan(64 * 1024);
+  await expect(target.machine.restore(Readable.from(chunks.slice(0, -1)))).rejects.toThrow(
+    "truncated",
+  );
+  expect(await target.read((state) => state)).toEqual({});
+  await copySnapshot(source.machine, target.machine);
+  expect(await target.read((state) => describeExactly(state))).toBe(describeExactly(model));
+});
+
+it.each<[string, unknown[]]>([
+  ["an unknown kind", [[-1, null, 9]]],
+  [
+    "a part of another kind",
+    [
+      [-1, null, kinds.map],
+      [kinds.array, 1],
+    ],
+  ],
+  ["a reference to another value", [[kinds.array, 1, [operations.move, [], [operations.keep]]]]],
+  ["a range of items", [[operations.editItems, 0, 2e9]]],
+  ["an object as a key", [[kinds.map, [], 1]]],
+  ["a key without a value", [[kinds.object, "a"]]],
+  ["a date", [[kinds.array, new Date(0)]]],
+  ["endless nesting", Array(300).fill([-1, 0, kinds.array])],
+])("refuses a snapshot with %s", (_, parts) => {
+  const joiner = new PartJoiner();
+  expect(() => parts.map((part) => joiner.add(part))).toThrow("is corrupt");
+});
+
+it("refuses an entry with a range outside its array", () => {
+  expect(() => applyDelta([1], [operations.editItems, 0, 2e9])).toThrow("outside its array");
+});
+
+it.each<[string, (size: number) => unknown[]]>([
+  ["end", (size) => [0, size, ~size, 0]],
+  ["start", (size) => [~0, 0, 0, size]],
+  ["middle", (size) => [0, size >> 1, ~0, 0, size >> 1, size - (size >> 1)]],
+])("keeps an array's tree shallow while it grows at the %s", (_, insert) => {
+  let list = applyDelta(absent, [kinds.array, ...Array(100).fill(0)]) as List;
+  while (list.size < 10_000)
+    list = applyDelta(list, [operations.editItems, ...insert(list.size)]) as List;
+  expect(list.root.height).toBeLessThan(12);
+});
+
+it("logs a collection that is stored twice in full, so the state cannot double for free", async () => {
+  const replica = new ScriptedReplica(
+    { parts: [createState(100)] as object[] },
+    { maxEntryBytes: 20_000 },
+  );
+  const double = () => replica.write(({ parts }) => parts.push(...parts));
+  await double();
+  await double();
+  await expect(double()).rejects.toMatchObject({ code: "OCTOPII_TOO_LARGE" });
+});
+
+it("refuses to move a collection below the deepest level", async () => {
+  const replica = new ScriptedReplica({ inner: new Set(Array(100).keys()) as object });
+  const wrap = () => replica.write((state) => void Object.assign(state, { inner: [state.inner] }));
+  for (let levels = 2; levels < 250; levels++) await wrap();
+  await expect(wrap()).rejects.toThrow("deeper than 250 levels");
+  await copySnapshot(replica.machine, new ScriptedReplica({}).machine);
+});
+
+it("warns about a handler that takes over 100 ms, once a minute", async () => {
+  let now = 0;
+  const warnings: unknown[] = [];
+  const logger = { ...noopLogger, warn: (fields: unknown) => void warnings.push(fields) };
+  const replica = new ScriptedReplica({}, { clock: { now: () => now }, logger });
+  const take = (durationMs: number) => () => {
+    now += durationMs;
+  };
+  for (const durationMs of [100, 101, 59_000, 1_000]) await replica.write(take(durationMs));
+  await replica.read(take(200));
+  expect(warnings).toEqual([
+    { handler: "write", durationMs: 101 },
+    { handler: "write", durationMs: 1_000 },
+    { handler: "read", durationMs: 200 },
+  ]);
+});

@@ -1,0 +1,73 @@
+import { Readable } from "node:stream";
+import { createRandom } from "@octopii/testing";
+import { expect, it } from "vitest";
+import { decodeResult } from "../../src/machines/typed/call-codec.js";
+import { describeExactly, RandomHandler, separate } from "../support/random-handler.js";
+import { readChunks, ScriptedReplica } from "../support/typed-replica.js";
+
+/** To try other seeds, set this variable to a range such as `100-2000`. */
+const [first = 1, last = 20] = process.env.OCTOPII_TEST_SEEDS?.split("-").map(Number) ?? [];
+const seeds = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+
+type Replica = ScriptedReplica<object>;
+const createHandler = (seed: string) => new RandomHandler(createRandom(seed));
+
+/** Runs one random command on the leader and on a copy of the model. */
+async function screen(leader: Replica, model: object, seed: string, throws: boolean) {
+  const [plain, typed] = [createHandler(seed), createHandler(seed)];
+  const changed = separate(model);
+  plain.runCommand(changed);
+  const entry = await leader.screen((state) => {
+    typed.runCommand(state);
+    if (throws) throw new Error("on purpose");
+  });
+  expect(typed.trace).toEqual(plain.trace);
+  if (throws) return { entry, model, error: "on purpose" };
+  try {
+    return { entry, model: separate(changed), error: null };
+  } catch {
+    return { entry, model, error: "is a cycle" };
+  }
+}
+
+async function expectState(replicas: Replica[], model: object, seed: string): Promise<void> {
+  const description = describeExactly(model);
+  const trace = createHandler(seed).runQuery(model);
+  for (const replica of replicas) {
+    expect(await replica.read((state) => describeExactly(state))).toBe(description);
+    expect(await replica.read((state) => createHandler(seed).runQuery(state))).toEqual(trace);
+    expect(replica.digest).toBe(replicas[0]?.digest);
+  }
+}
+
+it.each(seeds)("behaves as plain collections do on every replica, with seed %i", async (seed) => {
+  const random = createRandom(seed);
+  // The larger size gives the B-trees a third level, and the snapshot several parts.
+  let model = createHandler(`${seed}`).createState(seed % 10 === 0 ? 3_000 : 100);
+  const replicas = [false, true, false].map(
+    (alwaysUsesViews) => new ScriptedReplica(model, { alwaysUsesViews }),
+  );
+  for (let round = 0; round < 12; round++) {
+    const [leader, , restored] = random.shuffle(replicas) as [Replica, Replica, Replica];
+    const old = { chunks: readChunks(leader.machine), digest: leader.digest, model };
+    const pending: Awaited<ReturnType<typeof screen>>[] = [];
+    for (let at = 0; at < 4; at++) {
+      const base = pending.at(-1)?.model ?? model;
+      pending.push(await screen(leader, base, `${seed}/${round}/${at}`, random.chance(1, 10)));
+    }
+    // The snapshot is encoded only now, so it shows whether those commands changed the old state.
+    await restored.machine.restore(Readable.from(old.chunks));
+    for (const committed of pending.slice(0, random.between(1, 5))) {
+      for (const replica of replicas) {
+        const response = await replica.apply(committed.entry);
+        if (committed.error === null) expect(decodeResult(response)).toBeUndefined();
+        else expect(() => decodeResult(response)).toThrow(committed.error);
+      }
+      model = committed.model;
+    }
+    leader.dropPending();
+    await expectState(replicas, model, `${seed}/${round}`);
+    const isUnchanged = describeExactly(model) === describeExactly(old.model);
+    expect(leader.digest === old.digest).toBe(isUnchanged);
+  }
+});
