@@ -14,6 +14,14 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     summary: "puts, gets and transactions, against etcd, Redis and PostgreSQL",
     run: async (progress) => (await import("./cluster/speed.js")).benchCluster(progress),
   },
+  libraries: {
+    summary: "typed and hand-written state machines, against hashicorp/raft and dragonboat",
+    run: async (progress) => (await import("./libraries/libraries.js")).benchLibraries(progress),
+  },
+  typed: {
+    summary: "a million typed rows during snapshots and restarts, their heap, and scans",
+    run: async (progress) => (await import("./typed/typed.js")).benchTyped(progress),
+  },
   quiet: {
     summary: "20 puts a second, and an idle node, new and settled, against etcd",
     run: async (progress) => (await import("./cluster/quiet.js")).benchQuiet(progress),

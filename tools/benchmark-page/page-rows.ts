@@ -9,6 +9,20 @@ export const pageRows: Readonly<Record<string, string>> = {
   "cluster/node/put-8KiB-vs-etcd": "Write 8 KiB, 32 at a time",
   "cluster/node/put-64KiB-vs-etcd": "Write 64 KiB, 32 at a time, to `octopii node`",
   "cluster/embedded/put-64KiB-vs-etcd": "Write 64 KiB, 32 at a time, to `startNode()`",
+  "libraries/typed/100000-items/one-at-a-time":
+    "`defineStateMachine`, 100,000 items: write 256 B, one at a time",
+  "libraries/typed/100000-items/64-in-flight":
+    "`defineStateMachine`, 100,000 items: write 256 B, 64 at a time",
+  "libraries/typed/100000-items/1000-in-flight":
+    "`defineStateMachine`, 100,000 items: write 256 B, 1,000 at a time",
+  "libraries/typed/1000000-items/64-in-flight":
+    "`defineStateMachine`, 1,000,000 items: write 256 B, 64 at a time",
+  "libraries/hand-written/100000-items/one-at-a-time":
+    "Hand-written `StateMachine`, 100,000 items: write 256 B, one at a time",
+  "libraries/hand-written/100000-items/64-in-flight":
+    "Hand-written `StateMachine`, 100,000 items: write 256 B, 64 at a time",
+  "libraries/hand-written/100000-items/1000-in-flight":
+    "Hand-written `StateMachine`, 100,000 items: write 256 B, 1,000 at a time",
   "busy/follower-writes-auto": "Write 4 KiB, 200 per second, from busy followers",
   "busy/application-embedded-write": "Write 4 KiB in a busy application",
   "busy/application-worker-write": "Write 4 KiB in a busy application, node on a worker thread",

@@ -20,7 +20,7 @@ const { values, positionals } = parseCommandLine(
 
 Compares Octopii with similar software. Use an otherwise idle Linux machine; see bench/README.md.
 
-Benchmarks (default: all, which takes 30 to 55 minutes):
+Benchmarks (default: all, which takes 40 to 65 minutes):
 ${summaries.join("\n")}
 
 Options:

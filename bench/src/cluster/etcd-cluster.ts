@@ -1,6 +1,7 @@
 import { execFile, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { buildGoProgram } from "../peers/go-peer.js";
 import {
   type Cluster,
   type ClusterOptions,
@@ -24,16 +25,6 @@ export interface EtcdCluster extends Cluster {
   getClientCommand(mode: "rounds" | "sequential" | "leader"): [string, ...string[]];
 }
 
-/** Builds the Go package `source` in `bench/peers/etcd`. Returns the program's path. */
-function buildGoProgram(name: string, source: string): string {
-  const program = join(import.meta.dirname, "../../.cache/peers", name);
-  execFileSync("go", ["build", "-o", program, source], {
-    cwd: join(import.meta.dirname, "../../peers/etcd"),
-    stdio: ["ignore", process.stderr, process.stderr],
-  });
-  return program;
-}
-
 let built: Etcd | null | undefined;
 
 /**
@@ -49,9 +40,9 @@ export function findEtcd(): Etcd | null {
 function buildEtcd(): Etcd | null {
   console.error("etcd: building with Go, which takes a few minutes the first time");
   try {
-    const client = buildGoProgram("etcd-peer", ".");
+    const client = buildGoProgram("etcd", "etcd-peer");
     const server =
-      process.env.OCTOPII_BENCH_ETCD ?? buildGoProgram("etcd", "go.etcd.io/etcd/server/v3");
+      process.env.OCTOPII_BENCH_ETCD ?? buildGoProgram("etcd", "etcd", "go.etcd.io/etcd/server/v3");
     const output = execFileSync(server, ["--version"], { encoding: "utf8" });
     const version = /etcd Version: (\S+)/.exec(output)?.[1] ?? "0";
     if (version.localeCompare("3.6", "en", { numeric: true }) < 0)

@@ -1,7 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import type { NodeOptions } from "@octopii/core";
 
 /** Calls `run` with a new directory on the benchmarked disk, and removes it afterwards. */
@@ -19,9 +23,13 @@ export async function withDirectory<Result>(
 }
 
 /** Returns the options of each member of a new cluster on loopback, with mutual TLS. */
-export async function planCluster(directory: string, size: number): Promise<NodeOptions[]> {
+export async function planCluster(
+  directory: string,
+  size: number,
+  issuer?: IssuedCertificate,
+): Promise<NodeOptions[]> {
   const cluster = "bench";
-  const authority = await createAuthority({ cluster });
+  const authority = issuer ?? (await createAuthority({ cluster }));
   const ports = await findFreePorts(size);
   const members = ports.map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   return Promise.all(

@@ -1,0 +1,140 @@
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { readCpuMs } from "../cluster/cluster.js";
+import { findLeader } from "../cluster/probed-member.js";
+import { isSelected, readSettings } from "../cluster/settings.js";
+import type { Progress } from "../load/load-cluster.js";
+import { waitFor } from "../load/timing.js";
+import { createRow, type Row } from "../row.js";
+import { readSize, withDirectory } from "../store/cluster.js";
+import { createMembers, getTitle, type MapMember, type System } from "./systems.js";
+
+interface Comparison {
+  readonly ours: System;
+  readonly peer: System;
+  /** Applies to the rates, and not to the single write. */
+  readonly goalRatio?: number;
+}
+
+interface Contender {
+  readonly system: System;
+  readonly members: readonly MapMember[];
+  /** Includes the calls that warm up. */
+  failures: number;
+}
+
+const { rounds, roundMs } = readSettings({ roundMs: 1_500 });
+const mostKeys = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
+const keys = Math.ceil(mostKeys / 10);
+const small: System = { name: "typed", keys: 100 };
+const hashicorp: System = { name: "hashicorp", keys };
+
+/** The clusters of a group run together and take turns, so that their figures are comparable. */
+const groups: readonly (readonly Comparison[])[] = [
+  [
+    { ours: small, peer: hashicorp },
+    { ours: { name: "typed", keys }, peer: hashicorp, goalRatio: 1 },
+    { ours: { name: "typed", keys: mostKeys }, peer: small, goalRatio: 0.7 },
+  ],
+  [{ ours: { name: "hand-written", keys }, peer: { name: "dragonboat", keys }, goalRatio: 0.75 }],
+];
+
+const getPrefix = ({ name, keys }: System): string => `libraries/${name}/${keys}-items`;
+
+/** Compares a leader that writes to its own replicated map with Raft libraries in Go. */
+export async function benchLibraries(progress: Progress): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const group of groups) {
+    const selected = group.filter(({ ours }) => isSelected(getPrefix(ours)));
+    rows.push(...(await withDirectory((directory) => compare(selected, directory, progress))));
+  }
+  return rows;
+}
+
+async function compare(
+  comparisons: readonly Comparison[],
+  parent: string,
+  progress: Progress,
+): Promise<Row[]> {
+  const contenders: Contender[] = [];
+  try {
+    for (const system of new Set(comparisons.flatMap(({ ours, peer }) => [ours, peer]))) {
+      const directory = join(parent, `${contenders.length + 1}-${system.name}-${system.keys}`);
+      mkdirSync(directory);
+      const members = await createMembers(system, directory);
+      if (members === null) continue;
+      contenders.push({ system, members, failures: 0 });
+      progress(`libraries: filling ${getTitle(system)}`);
+      for (const member of members) member.start();
+      await (await findLeader(members)).call("fill", system);
+      await waitUntilIdle(members);
+    }
+    const rows: Row[] = [];
+    for (const inFlight of [1_000, 64, 1]) {
+      const samples = await measure(contenders, inFlight, progress);
+      rows.push(...comparisons.map((one) => createSpeedRow(one, inFlight, samples)));
+    }
+    for (const { system, failures } of contenders) {
+      const name = `${getPrefix(system)}/failed-calls`;
+      rows.push(createRow({ name, unit: "calls", better: "less", samples: [failures], goal: 0 }));
+    }
+    return rows;
+  } finally {
+    const members = contenders.flatMap((contender) => contender.members);
+    await Promise.all(members.map((member) => member.stop("SIGTERM")));
+  }
+}
+
+/** Waits until the members use under a quarter of a core, so that no snapshot slows the next. */
+function waitUntilIdle(members: readonly MapMember[]): Promise<void> {
+  const windowMs = 200;
+  return waitFor(async () => {
+    const beforeMs = readCpuMs(members);
+    await sleep(windowMs);
+    return readCpuMs(members) - beforeMs < windowMs / 4;
+  }, 120_000);
+}
+
+/** Returns each round's latency with one call in flight, or else its rate. */
+async function measure(
+  contenders: readonly Contender[],
+  inFlight: number,
+  progress: Progress,
+): Promise<Map<System, number[]>> {
+  const run = async (contender: Contender, durationMs: number): Promise<number> => {
+    const leader = await findLeader(contender.members);
+    const result = await leader.call("run", { keys: contender.system.keys, inFlight, durationMs });
+    contender.failures += result.failures;
+    await waitUntilIdle(contender.members);
+    return inFlight === 1 ? result.p50Ms : result.perSecond;
+  };
+  for (const contender of contenders) {
+    progress(`libraries: warming up ${getTitle(contender.system)}, ${inFlight} in flight`);
+    await run(contender, 2 * roundMs);
+  }
+  const samples = new Map(contenders.map(({ system }) => [system, [] as number[]]));
+  for (let round = 0; round < rounds; round++) {
+    const first = round % contenders.length;
+    for (const contender of [...contenders.slice(first), ...contenders.slice(0, first)]) {
+      const sample = await run(contender, roundMs);
+      samples.get(contender.system)?.push(sample);
+    }
+  }
+  return samples;
+}
+
+function createSpeedRow(
+  { ours, peer, goalRatio }: Comparison,
+  inFlight: number,
+  samples: ReadonlyMap<System, number[]>,
+): Row {
+  const isLatency = inFlight === 1;
+  return createRow({
+    name: `${getPrefix(ours)}/${isLatency ? "one-at-a-time" : `${inFlight}-in-flight`}`,
+    ...(isLatency ? { unit: "ms", better: "less" } : { unit: "calls/s", better: "more" }),
+    samples: samples.get(ours) ?? [],
+    peer: { name: getTitle(peer), samples: samples.get(peer) ?? [] },
+    ...(!isLatency && goalRatio !== undefined && { goalRatio }),
+  });
+}

@@ -1,0 +1,63 @@
+import { join } from "node:path";
+import { findFreePort, loopback } from "../cluster/cluster.js";
+import { createProbedNode, ProbedMember } from "../cluster/probed-member.js";
+import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.js";
+import { buildGoProgram } from "../peers/go-peer.js";
+import { planCluster } from "../store/cluster.js";
+import type { MapProbes } from "./map-node.js";
+
+export type MapMember = ProbedMember<MapProbes>;
+
+/** One of Octopii's two APIs or a peer, and the size of its map. */
+export interface System {
+  readonly name: "typed" | "hand-written" | "hashicorp" | "dragonboat";
+  readonly keys: number;
+}
+
+/** The versions are those of `peers/libraries/go.mod`. */
+export function getTitle({ name, keys }: System): string {
+  if (name === "hashicorp") return "hashicorp/raft 1.7.2";
+  if (name === "dragonboat") return "dragonboat 3.3.8";
+  return `Octopii, ${name}, ${keys.toLocaleString("en")} items`;
+}
+
+/** Returns the program of both peers, or null if Go is missing or the build fails. */
+function buildPeer(name: string): string | null {
+  console.error(`${name}: building with Go, which takes a minute the first time`);
+  try {
+    return buildGoProgram("libraries", "library-peer");
+  } catch (error) {
+    const { message } = error as Error;
+    console.error(`${name}: missing (${message}). It needs Go; see bench/README.md.`);
+    return null;
+  }
+}
+
+const findAddress = async (): Promise<string> => `${loopback.ip}:${await findFreePort()}`;
+
+/** Returns three members that have not started, or null for a peer that is missing. */
+export async function createMembers(
+  { name }: System,
+  directory: string,
+): Promise<MapMember[] | null> {
+  if (name === "typed" || name === "hand-written") {
+    const nodes = await planCluster(directory, 3);
+    return Promise.all(
+      nodes.map((options) =>
+        createProbedNode<MapProbes>("../libraries/map-node.ts", options, name),
+      ),
+    );
+  }
+  const program = buildPeer(name);
+  if (program === null) return null;
+  writeSelfSignedCertificate(directory, [loopback.ip]);
+  const ids = ["1", "2", "3"];
+  const raftAddresses = await Promise.all(ids.map(findAddress));
+  return Promise.all(
+    ids.map(async (id) => {
+      const address = await findAddress();
+      const command = [program, name, directory, address, id, ...raftAddresses];
+      return new ProbedMember<MapProbes>(address, command, join(directory, `node-${id}.log`));
+    }),
+  );
+}

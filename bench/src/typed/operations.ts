@@ -1,0 +1,159 @@
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createAuthority, issueClientCertificate } from "@octopii/certificates";
+import { type Client, connect, type Member } from "@octopii/core";
+import { createProbedNode, findLeader, type ProbedMember } from "../cluster/probed-member.js";
+import { callRepeatedly, countFailures, type Progress } from "../load/load-cluster.js";
+import { time, waitFor } from "../load/timing.js";
+import { createRow, type Row } from "../row.js";
+import { planCluster } from "../store/cluster.js";
+import { shopMachine } from "./shop.js";
+import type { ShopProbes } from "./shop-node.js";
+
+type ShopNode = ProbedMember<ShopProbes>;
+
+interface ShopCluster {
+  readonly directory: string;
+  readonly voters: readonly ShopNode[];
+  /** Has not started yet. */
+  readonly newcomer: ShopNode;
+  readonly client: Client;
+}
+
+const callIntervalMs = 2;
+const maxBlockMs = 200;
+const maxRowBytes = 310;
+
+const createLimitRow = (name: string, value: number, unit: string, goal: number): Row =>
+  createRow({ name: `typed/${name}`, unit, better: "less", samples: [value], goal });
+
+/** Measures the heap of `count` rows, and whether routine operations disturb their cluster. */
+export async function measureOperations(
+  directory: string,
+  count: number,
+  progress: Progress,
+): Promise<Row[]> {
+  const cluster = "bench";
+  const authority = await createAuthority({ cluster });
+  const planned = await planCluster(directory, 4, authority);
+  const members = planned[0]?.members?.slice(0, 3) as Member[];
+  const nodes = await Promise.all(
+    planned.map((options) => {
+      const membership = options.id === 4 ? { join: true } : { members };
+      return createProbedNode<ShopProbes>("../typed/shop-node.ts", { ...options, ...membership });
+    }),
+  );
+  const voters = nodes.slice(0, 3);
+  let client: Client | undefined;
+  try {
+    for (const voter of voters) voter.start();
+    const heap = await fill(voters, count);
+    const issued = await issueClientCertificate(authority, {
+      cluster,
+      name: "client",
+      role: "admin",
+    });
+    client = await connect({
+      addresses: members.map(({ address }) => address),
+      credentials: { ...issued, authorities: authority.certificate },
+    });
+    const newcomer = nodes[3] as ShopNode;
+    return [
+      heap,
+      ...(await runUnderLoad({ directory, voters, newcomer, client }, count, progress)),
+    ];
+  } finally {
+    await client?.close();
+    await Promise.all(nodes.map((node) => node.stop("SIGTERM")));
+  }
+}
+
+/** Adds the rows. Returns the largest growth of a node's heap, per row. */
+async function fill(voters: readonly ShopNode[], count: number): Promise<Row> {
+  const measureHeaps = () => Promise.all(voters.map((node) => node.call("measureHeapBytes")));
+  const leader = await findLeader(voters);
+  const before = await measureHeaps();
+  await leader.call("fill", { command: "addUsers", count });
+  for (const voter of voters) await waitForCatchUp(voter, leader, count);
+  const growths = (await measureHeaps()).map((bytes, at) => bytes - (before[at] as number));
+  return createLimitRow("heap-per-row", Math.max(...growths) / count, "bytes", maxRowBytes);
+}
+
+async function waitForCatchUp(node: ShopNode, leader: ShopNode, count: number): Promise<void> {
+  const { commitIndex } = await leader.call("status");
+  await waitFor(async () => (await node.call("status")).appliedIndex >= commitIndex);
+  const found = await node.call("countUsers");
+  if (found !== count) throw new Error(`A node has ${found} rows; expected ${count}.`);
+}
+
+/** Starts a node's process, and waits until it serves its probes. */
+async function start(node: ShopNode): Promise<void> {
+  node.start();
+  await waitFor(async () => {
+    if (!node.isRunning) throw new Error(`A node exited. Its log ends with:\n${node.readLog()}`);
+    return (await node.call("status").catch(() => null)) !== null;
+  });
+}
+
+function listOperations(
+  { directory, voters, newcomer, client }: ShopCluster,
+  leader: ShopNode,
+  count: number,
+): Record<string, () => Promise<unknown>> {
+  const follower = voters.find((voter) => voter !== leader) as ShopNode;
+  return {
+    snapshot: () => Promise.all(voters.map((voter) => voter.call("snapshot"))),
+    backup: () => leader.call("backup", join(directory, "backup")),
+    async "follower-restart"() {
+      await follower.stop("SIGKILL");
+      await start(follower);
+      await waitForCatchUp(follower, leader, count);
+    },
+    async "new-member"() {
+      const slow = { timeoutMs: 120_000 };
+      // The leader's short log is still complete, so it would otherwise send no snapshot.
+      await client.purgeLogAt((await leader.call("status")).address, slow);
+      await start(newcomer);
+      const { id, address } = await newcomer.call("status");
+      await client.addVoter(id, address, slow);
+      await waitForCatchUp(newcomer, leader, count);
+    },
+  };
+}
+
+async function runUnderLoad(
+  cluster: ShopCluster,
+  count: number,
+  progress: Progress,
+): Promise<Row[]> {
+  const findMax = async (read: (node: ShopNode) => Promise<number>): Promise<number> => {
+    const running = [...cluster.voters, cluster.newcomer].filter((node) => node.isRunning);
+    return Math.max(...(await Promise.all(running.map(read))));
+  };
+  const readTerm = () => findMax(async (node) => (await node.call("status")).term);
+  const takeLongestBlockMs = () => findMax((node) => node.call("takeLongestBlockMs"));
+  const shop = shopMachine.client(cluster.client);
+  const stop = callRepeatedly(() => shop.visit(Math.floor(Math.random() * count)), callIntervalMs);
+  await sleep(3_000);
+  const operations = listOperations(cluster, await findLeader(cluster.voters), count);
+  const firstTerm = await readTerm();
+  // Discard the blocks of the fill, and of the garbage collection that measured the heap.
+  await takeLongestBlockMs();
+  const rows: Row[] = [];
+  for (const [name, operate] of Object.entries(operations)) {
+    const ms = await time(operate);
+    progress(`typed: ${name} took ${Math.round(ms)} ms`);
+    // An election that the operation caused can start up to two election timeouts later.
+    await sleep(2_000);
+    const blockMs = await takeLongestBlockMs();
+    rows.push(createLimitRow(`longest-block-${name}`, blockMs, "ms", maxBlockMs));
+  }
+  const calls = await stop();
+  const slowestMs = calls.reduce((max, { ms }) => Math.max(max, ms), 0);
+  progress(`typed: the slowest of ${calls.length} calls took ${Math.round(slowestMs)} ms`);
+  return [
+    ...rows,
+    createLimitRow("elections", (await readTerm()) - firstTerm, "elections", 0),
+    createLimitRow("failed-calls", countFailures(calls), "calls", 0),
+  ];
+}

@@ -1,0 +1,55 @@
+import type { NodeOptions } from "@octopii/core";
+import { createProbedNode, findLeader } from "../cluster/probed-member.js";
+import { readSettings, repeat } from "../cluster/settings.js";
+import { createRow, type Row } from "../row.js";
+import { planCluster } from "../store/cluster.js";
+import { commands, createShop, queries, type Scan, timeScan } from "./shop.js";
+import type { ShopProbes } from "./shop-node.js";
+
+const workloads: readonly { name: string; scan: Scan; goalRatio: number }[] = [
+  { name: "command-sweeps-map", scan: "sweep", goalRatio: 75 },
+  { name: "query-for-of-map", scan: "iterateMap", goalRatio: 6.7 },
+  { name: "query-for-of-array", scan: "iterateArray", goalRatio: 7.7 },
+  { name: "query-find", scan: "findLast", goalRatio: 11.5 },
+  { name: "query-filter", scan: "filter", goalRatio: 14.5 },
+];
+
+/**
+ * Compares calls on a single node with their handlers on plain data. The node has its own process,
+ * so that V8 optimizes each side for its own kind of collection.
+ */
+export async function measureScans(directory: string, count: number): Promise<Row[]> {
+  const [options] = (await planCluster(directory, 1)) as [NodeOptions];
+  const node = await createProbedNode<ShopProbes>("../typed/shop-node.ts", options);
+  const handlers = { ...commands, ...queries };
+  const state = createShop();
+  commands.addOrders(state, { from: 0, to: count });
+  node.start();
+  try {
+    await findLeader([node]);
+    await node.call("fill", { command: "addOrders", count });
+    const rows: Row[] = [];
+    for (const { name, scan, goalRatio } of workloads) {
+      const results = await repeat(readSettings({ roundMs: 250 }), async (durationMs) => {
+        const ours = await node.call("scan", { scan, durationMs });
+        const plain = await timeScan(() => handlers[scan](state), durationMs);
+        if (ours.result !== plain.result)
+          throw new Error(`${scan} returned ${ours.result}, but ${plain.result} on plain data.`);
+        return { ours, plain };
+      });
+      rows.push(
+        createRow({
+          name: `typed/scan/${name}`,
+          unit: "ms",
+          better: "less",
+          samples: results.map(({ ours }) => ours.ms),
+          peer: { name: "plain JavaScript", samples: results.map(({ plain }) => plain.ms) },
+          goalRatio,
+        }),
+      );
+    }
+    return rows;
+  } finally {
+    await node.stop("SIGTERM");
+  }
+}

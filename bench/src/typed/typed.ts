@@ -1,0 +1,22 @@
+import { isSelected } from "../cluster/settings.js";
+import type { Progress } from "../load/load-cluster.js";
+import type { Row } from "../row.js";
+import { readSize, withDirectory } from "../store/cluster.js";
+import { measureOperations } from "./operations.js";
+import { measureScans } from "./scans.js";
+
+/** Measures a state machine of `defineStateMachine()` with a large state. */
+export async function benchTyped(progress: Progress): Promise<Row[]> {
+  const count = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
+  const rows: Row[] = [];
+  if (isSelected("operations")) {
+    progress(`typed: operations with ${count} rows`);
+    rows.push(...(await withDirectory((path) => measureOperations(path, count, progress))));
+  }
+  if (isSelected("scans")) {
+    const scanned = Math.ceil(count / 10);
+    progress(`typed: scans of ${scanned} rows`);
+    rows.push(...(await withDirectory((path) => measureScans(path, scanned))));
+  }
+  return rows;
+}
