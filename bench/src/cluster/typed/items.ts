@@ -6,7 +6,7 @@ type Commands = {
   put(state: State, input: { key: string; value: string }): number;
 };
 
-/** A typed state machine with one map. A put replaces one item, and so copies the map. */
+/** A typed state machine with one map. A put replaces one item. */
 export const itemsMachine: StateMachineDefinition<Commands, object> = defineStateMachine({
   name: "items",
   state: { items: new Map() } as State,
