@@ -11,7 +11,7 @@ const { keys: listEnumerableKeys } = Object;
 
 /** The own properties and the prototype that a built-in object had at one time. */
 class Baseline {
-  readonly #target: Record<string, unknown>;
+  readonly target: Record<string, unknown>;
   readonly #prototype: object | null;
   /** An assignment to a new key creates an enumerable property. */
   readonly #enumerableCount: number;
@@ -19,7 +19,7 @@ class Baseline {
   readonly #writable: { readonly key: string; readonly value: unknown }[] = [];
 
   constructor(target: object) {
-    this.#target = target as Record<string, unknown>;
+    this.target = target as Record<string, unknown>;
     this.#prototype = Reflect.getPrototypeOf(target);
     this.#enumerableCount = listEnumerableKeys(target).length;
     for (const key of Reflect.ownKeys(target)) {
@@ -34,7 +34,7 @@ class Baseline {
   }
 
   get isCurrent(): boolean {
-    const target = this.#target;
+    const target = this.target;
     for (const { key, value } of this.#writable) if (target[key] !== value) return false;
     return (
       listEnumerableKeys(target).length === this.#enumerableCount &&
@@ -43,7 +43,7 @@ class Baseline {
   }
 
   restore(): void {
-    const target = this.#target;
+    const target = this.target;
     Reflect.setPrototypeOf(target, this.#prototype);
     for (const key of listEnumerableKeys(target))
       if (!(key in this.#properties)) Reflect.deleteProperty(target, key);
@@ -52,24 +52,25 @@ class Baseline {
   }
 }
 
-/** What any object inherits. Checking these takes about 3 µs for each call of a handler. */
-const alwaysProtected = [
-  ...Object.getOwnPropertyNames(Object.prototype).map((key) => Reflect.get({}, key) as unknown),
-  Function.prototype,
-].filter(isObject);
+/** The application may have patched an object since the last handler, and that must stay. */
+const refresh = (baseline: Baseline): Baseline =>
+  baseline.isCurrent ? baseline : new Baseline(baseline.target);
 
-const baselines = new WeakMap<object, Baseline>();
-/** The objects that the running handler must not change; undefined outside a handler. */
+/** What any object inherits. Checking these takes about 3 µs for each call of a handler. */
+let alwaysProtected = Object.getOwnPropertyNames(Object.prototype)
+  .map((key): unknown => Reflect.get({}, key))
+  .concat(Function.prototype)
+  .filter(isObject)
+  .map((target) => new Baseline(target));
+
+const inheritedBaselines = new WeakMap<object, Baseline>();
+/** The further objects that the running handler must not change; undefined outside a handler. */
 let protectedNow: Map<object, Baseline> | undefined;
 
 function protect(target: object): void {
   if (protectedNow === undefined || protectedNow.has(target)) return;
-  let baseline = baselines.get(target);
-  // The application may have patched the object since the last handler, which is its right.
-  if (baseline === undefined || !baseline.isCurrent) {
-    baseline = new Baseline(target);
-    baselines.set(target, baseline);
-  }
+  const baseline = refresh(inheritedBaselines.get(target) ?? new Baseline(target));
+  inheritedBaselines.set(target, baseline);
   protectedNow.set(target, baseline);
 }
 
@@ -88,12 +89,14 @@ export function protectBuiltIns<Result>(name: string, run: () => Result): Result
   const outer = protectedNow;
   const own = new Map<object, Baseline>();
   protectedNow = own;
-  for (const target of alwaysProtected) protect(target);
+  const always = alwaysProtected.map(refresh);
+  alwaysProtected = always;
   try {
     return run();
   } finally {
     protectedNow = outer;
-    undoChanges(name, own.values());
+    // An object can be in both lists. Its earlier baseline is the true one, so that comes last.
+    undoChanges(name, own.size === 0 ? always : [...own.values(), ...always]);
   }
 }
 

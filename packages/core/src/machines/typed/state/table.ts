@@ -18,6 +18,10 @@ export interface Item {
   readonly value: unknown;
 }
 
+interface HashedItem extends Item {
+  readonly hash: number;
+}
+
 const comparePositions = (a: number, b: number): number => a - b;
 
 /** Orders all keys that a state can hold: by their type, and then by their value. */
@@ -44,7 +48,7 @@ const hashPair = (first: number, second: number): number => hashWord(0, hashWord
 export class Table extends Tree {
   readonly kind: Kind;
   readonly #positions: BTreeEx<unknown, number>;
-  readonly #items: BTreeEx<number, Item>;
+  readonly #items: BTreeEx<number, HashedItem>;
   #childWeight = 0;
   #levels = 1;
   /**
@@ -104,8 +108,9 @@ export class Table extends Tree {
   set(key: unknown, value: unknown): void {
     const position = this.#positions.get(toTreeKey(key));
     const old = position === undefined ? undefined : this.#items.get(position);
+    const hash = hashPair(~hashState(key), hashState(value));
     // Both B-trees refer to the key. Keep its first string, so that it is in memory only once.
-    const item = { key: old === undefined ? key : old.key, value };
+    const item = { key: old === undefined ? key : old.key, value, hash };
     if (old !== undefined) this.#account(old, -1);
     this.#items.set(position ?? this.#addKey(key), item);
     this.#account(item, 1);
@@ -115,7 +120,7 @@ export class Table extends Tree {
   delete(key: unknown): void {
     const position = this.#positions.get(toTreeKey(key));
     if (position === undefined) return;
-    this.#account(this.#items.get(position) as Item, -1);
+    this.#account(this.#items.get(position) as HashedItem, -1);
     this.#sum = (this.#sum - this.#hashLinks(position, key)) | 0;
     this.#positions.delete(toTreeKey(key));
     this.#items.delete(position);
@@ -132,9 +137,9 @@ export class Table extends Tree {
     return position;
   }
 
-  #account({ key, value }: Item, sign: 1 | -1): void {
+  #account({ key, value, hash }: HashedItem, sign: 1 | -1): void {
     this.#childWeight += sign * weighChild(value, key);
-    this.#sum = (this.#sum + sign * hashPair(~hashState(key), hashState(value))) | 0;
+    this.#sum = (this.#sum + sign * hash) | 0;
   }
 
   /** Returns what `key` adds to the sum by standing between its two neighbors. */
