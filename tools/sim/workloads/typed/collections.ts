@@ -26,7 +26,7 @@ export const createCollections = (): Collections => ({
  */
 const sizes = [3, 12, 20, 40, 63, 64, 65, 66, 65, 64, 63, 30, 8, 90, 90, 0];
 /** The writes that add `extraItems`. They are few, because each entry's check reads every item. */
-const peak = { from: 20, to: 40 };
+const peak = { from: 20, to: 28 };
 /** Keeps the changes of one write within a log entry. */
 const maxResizeItems = 300;
 
