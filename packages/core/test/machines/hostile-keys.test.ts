@@ -4,13 +4,13 @@ import { copySnapshot, ScriptedReplica } from "../support/typed-replica.js";
 /** Does what `target[a][b] = value` does with the keys of a caller. */
 function assignPath(target: object, path: string): void {
   const keys = path.split(".");
-  const parent = keys.slice(0, -1).reduce((object, key) => Reflect.get(object, key), target);
+  const parent = keys.slice(0, -1).reduce((object, key) => object[key as never], target);
   Reflect.set(parent, keys.at(-1) as string, {});
 }
 
 const builtIns = [Object, Object.prototype, Object.prototype.toString, Array, Array.prototype];
 const describeBuiltIns = () =>
-  [...builtIns, Array.prototype.push, Function.prototype].map((builtIn) => [
+  [...builtIns, Object.keys, String.prototype, Set.prototype, Function.prototype].map((builtIn) => [
     Object.getPrototypeOf(builtIn),
     Object.entries(Object.getOwnPropertyDescriptors(builtIn)),
   ]);
@@ -75,15 +75,26 @@ describe.each([3, 300])("with %i items", (size) => {
     "users.toString.__proto__.apply",
     "seats.constructor.isArray",
     "seats.constructor.prototype.push",
-    "seats.push.apply",
+    "users.constructor.keys.call",
+    "list.__proto__.push",
+    "name.__proto__.slice",
+    "tags.constructor.prototype.values",
     "__proto__.isAdmin",
     "__proto__.hasOwnProperty",
   ])("fails a command that assigns %s, and undoes the change", async (path) => {
     const before = describeBuiltIns();
-    const command = createReplica().write((state) => assignPath({ ...state }, path));
+    const command = createReplica().write(
+      (state) => assignPath({ ...state, list: [], name: "", tags: new Set() }, path),
+      path,
+    );
     await expect(command).rejects.toThrow("changed a built-in object");
     expect(describeBuiltIns()).toEqual(before);
   });
+});
+
+it("hands out no shared function as the method of an array", async () => {
+  await new ScriptedReplica([0]).write((items) => assignPath(items, "concat.apply"));
+  expect(Object.keys(Array.prototype.concat)).toEqual([]);
 });
 
 it("undoes the change of a query, and of a handler that then throws", async () => {

@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { inspect, isDeepStrictEqual } from "node:util";
+import { format, inspect, isDeepStrictEqual } from "node:util";
 import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
 import { describe, expect, it } from "vitest";
@@ -41,6 +41,14 @@ describe.each([5, 300])("with %i items", (size) => {
       "filtered rows",
       (state) => Object.assign(state, { rows: state.rows.filter(({ id }) => id !== 2) }),
     ],
+    [
+      "strings that are pushed again",
+      ({ lines }) => {
+        const kept = lines.slice(1);
+        lines.length = 0;
+        lines.push(...kept);
+      },
+    ],
     ["filtered strings", (state) => Object.assign(state, { lines: state.lines.toSpliced(2, 1) })],
     [
       "a key that moves",
@@ -61,6 +69,14 @@ describe.each([5, 300])("with %i items", (size) => {
     expect(replica.entry.length).toBeLessThan(80);
   });
 
+  it("logs no text of the rows that a command has copied and shifted", async () => {
+    const replica = new ScriptedReplica(createState(size, 500));
+    await replica.write(
+      (state) => void Object.assign(state, { rows: cloneState(state.rows).slice(1) }),
+    );
+    expect(replica.entry.length).toBeLessThan(20 * size);
+  });
+
   it("keeps the views readable after their command, and refuses writes", async () => {
     const model = createState(size);
     const replica = new ScriptedReplica(model);
@@ -75,6 +91,7 @@ describe.each([5, 300])("with %i items", (size) => {
     expect(describeExactly(kept)).toBe(describeExactly(model));
     expect(JSON.stringify(kept)).toBe(JSON.stringify(model));
     expect(inspect(kept.map)).toContain("{ id: 1, text: '1' }");
+    expect(() => format("%o", kept.rows[0])).not.toThrow();
     const lateWrites = [
       () => kept.map.delete(1),
       () => kept.tags.add(-1),

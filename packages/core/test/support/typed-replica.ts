@@ -16,12 +16,12 @@ export class ScriptedReplica<State extends object> {
   readonly hooks: ScreenHooks;
   /** The entry of the last command. */
   entry: Uint8Array = new Uint8Array();
-  readonly #calls: Record<"write" | "read", () => Promise<unknown>>;
+  readonly #calls: Record<"write" | "read", (input?: unknown) => Promise<unknown>>;
   #handler: (state: State) => unknown = () => undefined;
   #onEntry: () => Uint8Array | Promise<Uint8Array> = () => this.entry;
 
   constructor(state: State, host: Partial<ScreenHost> = {}) {
-    const run = (view: object) => this.#handler(view as State);
+    const run = (view: object, _input?: unknown) => this.#handler(view as State);
     const definition = defineStateMachine({
       name: "scripted",
       state: state as object,
@@ -51,10 +51,10 @@ export class ScriptedReplica<State extends object> {
   }
 
   /** Runs a command, and applies its entry. */
-  write(handler: (state: State) => unknown): Promise<unknown> {
+  write(handler: (state: State) => unknown, input?: unknown): Promise<unknown> {
     this.#handler = handler;
     this.#onEntry = () => this.apply(this.entry);
-    return this.#calls.write();
+    return this.#calls.write(input);
   }
 
   /** Runs a command after the pending ones, and returns its entry without applying it. */

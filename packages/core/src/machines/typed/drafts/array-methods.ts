@@ -80,6 +80,10 @@ export const arrayMethods: Record<string | symbol, Method> = {
   values: (draft) => new ListIterator(draft),
   splice,
   shift: (draft) => splice(draft, [0, 1])[0],
+  push(draft, items) {
+    draft.splice(draft.length, 0, items);
+    return draft.length;
+  },
   unshift(draft, items) {
     draft.splice(0, 0, items);
     return draft.length;

@@ -14,15 +14,14 @@ import {
   type Kind,
   kinds,
   maxLevels,
-  maxNativeSize,
   Tree,
   type VisitChild,
 } from "../state/stored-value.js";
 import type { Item } from "../state/table.js";
 import type { Draft } from "./draft.js";
 import { findDataProblem, holesProblem } from "./find-data-problem.js";
-import { ItemsDelta } from "./items-delta.js";
-import { ListDraft } from "./list-draft.js";
+import { ItemsDelta, isWorthComparing } from "./items-delta.js";
+import { findFirst, ListDraft } from "./list-draft.js";
 import { findDraft, type Scope } from "./scope.js";
 import type { TableDraft } from "./table-draft.js";
 
@@ -45,10 +44,6 @@ export const findDelta = (before: object, after: object, scope: Scope, maxBytes:
  */
 export const describeInitial = (state: object): Delta =>
   new DeltaFinder(null, Number.POSITIVE_INFINITY).find(absent, state, "state");
-
-/** Comparing a new collection reads all of the old one, which a much smaller one is not worth. */
-const isWorthComparing = (oldSize: number, newSize: number): boolean =>
-  oldSize <= 16 * newSize + maxNativeSize;
 
 /**
  * A restore creates a separate object for each place in the state. If a delta put one old object in
@@ -163,9 +158,8 @@ class DeltaFinder {
   }
 
   #editItems({ base, baseLength, pieces, touched, removedSlots }: ListDraft): Delta {
-    const items = new ItemsDelta(base);
     const slots = [...(touched?.keys() ?? [])].sort((a, b) => a - b);
-    for (const slot of [...slots, ...removedSlots]) items.notePrimitive(getChild(base, slot), slot);
+    const items = new ItemsDelta(base, slots.length, [...slots, ...removedSlots]);
     const keep = (start: number, end: number): void => {
       if (end > start && end > baseLength) this.#fail(holesProblem);
       items.keep(start, end - start);
@@ -173,7 +167,8 @@ class DeltaFinder {
     for (const piece of pieces) {
       const end = piece.slot + piece.count;
       let start = piece.slot;
-      for (let at = findFirstAtLeast(slots, start); (slots[at] ?? end) < end; at++) {
+      const first = findFirst(slots.length, (at) => (slots[at] as number) >= piece.slot);
+      for (let at = first; (slots[at] ?? end) < end; at++) {
         const slot = slots[at] as number;
         keep(start, slot);
         this.#addItem(items, touched?.get(slot));
@@ -186,8 +181,9 @@ class DeltaFinder {
 
   #addItem(items: ItemsDelta, item: unknown): void {
     const draft = findDraft(item);
-    const isOldItem = draft?.parent?.base === items.before;
-    const index = isOldItem ? (draft?.key as number) : items.guessOrigin(item);
+    let index = items.next;
+    if (draft === undefined) index = items.guessOrigin(item);
+    else if (draft.parent?.base === items.before) index = draft.key as number;
     items.add(index, this.find(getChild(items.before, index), item, items.length));
   }
 
@@ -202,8 +198,7 @@ class DeltaFinder {
     }
     if (getKind(before) !== kind) return this.#create(kind, (visit) => forEachChild(after, visit));
     if (!Array.isArray(after)) return this.#compareKeys(before as object, kind, after);
-    const items = new ItemsDelta(before as object);
-    if (isWorthComparing(countChildren(items.before), after.length)) items.noteAllPrimitives();
+    const items = new ItemsDelta(before as object, after.length);
     for (const item of after) this.#addItem(items, item);
     return items.delta;
   }
@@ -264,15 +259,3 @@ function exceedsLevels(stored: unknown, levels: number): boolean {
 
 const sortsBefore = (key: unknown, other: unknown): boolean =>
   isIndex(key) && (!isIndex(other) || Number(key) < Number(other));
-
-/** Returns the index of the first number that is at least `min`, by binary search. */
-function findFirstAtLeast(sorted: readonly number[], min: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as number) < min) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}

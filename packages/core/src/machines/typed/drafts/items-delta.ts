@@ -1,5 +1,25 @@
 import { type Delta, operations, unchanged } from "../state/delta.js";
-import { countChildren, forEachChild, getChild, isCollection } from "../state/stored-value.js";
+import {
+  absent,
+  countChildren,
+  getChild,
+  getKind,
+  isCollection,
+  kinds,
+  maxNativeSize,
+} from "../state/stored-value.js";
+import { Table } from "../state/table.js";
+
+/** Comparing a new collection reads all of the old one, which a much smaller one is not worth. */
+export const isWorthComparing = (oldSize: number, newSize: number): boolean =>
+  oldSize <= 16 * newSize + maxNativeSize;
+
+/** Returns what identifies an item: a primitive itself, or a row's first property, often its ID. */
+function getSignature(item: unknown): unknown {
+  if (!isCollection(item)) return item;
+  if (item instanceof Table) return item.entries().next().value?.[1].value;
+  return getKind(item) === kinds.object ? Object.values(item)[0] : absent;
+}
 
 /** Builds the `editItems` delta of an array, from its first item to its last. */
 export class ItemsDelta {
@@ -10,11 +30,18 @@ export class ItemsDelta {
   /** The index of the old item after the last one that was used. */
   next = 0;
   #endsInRange = false;
-  /** The old index of each primitive that {@link notePrimitive} has received. */
-  #primitives: Map<unknown, number> | undefined;
+  readonly #touchedCount: number;
+  readonly #touchedIndexes: readonly number[];
+  #indexBySignature: Map<unknown, number> | undefined;
 
-  constructor(before: object) {
+  /**
+   * @param touchedCount - How many items the handler has touched, which limits the work here.
+   * @param touchedIndexes - The old items to search if searching all is not worth it.
+   */
+  constructor(before: object, touchedCount: number, touchedIndexes: readonly number[] = []) {
     this.before = before;
+    this.#touchedCount = touchedCount;
+    this.#touchedIndexes = touchedIndexes;
   }
 
   get isUnchanged(): boolean {
@@ -42,20 +69,25 @@ export class ItemsDelta {
     this.#endsInRange = false;
   }
 
-  /** Lets {@link guessOrigin} find an old item that may have moved, as in a sort. */
-  notePrimitive(item: unknown, index: number): void {
-    if (isCollection(item)) return;
-    this.#primitives ??= new Map();
-    if (!this.#primitives.has(item)) this.#primitives.set(item, index);
-  }
-
-  noteAllPrimitives(): void {
-    forEachChild(this.before, (item, index) => this.notePrimitive(item, index as number));
-  }
-
-  /** Chooses the old item with which to compare `item`. A wrong choice only enlarges the delta. */
+  /**
+   * Chooses the old item with which to compare a primitive or a new object, neither of which says
+   * where it came from. A wrong choice only makes the delta larger.
+   */
   guessOrigin(item: unknown): number {
-    if (isCollection(item) || getChild(this.before, this.next) === item) return this.next;
-    return this.#primitives?.get(item) ?? this.next;
+    const signature = getSignature(item);
+    if (getSignature(getChild(this.before, this.next)) === signature) return this.next;
+    this.#indexBySignature ??= this.#indexOldItems();
+    return this.#indexBySignature.get(signature) ?? this.next;
+  }
+
+  #indexOldItems(): Map<unknown, number> {
+    const size = countChildren(this.before);
+    const searchesAll = isWorthComparing(size, this.#touchedCount);
+    const indexes = new Map<unknown, number>();
+    for (const index of searchesAll ? Array(size).keys() : this.#touchedIndexes) {
+      const signature = getSignature(getChild(this.before, index));
+      if (signature !== absent && !indexes.has(signature)) indexes.set(signature, index);
+    }
+    return indexes;
   }
 }

@@ -115,12 +115,16 @@ class SetView extends Set<unknown> {
 }
 
 Object.defineProperties(MapView.prototype, upsertMethods);
+const readsCommonItems = new Set(["intersection", "isDisjointFrom", "isSupersetOf"]);
 // `union` and the other methods that Node.js 22 adds read the native items, so they run on a copy.
 for (const name of Object.getOwnPropertyNames(Set.prototype)) {
   if (Object.hasOwn(SetView.prototype, name)) continue;
   Object.defineProperty(SetView.prototype, name, {
-    value(this: SetView, ...rest: unknown[]): unknown {
-      return Reflect.apply(Reflect.get(Set.prototype, name), new Set(this), rest);
+    value(this: SetView, other: ReadonlySet<unknown>): unknown {
+      const needsOnlyCommon =
+        readsCommonItems.has(name) && other instanceof Set && other.size < this.size;
+      const items = needsOnlyCommon ? [...other].filter((item) => this.has(item)) : this;
+      return Reflect.apply(Reflect.get(Set.prototype, name), new Set(items), [other]);
     },
   });
 }

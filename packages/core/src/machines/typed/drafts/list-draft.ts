@@ -12,6 +12,8 @@ const maxHoles = 2 ** 20;
 interface Piece {
   readonly slot: number;
   count: number;
+  /** The index of its first item. It is current only in the pieces that have been located. */
+  start: number;
 }
 
 /**
@@ -22,16 +24,15 @@ interface Piece {
 export class ListDraft extends Draft {
   readonly baseLength: number = countChildren(this.base);
   length: number = this.baseLength;
-  readonly pieces: Piece[] = this.length === 0 ? [] : [{ slot: 0, count: this.length }];
+  readonly pieces: Piece[] = this.length === 0 ? [] : [{ slot: 0, count: this.length, start: 0 }];
   /** The views and the assigned values, by slot. A new slot without a value is a hole. */
   touched: Map<number, unknown> | null = null;
   /** The slots of the items that `splice` has returned, which the handler may insert elsewhere. */
   readonly removedSlots: number[] = [];
   #nextSlot = this.baseLength;
   #createdHoles = 0;
-  /** The piece that was used last, and the index of its first item. */
-  #cursor = 0;
-  #cursorStart = 0;
+  /** How many pieces have a current `start`. A splice leaves those after it to the next search. */
+  #locatedCount = 0;
 
   /** Returns what the handler sees of an item, or {@link absent}. */
   get(index: number): unknown {
@@ -93,46 +94,63 @@ export class ListDraft extends Draft {
     this.touched.set(slot, value);
   }
 
-  /** Also moves the cursor to the piece of `index`, which must be below `length`. */
+  /** @param index - Must be below `length`. */
   #findSlot(index: number): number {
-    while (index < this.#cursorStart) {
-      this.#cursor--;
-      this.#cursorStart -= (this.pieces[this.#cursor] as Piece).count;
+    if (this.pieces.length === 1) return (this.pieces[0] as Piece).slot + index;
+    const { slot, start } = this.pieces[this.#findPiece(index)] as Piece;
+    return slot + index - start;
+  }
+
+  /** Locates the piece of `index`, and returns the number of pieces before it. */
+  #findPiece(index: number): number {
+    const last = this.pieces[this.#locatedCount - 1];
+    let end = last === undefined ? 0 : last.start + last.count;
+    for (; end <= index; this.#locatedCount++) {
+      const piece = this.pieces[this.#locatedCount] as Piece;
+      piece.start = end;
+      end += piece.count;
     }
-    for (;;) {
-      const { slot, count } = this.pieces[this.#cursor] as Piece;
-      if (index < this.#cursorStart + count) return slot + index - this.#cursorStart;
-      this.#cursor++;
-      this.#cursorStart += count;
-    }
+    return findFirst(this.#locatedCount, (at) => (this.pieces[at] as Piece).start > index) - 1;
   }
 
   /** Makes a piece start at `index`, and returns the number of pieces before that one. */
   #split(index: number): number {
     if (index === this.length) return this.pieces.length;
-    const slot = this.#findSlot(index);
-    const piece = this.pieces[this.#cursor] as Piece;
-    const headCount = slot - piece.slot;
-    if (headCount === 0) return this.#cursor;
-    this.pieces.splice(this.#cursor + 1, 0, { slot, count: piece.count - headCount });
-    piece.count = headCount;
-    return this.#cursor + 1;
+    const at = this.#findPiece(index);
+    const head = this.pieces[at] as Piece;
+    const headCount = index - head.start;
+    if (headCount === 0) return at;
+    const tail = { slot: head.slot + headCount, count: head.count - headCount, start: index };
+    head.count = headCount;
+    this.pieces.splice(at + 1, 0, tail);
+    this.#locatedCount++;
+    return at + 1;
   }
 
   #replaceSlots(index: number, removedCount: number, addedCount: number): void {
     const first = this.#split(index);
     const end = this.#split(index + removedCount);
     this.pieces.splice(first, end - first);
-    this.#cursor = first;
-    this.#cursorStart = index;
+    this.#locatedCount = Math.min(this.#locatedCount, first);
     const previous = this.pieces[first - 1];
     if (previous !== undefined && previous.slot + previous.count === this.#nextSlot) {
       previous.count += addedCount;
-      this.#cursorStart += addedCount;
     } else if (addedCount > 0) {
-      this.pieces.splice(first, 0, { slot: this.#nextSlot, count: addedCount });
+      this.pieces.splice(first, 0, { slot: this.#nextSlot, count: addedCount, start: index });
     }
     this.#nextSlot += addedCount;
     this.length += addedCount - removedCount;
   }
+}
+
+/** A binary search. Returns the first index below `length` from which `test` holds, or `length`. */
+export function findFirst(length: number, test: (index: number) => boolean): number {
+  let low = 0;
+  let high = length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (test(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }

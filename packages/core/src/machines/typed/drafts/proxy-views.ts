@@ -5,7 +5,6 @@ import { absent, isIndex, kinds } from "../state/stored-value.js";
 import { arrayMethods } from "./array-methods.js";
 import type { Draft } from "./draft.js";
 import { ListDraft } from "./list-draft.js";
-import { protectInherited } from "./protect-built-ins.js";
 import type { TableDraft } from "./table-draft.js";
 
 type Key = string | symbol;
@@ -25,10 +24,12 @@ function copyShallowly(this: object): object {
  * A target only gives its proxy a type and a prototype, so all views of a kind share one.
  * `util.inspect` bypasses the traps of a proxy, but calls this method of its target.
  */
-const inspectable = { [inspect.custom]: copyShallowly };
-const arrayTarget = Object.assign([], inspectable);
-const objectTarget = { ...inspectable };
-const bareTarget: object = Object.assign(Object.create(null), inspectable);
+const createTarget = (empty: object): object =>
+  Object.defineProperty(empty, inspect.custom, { value: copyShallowly, configurable: true });
+
+const arrayTarget = createTarget([]);
+const objectTarget = createTarget({});
+const bareTarget = createTarget(Object.create(null));
 
 abstract class Traps<Own extends Draft> implements ProxyHandler<object> {
   readonly view: object;
@@ -50,7 +51,7 @@ abstract class Traps<Own extends Draft> implements ProxyHandler<object> {
     if (key === draftKey) return receiver === this.view ? this.draft : undefined;
     const value = this.read(key);
     if (value !== absent) return value;
-    return this.#inherits(target, key) ? protectInherited(Reflect.get(target, key)) : undefined;
+    return this.#inherits(target, key) ? Reflect.get(target, key) : undefined;
   }
 
   has(target: object, key: Key): boolean {
@@ -120,14 +121,17 @@ class ObjectTraps extends Traps<TableDraft> {
   }
 }
 
+/** These are frozen, so that `rows[name][field] = value` cannot change a shared function. */
 const viewMethods = new Map<Key, unknown>();
-for (const name of Reflect.ownKeys(arrayMethods)) {
-  const method = arrayMethods[name];
-  function callMethod(this: unknown[], ...call: unknown[]): unknown {
+for (const name of Reflect.ownKeys(Array.prototype)) {
+  const native: unknown = Reflect.get(Array.prototype, name);
+  if (typeof native !== "function" || name === "constructor") continue;
+  const method = Object.hasOwn(arrayMethods, name) ? arrayMethods[name] : undefined;
+  const callMethod = function (this: unknown[], ...call: unknown[]): unknown {
     const draft = findProxyDraft(this);
-    if (draft instanceof ListDraft) return method?.(draft, call, this);
-    return Reflect.apply(Reflect.get(Array.prototype, name), this, call);
-  }
+    if (method !== undefined && draft instanceof ListDraft) return method(draft, call, this);
+    return Reflect.apply(native, this, call);
+  };
   viewMethods.set(name, Object.freeze(callMethod));
 }
 

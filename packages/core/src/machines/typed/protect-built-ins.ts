@@ -56,51 +56,50 @@ class Baseline {
 const refresh = (baseline: Baseline): Baseline =>
   baseline.isCurrent ? baseline : new Baseline(baseline.target);
 
-/** What any object inherits. Checking these takes about 3 µs for each call of a handler. */
-let alwaysProtected = Object.getOwnPropertyNames(Object.prototype)
-  .map((key): unknown => Reflect.get({}, key))
-  .concat(Function.prototype)
-  .filter(isObject)
-  .map((target) => new Baseline(target));
-
-const inheritedBaselines = new WeakMap<object, Baseline>();
-/** The further objects that the running handler must not change; undefined outside a handler. */
-let protectedNow: Map<object, Baseline> | undefined;
-
-function protect(target: object): void {
-  if (protectedNow === undefined || protectedNow.has(target)) return;
-  const baseline = refresh(inheritedBaselines.get(target) ?? new Baseline(target));
-  inheritedBaselines.set(target, baseline);
-  protectedNow.set(target, baseline);
+/** Returns the objects that at most `depth` keys lead to from `roots`. */
+function findReachable(roots: readonly object[], depth: number): Baseline[] {
+  const found = new Set(roots);
+  for (let level = 0; level < depth; level++)
+    for (const object of [...found])
+      for (const { value } of Object.values(Object.getOwnPropertyDescriptors(object)))
+        if (isObject(value)) found.add(value);
+  return Array.from(found, (target) => new Baseline(target));
 }
 
-/** Protects a value that a view inherits, such as `Array`, until the handler ends. Returns it. */
-export function protectInherited(value: unknown): unknown {
-  if (isObject(value)) protect(value);
-  if (typeof value === "function" && isObject(value.prototype)) protect(value.prototype);
-  return value;
+const dataClasses = [Object, Function, Array, Map, Set, String, Number, Boolean, BigInt];
+
+/** `common` is what any object inherits, and takes about 3 µs to check. `all` takes 100 µs. */
+const listProtected = {
+  common: () => [...findReachable([Object.prototype], 1), new Baseline(Function.prototype)],
+  all: () => findReachable(dataClasses, 2),
+};
+export type Protection = keyof typeof listProtected;
+const baselines = new Map<Protection, Baseline[]>();
+
+/** Each chain of keys from plain data to a shared prototype has one of these names. */
+const prototypeKeys = ["__proto__", "constructor"].map((key) => Buffer.from(key));
+
+/** Chooses the costly protection only for an encoded call that may need it. */
+export function chooseProtection(call: Uint8Array): Protection {
+  const bytes = Buffer.from(call.buffer, call.byteOffset, call.length);
+  return prototypeKeys.some((key) => bytes.includes(key)) ? "all" : "common";
 }
 
 /**
- * Runs a handler, and undoes its changes to the built-in objects that a caller's key can reach.
+ * Runs a handler, and undoes its changes to the protected objects.
  * @throws {TypeError} if there were any, in place of the handler's own result or error.
  */
-export function protectBuiltIns<Result>(name: string, run: () => Result): Result {
-  const outer = protectedNow;
-  const own = new Map<object, Baseline>();
-  protectedNow = own;
-  const always = alwaysProtected.map(refresh);
-  alwaysProtected = always;
+export function protectBuiltIns(name: string, protection: Protection, run: () => unknown): unknown {
+  const expected = baselines.get(protection)?.map(refresh) ?? listProtected[protection]();
+  baselines.set(protection, expected);
   try {
     return run();
   } finally {
-    protectedNow = outer;
-    // An object can be in both lists. Its earlier baseline is the true one, so that comes last.
-    undoChanges(name, own.size === 0 ? always : [...own.values(), ...always]);
+    undoChanges(name, expected);
   }
 }
 
-function undoChanges(name: string, expected: Iterable<Baseline>): void {
+function undoChanges(name: string, expected: readonly Baseline[]): void {
   let hasChanged = false;
   for (const baseline of expected) {
     if (baseline.isCurrent) continue;
