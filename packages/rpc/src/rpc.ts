@@ -8,6 +8,7 @@ import {
   checkDependencies,
   checkOptions,
   createDefaultLogger,
+  DeadlineQueue,
   withMethods,
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
@@ -19,7 +20,6 @@ import {
   getCloseDeadline,
   type RpcClient,
 } from "./connection/client.js";
-import { DeadlineQueue } from "./connection/deadline-queue.js";
 import type { Endpoint } from "./connection/endpoint.js";
 import { rejectStream } from "./connection/frame-stream.js";
 import { RpcServer } from "./connection/server.js";

@@ -1,6 +1,6 @@
+import { type DeadlineEntry, DeadlineQueue } from "@octopii/common";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type DeadlineEntry, DeadlineQueue } from "../src/connection/deadline-queue.js";
 import { ManualTime } from "./support/manual-time.js";
 
 class Entry implements DeadlineEntry {

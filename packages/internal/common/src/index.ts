@@ -48,6 +48,7 @@ export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
 export { claimStateMachine } from "./claim-state-machine.js";
 export { closeAll } from "./close-all.js";
 export { minFlightBytes, TransferWindow, transferWindowBytes } from "./congestion-window.js";
+export { type DeadlineEntry, DeadlineQueue } from "./deadline-queue.js";
 export {
   defineError,
   defineErrorGuard,
@@ -108,6 +109,7 @@ export { containsSecret, misplacedSecretReason, secretPrefix } from "./secret-pr
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { shareAcrossCopies } from "./share-across-copies.js";
+export { Slab } from "./slab.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
 export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";

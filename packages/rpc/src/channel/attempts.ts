@@ -1,6 +1,5 @@
-import { getErrorMessage, onAbort } from "@octopii/common";
+import { type DeadlineQueue, getErrorMessage, onAbort } from "@octopii/common";
 import type { CodedError } from "@octopii/interfaces";
-import type { DeadlineQueue } from "../connection/deadline-queue.js";
 import { isRpcError, RpcError } from "../errors.js";
 import {
   type ConnectionPool,

@@ -8,6 +8,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  DeadlineQueue,
   isSocketPath,
   maxTimerMs,
   noopLogger,
@@ -19,7 +20,6 @@ import {
 } from "@octopii/common";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { type CloseOptions, encodeArgument } from "../connection/client.js";
-import { DeadlineQueue } from "../connection/deadline-queue.js";
 import { RpcError } from "../errors.js";
 import type { Method, StreamMethod } from "../method.js";
 import { anIterable, aStreamMethod, aUnaryMethod } from "../method-rules.js";

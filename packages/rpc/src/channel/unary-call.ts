@@ -1,5 +1,5 @@
+import type { DeadlineEntry } from "@octopii/common";
 import { type CallOptions, decodeResponse } from "../connection/client.js";
-import type { DeadlineEntry } from "../connection/deadline-queue.js";
 import { isRpcError, RpcError } from "../errors.js";
 import { noBytes } from "../frames/frame-format.js";
 import type { Method } from "../method.js";

@@ -1,4 +1,4 @@
-import type { DeadlineEntry } from "./deadline-queue.js";
+import type { DeadlineEntry } from "@octopii/common";
 import type { Endpoint } from "./endpoint.js";
 
 /**

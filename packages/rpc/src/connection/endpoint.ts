@@ -1,7 +1,7 @@
+import type { DeadlineQueue } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import type { RpcConfig } from "../options.js";
 import type { RpcCounters } from "../stats.js";
-import type { DeadlineQueue } from "./deadline-queue.js";
 
 /** The state shared by all clients and server streams of one `createRpc()` call. */
 export interface Endpoint {

@@ -1,4 +1,4 @@
-import { isThenable, runDetached } from "@octopii/common";
+import { type DeadlineEntry, isThenable, runDetached } from "@octopii/common";
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "../context.js";
 import type { RpcError } from "../errors.js";
@@ -7,7 +7,6 @@ import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { RpcMetadata } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
 import type { Duplex } from "../streaming/duplex.js";
-import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
 
 /** Callbacks of an {@link InboundCall}. */

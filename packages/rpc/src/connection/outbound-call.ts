@@ -1,7 +1,7 @@
+import type { DeadlineEntry } from "@octopii/common";
 import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { Duplex } from "../streaming/duplex.js";
-import type { DeadlineEntry } from "./deadline-queue.js";
 
 /** Callbacks of an {@link OutboundCall}. */
 export interface OutboundCallOwner {

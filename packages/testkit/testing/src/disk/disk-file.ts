@@ -1,5 +1,5 @@
+import { Slab } from "@octopii/common";
 import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
-import { Slab } from "../slab.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DiskOperation } from "./faults.js";
 import { firstSector, sectorBytes } from "./mutation.js";

@@ -1,4 +1,4 @@
-import { Slab } from "../slab.js";
+import { Slab } from "@octopii/common";
 
 /** The unit of page cache writeback. */
 export const pageBytes = 4096;

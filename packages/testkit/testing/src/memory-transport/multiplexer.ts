@@ -1,3 +1,4 @@
+import { Slab } from "@octopii/common";
 import {
   FramedStreams,
   type FramedStreamsOwner,
@@ -8,7 +9,6 @@ import {
   getStreamKind,
   type MultiplexerParts,
 } from "@octopii/transport-common";
-import { Slab } from "../slab.js";
 import { type Frame, frameBytes } from "./frames.js";
 import type { ConnectionLimits } from "./options.js";
 

@@ -1,5 +1,5 @@
-import { maxTimerMs } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import { maxTimerMs } from "./options.js";
 
 /** An item with a deadline. It stores its own heap index, so adding it allocates nothing. */
 export interface DeadlineEntry {
@@ -12,7 +12,7 @@ export interface DeadlineEntry {
 }
 
 /**
- * Serves all deadlines of an endpoint with one timer. It is a binary heap whose entries know their
+ * Serves many deadlines with one timer. It is a binary heap whose entries know their
  * index, so removing a completed call is cheap.
  *
  * Removing an entry does not reset the timer, which may therefore fire with nothing due. Steady
@@ -54,7 +54,7 @@ export class DeadlineQueue {
   }
 
   /**
-   * Cancels the timer if the queue is empty, so that an idle endpoint does not keep the process
+   * Cancels the timer if the queue is empty, so that an idle owner does not keep the process
    * alive.
    */
   release(): void {
