@@ -7,10 +7,10 @@ import { toDataView } from "@octopii/common";
 const minChunkBytes = 1024;
 
 /**
- * The initial buffer of every frame. Most frames are a few dozen bytes, so copying them out is much
- * cheaper than allocating a buffer and a view.
+ * The initial buffer of every frame. Copying a frame out of it is much cheaper than allocating a
+ * buffer and growing it, so it is large enough for an append of thousands of small entries.
  */
-const scratch = new Uint8Array(16 * 1024);
+const scratch = new Uint8Array(1024 * 1024);
 const scratchView = toDataView(scratch);
 
 /**

@@ -8,6 +8,8 @@ test("keeps a frame intact while others are written, with copied or referenced p
     [10_000, 10_000, 5],
     [7, 20_000, 9],
     [10_000, 10_000, 20_000, 3],
+    // More copied parts than the shared buffer holds.
+    new Array<number>(2_500).fill(1_000),
     [100],
   ].map((lengths) => {
     const parts = lengths.map((length) => new Uint8Array(length).fill(++filling));
