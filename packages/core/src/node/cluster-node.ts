@@ -5,6 +5,7 @@ import {
   copyBytes,
   integer,
   PendingWork,
+  Slab,
   settlesWithin,
 } from "@octopii/common";
 import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
@@ -77,6 +78,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly #queries: QueryRunner;
   /** The proposals and queries that `close()` waits for. */
   readonly #pending = new PendingWork();
+  /** Holds the copies of proposed commands, which the log caches and evicts in order. */
+  readonly #commandSlab = new Slab(16 * 1024);
   readonly #leaderPolls: LeaderPolls;
   readonly #backups: NodeBackups;
   readonly #closed = new AbortController();
@@ -130,9 +133,10 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   propose(command: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
     const rejection = findCommandError(command, this.#context.config.maxEntryBytes);
-    return rejection === null
-      ? this.#proposeEntry(encodePlain(copyBytes(command)), options)
-      : Promise.reject(rejection);
+    if (rejection !== null) return Promise.reject(rejection);
+    const copy = this.#commandSlab.allocate(command.length);
+    copy.set(command);
+    return this.#proposeEntry(encodePlain(copy), options);
   }
 
   proposeAsLeader(command: Uint8Array): Promise<Uint8Array> {

@@ -39,6 +39,8 @@ export interface LeaderCall<Request, Response> {
   readonly request: Request;
   /** Runs the request on this node. It must reject if this node turns out not to lead. */
   readonly runHere: (limits: AttemptLimits) => Promise<Response>;
+  /** Called when the request is forwarded. Its result replaces the leader's response. */
+  readonly onForwarded?: (response: Promise<Response>, limits: AttemptLimits) => Promise<Response>;
   /** The RPC that this node is serving. Undefined if the call was made in this process. */
   readonly context: RpcContext | undefined;
   /**
@@ -115,23 +117,46 @@ export class Forwarder {
     running.events.emitter.on("leader:changed", () => void this.#endCallsToOldLeaders());
   }
 
-  /** Makes one attempt. */
-  async run<Request, Response>(
+  /** Makes one attempt. Throws synchronously if `runHere` does. */
+  run<Request, Response>(
     call: LeaderCall<Request, Response>,
     limits: AttemptLimits,
   ): Promise<Response> {
     if (isForwarded(call.context)) return call.runHere(limits);
-    let left = this.#isLeaderReachable() ? limits : await this.waitForLeader(limits, call.context);
+    if (this.#isLeaderReachable()) return this.#admit(call, limits);
+    return this.waitForLeader(limits, call.context).then((left) => this.#admit(call, left));
+  }
+
+  #admit<Request, Response>(
+    call: LeaderCall<Request, Response>,
+    limits: AttemptLimits,
+  ): Promise<Response> {
     const skipsQueue =
       call.onLeaderChange === "wait" ||
       (call.reserved === true && this.#inFlight.size < maxInFlightCalls + maxReservedCalls);
-    let mustQueue = !skipsQueue && (this.#isFull || this.#queue.size > 0);
-    for (; mustQueue; mustQueue = this.#isFull) left = await this.#waitInQueue(left);
+    const mustQueue = !skipsQueue && (this.#isFull || this.#queue.size > 0);
+    return mustQueue ? this.#dispatchAfterQueue(call, limits) : this.#dispatch(call, limits);
+  }
+
+  async #dispatchAfterQueue<Request, Response>(
+    call: LeaderCall<Request, Response>,
+    limits: AttemptLimits,
+  ): Promise<Response> {
+    let left = await this.#waitInQueue(limits);
+    while (this.#isFull) left = await this.#waitInQueue(left);
+    return this.#dispatch(call, left);
+  }
+
+  #dispatch<Request, Response>(
+    call: LeaderCall<Request, Response>,
+    limits: AttemptLimits,
+  ): Promise<Response> {
     const { leaderId, stoppedBy } = this.#running.group.raft;
     // Without a leader, or on a stopped node, `runHere` produces the error for the caller.
     if (leaderId === this.#context.config.id || leaderId === 0 || stoppedBy !== null)
-      return call.runHere(left);
-    return this.#forward(leaderId, call, left);
+      return call.runHere(limits);
+    const response = this.#forward(leaderId, call, limits);
+    return call.onForwarded?.(response, limits) ?? response;
   }
 
   /** Waits briefly for a reachable leader. Resolves with the remaining limits in any case. */

@@ -10,7 +10,7 @@ import type { RaftGroup } from "../replication/raft-group.js";
 import type { DiskMonitor } from "../storage/space/disk-monitor.js";
 import { CoreError, findCommandError, isCoreError } from "../types/errors.js";
 import { isRejection, type Rejection } from "../types/state-machine.js";
-import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
+import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.js";
 
 interface Parts {
   readonly group: RaftGroup;
@@ -22,52 +22,60 @@ interface Parts {
 
 /**
  * Makes one attempt to commit an encoded envelope, here or through the leader.
+ * May throw synchronously. `RetryContext` converts the errors for the caller.
  * @param context - The call, if the entry came from another process.
  */
-export async function proposeOnce(
-  { dependencies: { clock } }: Settings<"clock">,
-  { group, diskMonitor, bootstrap, forwarder, retryTimers }: Parts,
+export function proposeOnce(
+  settings: Settings<"clock">,
+  parts: Parts,
   data: Uint8Array,
   limits: AttemptLimits,
   context: RpcContext | undefined,
 ): Promise<Uint8Array> {
+  const { group, diskMonitor, bootstrap, forwarder } = parts;
   group.expectWorking();
   diskMonitor.checkEntry(data);
-  let isAppliedHere = false;
-  const runHere = (left: AttemptLimits): Promise<Uint8Array> => {
-    isAppliedHere = true;
-    // The leader adds the cluster ID to an entry that opens a session, so that two clusters
-    // restored from one backup do not issue the same session IDs.
-    return group.propose(isOpen(data) ? encodeOpenInCluster(bootstrap.clusterId) : data, left);
-  };
-  const startedAt = clock.now();
-  const call = {
+  const call: LeaderCall<Uint8Array, Uint8Array> = {
     method: proposeMethod,
     request: data,
-    runHere,
+    // The leader adds the cluster ID to an entry that opens a session, so that two clusters
+    // restored from one backup do not issue the same session IDs.
+    runHere: (left) =>
+      group.propose(isOpen(data) ? encodeOpenInCluster(bootstrap.clusterId) : data, left),
+    onForwarded: (response, left) => waitUntilApplied(settings, parts, response, left),
     context,
     onLeaderChange: "drain",
-  } as const;
+  };
+  return forwarder.run(call, limits);
+}
+
+/**
+ * Settles like the leader's response, but only when this follower has applied the entry, so that
+ * its stale queries see the command.
+ */
+async function waitUntilApplied(
+  { dependencies: { clock } }: Settings<"clock">,
+  { group, retryTimers }: Parts,
+  response: Promise<Uint8Array>,
+  limits: AttemptLimits,
+): Promise<Uint8Array> {
+  const retries = new RetryContext(clock, retryTimers, limits, limits.timeoutMs);
   // A rejection is the result of a committed entry, so it is thrown only after the wait below.
-  const result = await forwarder.run(call, limits).catch((error: unknown): Rejection => {
+  const result = await response.catch((error: unknown): Rejection => {
     const converted = toCallerError(error);
     if (isRejection(converted)) return converted;
     throw converted;
   });
-  if (!isAppliedHere) {
-    // Wait until this follower has applied the entry, so that its stale queries see the command.
-    const timeoutMs = Math.max(0, startedAt + limits.timeoutMs - clock.now());
-    await new RetryContext(clock, retryTimers, { ...limits, timeoutMs }, timeoutMs)
-      .run((left) => group.raft.readIndex(left), new RetryState(true))
-      .catch((cause: unknown) => {
-        if (!isCoreError(cause)) throw cause;
-        const message = `The command was committed, but this node has not applied it: ${cause.message}`;
-        throw new CoreError(cause.code, message, { outcome: "unknown", cause });
-      });
-  }
+  await retries
+    .run((left) => group.raft.readIndex(left), new RetryState(true))
+    .catch((cause: unknown) => {
+      if (!isCoreError(cause)) throw cause;
+      const message = `The command was committed, but this node has not applied it: ${cause.message}`;
+      throw new CoreError(cause.code, message, { outcome: "unknown", cause });
+    });
   if (isRejection(result)) throw result;
   // The leader's response is a view of a transport buffer.
-  return isAppliedHere ? result : result.slice();
+  return result.slice();
 }
 
 /** @throws {CoreError} if another process may not propose the entry. */
