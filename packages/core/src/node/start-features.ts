@@ -40,8 +40,7 @@ export function startFeatures(
   const timekeeper: Timekeeper = new Timekeeper(context, group, (member, time) =>
     reports.send(member, time),
   );
-  const { hooks } = group.stateMachine.screen;
-  const releaseLeader = hooks && new ReleaseLeader(context, parts, hooks);
+  const releaseLeader = group.screen && new ReleaseLeader(context, parts, group.screen);
   const busyLeader = new BusyLeaderRelief(context, { ...parts, releaseLeader });
   const reports = exchangeReports(context.config, parts, {
     timekeeper,

@@ -3,6 +3,7 @@ import type { Entry, Index, StateMachine as RaftStateMachine, SnapshotSource } f
 import { AddressBook } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
 import { CoreError, findBytesError } from "../types/errors.js";
+import { getScreenHooks, type ScreenHooks } from "../types/screened.js";
 import {
   type EmbeddedStateMachine,
   type Halt,
@@ -13,7 +14,6 @@ import type { ApplyResult } from "./apply-result.js";
 import { BackupNonces } from "./backup-nonces.js";
 import type { Checkpointer } from "./checkpointer.js";
 import { type ApplyWork, CommandApplier, emptyResult, plainView } from "./command-applier.js";
-import { CommandScreen } from "./command-screen.js";
 import { Damage, type DamageObserver, damagedError } from "./damage.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
@@ -64,7 +64,11 @@ export class ReplicatedStateMachine {
   readonly nonces: BackupNonces;
   readonly lock: MachineLock;
   readonly damage: Damage;
-  readonly screen: CommandScreen;
+  readonly sessions: SessionTable;
+  /** Undefined for a hand-written state machine. */
+  readonly hooks: ScreenHooks | undefined;
+  /** The total time that `CommandScreen` has spent running commands. */
+  screenMs = 0;
   readonly changes: StateChanges = new StateChanges();
   readonly #machine: EmbeddedStateMachine;
   readonly #addressBook: AddressBook;
@@ -77,7 +81,7 @@ export class ReplicatedStateMachine {
   /** True while the state is being replaced. Queries must not see a partial state. */
   #isRestoring = false;
   #isClosed = false;
-  /** The part of `screen.elapsedMs` that Raft has received in an estimate. */
+  /** The part of `screenMs` that Raft has received in an estimate. */
   #estimatedScreenMs = 0;
 
   constructor(
@@ -99,7 +103,8 @@ export class ReplicatedStateMachine {
     this.revoked = this.#applier.revoked;
     this.nonces = this.#applier.nonces;
     this.lock = this.#applier.lock;
-    this.screen = new CommandScreen(machine, this.#applier.sessions);
+    this.sessions = this.#applier.sessions;
+    this.hooks = getScreenHooks(machine);
     machine.integrity?.onDamage((description) => this.damage.report(description));
   }
 
@@ -225,8 +230,8 @@ export class ReplicatedStateMachine {
       estimateReplayMs: (applyMs) => {
         // The leader reuses the collections that its screening has copied, but a replay has to copy
         // them again. The time of the screening is an upper bound for that.
-        const totalMs = applyMs + this.screen.elapsedMs - this.#estimatedScreenMs;
-        this.#estimatedScreenMs = this.screen.elapsedMs;
+        const totalMs = applyMs + this.screenMs - this.#estimatedScreenMs;
+        this.#estimatedScreenMs = this.screenMs;
         // Raft takes a snapshot once a replay would take too long. A persisted state is not
         // replayed at a restart, and a halted or damaged one refuses snapshots, so neither counts.
         return this.#checkpointer === null && this.isWorking ? totalMs : 0;

@@ -110,7 +110,7 @@ export class QueryRunner {
     remote: RpcContext | undefined,
   ): Response {
     const { stateMachine } = node.group;
-    if (remote === undefined || stateMachine.screen.hooks === undefined)
+    if (remote === undefined || stateMachine.hooks === undefined)
       return this.#queryHere(stateMachine, request, call, remote);
     const queryHere = async () => this.#queryHere(stateMachine, request, call, remote);
     return queryHere().catch((error: unknown) =>

@@ -1,3 +1,5 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import v8 from "node:v8";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { defineStateMachine } from "../../src/index.js";
@@ -24,9 +26,57 @@ it("screens a command that follows an aborted one", async () => {
   await run(client.all());
   const controller = new AbortController();
   const calls = [client.push("a", { signal: controller.signal }), client.pop()];
-  controller.abort();
-  await run(Promise.allSettled(calls));
+  // Both commands are screened in a microtask, and Raft takes them in the next turn.
+  queueMicrotask(() => controller.abort({ code: "aborted" }));
+  expect(await run(Promise.all(calls.map(settle)))).toEqual(["aborted", "a"]);
   expect(await run(client.all())).toEqual([]);
+});
+
+it("does not run a command that is aborted before it is screened", async () => {
+  const { run, leader } = await startCluster(stack.create);
+  const client = stack.client(leader());
+  await run(client.all());
+  const controller = new AbortController();
+  const calls = [client.push("a", { signal: controller.signal }), client.push("b")];
+  controller.abort({ code: "aborted" });
+  expect(await run(Promise.all(calls.map(settle)))).toEqual(["aborted", 1]);
+});
+
+it("gives each of the calls that are screened together its own deadline", async () => {
+  const { run, leader, world, isolateLeader } = await startCluster(stack.create);
+  const client = stack.client(leader());
+  await run(client.all());
+  isolateLeader();
+  const expired: unknown[] = [];
+  for (const timeoutMs of [50, 10, 30])
+    client.push("a", { timeoutMs }).catch(({ outcome }) => expired.push(`${timeoutMs} ${outcome}`));
+  for (const expected of ["10 unknown", "30 unknown", "50 unknown"]) {
+    await world.runFor(20);
+    expect(expired.splice(0)).toEqual([expected]);
+  }
+});
+
+it("shares one promise hook among concurrent calls, but no failure or async context", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  onTestFinished(() => tenant.disable());
+  const machine = defineStateMachine({
+    name: "tenants",
+    state: {},
+    commands: {
+      getTenant: () => tenant.getStore() ?? "none",
+      leakPromise: () => void Promise.resolve(),
+    },
+    queries: {},
+  });
+  const { run, leader } = await startCluster(machine.create);
+  const client = machine.client(leader());
+  await run(client.getTenant());
+  const onInit = vi.spyOn(v8.promiseHooks, "onInit");
+  onTestFinished(() => onInit.mockRestore());
+  const calls = [tenant.run("a", client.getTenant), client.leakPromise(), client.getTenant()];
+  const outcomes = await run(Promise.all(calls.map(settle)));
+  expect(outcomes).toEqual(["none", "OCTOPII_CORE_HANDLER_FAILED", "none"]);
+  expect(onInit).toHaveBeenCalledOnce();
 });
 
 it("screens the retry of a command that timed out but is in the log", async () => {
@@ -69,15 +119,19 @@ it("runs a session's forwarded command once on the copy, however often it is sen
   }
 });
 
-it("keeps a command whose caller times out before Raft takes it", async () => {
-  const { run, leader } = await startCluster(stack.create);
+it("keeps a command whose caller times out at once", async () => {
+  const { run, leader, world, isolateLeader } = await startCluster(stack.create);
   const client = stack.client(leader());
   await run(client.all());
+  // A deadline is rounded up to a millisecond, which is longer than a simulated commit.
+  isolateLeader();
   const calls = Array.from({ length: 200 }, () => [
-    client.push("a", { timeoutMs: 0.001 }),
-    client.pop(),
+    settle(client.push("a", { timeoutMs: 0.001 })),
+    settle(client.pop()),
   ]);
-  const outcomes = await run(Promise.all(calls.flat().map(settle)));
+  await world.runFor(1);
+  world.network.heal();
+  const outcomes = await run(Promise.all(calls.flat()));
   expect(new Set(outcomes)).toEqual(new Set(["OCTOPII_TIMEOUT", "a"]));
 });
 

@@ -91,7 +91,7 @@ export class BusyLeaderRelief implements Feature {
   #takeSample(): Sample {
     const { clock, measureLeaderWork } = this.#context.dependencies;
     const at = clock.now();
-    const leaderWorkMs = measureLeaderWork() + this.#parts.group.stateMachine.screen.elapsedMs;
+    const leaderWorkMs = measureLeaderWork() + this.#parts.group.stateMachine.screenMs;
     return { at, activeMs: at - (clock.idleTime?.() ?? 0), leaderWorkMs };
   }
 

@@ -9,6 +9,7 @@ import {
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
 import { statusMethod } from "../../protocol/methods.js";
+import type { CommandScreen } from "../../replication/command-screen.js";
 import { isImpaired } from "../../replication/storage-alarms.js";
 import { isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
@@ -51,6 +52,7 @@ export class ReleaseLeader implements Feature {
   readonly release: Release;
   readonly #context: HandoverSettings;
   readonly #parts: Parts;
+  readonly #screen: CommandScreen;
   readonly #hooks: ScreenHooks;
   readonly #reported = new Map<NodeId, Release>();
   #nextPollAt = -Infinity;
@@ -62,13 +64,15 @@ export class ReleaseLeader implements Feature {
   #commitIndexes = { older: 0, newer: 0 };
   #handovers = { to: { version: 0, number: 0 }, count: 0, nextAt: -Infinity };
 
-  constructor(context: HandoverSettings, parts: Parts, hooks: ScreenHooks) {
+  constructor(context: HandoverSettings, parts: Parts, screen: CommandScreen) {
+    const { hooks } = screen;
+    this.#screen = screen;
     this.release = hooks.release;
     this.#context = context;
     this.#parts = parts;
     this.#hooks = hooks;
     parts.rpc.router.handle(releaseMethod, () => this.#createReport());
-    parts.group.stateMachine.screen.onCallerWaits = () => this.#startPoll();
+    screen.onCallerWaits = () => this.#startPoll();
   }
 
   /** Takes the release from a member's report. */
@@ -188,12 +192,12 @@ export class ReleaseLeader implements Feature {
   }
 
   async #migrate(): Promise<void> {
-    const { raft, stateMachine, isOutvoted } = this.#parts.group;
+    const { stateMachine, isOutvoted } = this.#parts.group;
     const { logger } = this.#context.dependencies;
     // A migration also logs changes that were computed from this node's state.
     if (!stateMachine.isWorking || isOutvoted) return;
     try {
-      await stateMachine.screen.proposeMigration(raft);
+      await this.#screen.proposeMigration();
       if (this.#canServe) logger.info({ version: this.release.version }, "Migration finished");
     } catch (error) {
       if (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED")) this.#recordFailure(error);

@@ -116,7 +116,7 @@ async function skipOnLeader(
       "OCTOPII_UNAVAILABLE",
       "Only the leader can skip an entry, and no leader is known.",
     );
-  if (stateMachine.screen.hooks !== undefined)
+  if (stateMachine.hooks !== undefined)
     throw rejectedError(
       "the later entries of a typed state machine are changes that assume this one. Replace the nodes that have halted, or restore a backup if all have",
     );

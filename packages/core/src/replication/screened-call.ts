@@ -1,0 +1,73 @@
+import { addAbortListener, type DeadlineEntry, removeAbortListener } from "@octopii/common";
+import type { AttemptLimits } from "../protocol/retry.js";
+import { CoreError } from "../types/errors.js";
+import { type ApplyResult, unwrapResult } from "./apply-result.js";
+
+/**
+ * One caller's wait for a proposal in `CommandScreen`. Its deadline and its signal end the wait,
+ * but do not withdraw a command that has been screened.
+ */
+export class ScreenedCall implements DeadlineEntry {
+  /** The encoded envelope. */
+  readonly data: Uint8Array;
+  readonly result: Promise<Uint8Array>;
+  readonly deadline: number;
+  heapIndex = -1;
+  /** True until the call is screened. */
+  isWaiting = true;
+  readonly #limits: AttemptLimits;
+  readonly #onSettled: (call: ScreenedCall) => void;
+  #resolve!: (result: Uint8Array) => void;
+  #reject!: (error: unknown) => void;
+
+  /** @param onSettled - Runs a second time if the outcome arrives after a timeout or an abort. */
+  constructor(
+    data: Uint8Array,
+    limits: AttemptLimits,
+    now: number,
+    onSettled: (call: ScreenedCall) => void,
+  ) {
+    this.data = data;
+    this.deadline = now + limits.timeoutMs;
+    this.#limits = limits;
+    this.#onSettled = onSettled;
+    this.result = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+    if (limits.signal !== undefined) addAbortListener(limits.signal, this);
+  }
+
+  settle(outcome: ApplyResult): void {
+    this.#stopWaiting();
+    try {
+      this.#resolve(unwrapResult(outcome));
+    } catch (error) {
+      this.#reject(error);
+    }
+  }
+
+  reject(error: unknown): void {
+    this.#stopWaiting();
+    this.#reject(error);
+  }
+
+  onAbort(reason: unknown): void {
+    this.reject(reason);
+  }
+
+  expire(): void {
+    const waitedMs = Math.round(this.#limits.timeoutMs);
+    const message = this.isWaiting
+      ? `The command waited ${waitedMs} ms for earlier ones, and was not run. Send fewer commands at once, or raise timeoutMs.`
+      : `The command was not applied within ${waitedMs} ms, but may still be.`;
+    const outcome = this.isWaiting ? "failed" : "unknown";
+    this.reject(new CoreError("OCTOPII_TIMEOUT", message, { outcome }));
+  }
+
+  #stopWaiting(): void {
+    const { signal } = this.#limits;
+    if (signal !== undefined) removeAbortListener(signal, this);
+    this.#onSettled(this);
+  }
+}
