@@ -69,11 +69,12 @@ function findReachable(roots: readonly object[], depth: number): Baseline[] {
 const dataClasses = [Object, Function, Array, Map, Set, String, Number, Boolean, BigInt];
 
 /** `common` is what any object inherits, and takes about 3 µs to check. `all` takes 100 µs. */
+export type Protection = "common" | "all";
+
 const listProtected = {
   common: () => [...findReachable([Object.prototype], 1), new Baseline(Function.prototype)],
   all: () => findReachable(dataClasses, 2),
 };
-export type Protection = keyof typeof listProtected;
 const baselines = new Map<Protection, Baseline[]>();
 
 /** Each chain of keys from plain data to a shared prototype has one of these names. */
