@@ -138,7 +138,7 @@ export const typedMachine: Format = defineSamples({
     new Rejection("Sold out.", { code: "SOLD_OUT", data: { left: 0 } }),
   ),
   snapshot: createSnapshot(after),
-  "snapshot in parts": createSnapshot({ ...after, state: store({ zeros: Array(4_100).fill(0) }) }),
+  "snapshot in parts": createSnapshot({ ...after, state: store({ zeros: Array(2_100).fill(0) }) }),
   "empty snapshot": createSnapshot(emptyRoot),
   digests: createConstants({
     state: hashState(after.state),

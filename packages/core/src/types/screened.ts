@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "@octopii/interfaces";
+import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import type { StateMachine } from "./state-machine.js";
 
 /** Registered, because a definition and its node may come from different copies of the package. */
@@ -9,6 +9,8 @@ export interface ScreenHost {
   readonly maxEntryBytes: number;
   readonly clock: Pick<Clock, "now">;
   readonly logger: Logger;
+  /** Lets a restore yield to the event loop. */
+  readonly scheduler?: Scheduler;
   /**
    * Gives queries views of small collections too, as they get of large ones. Tests set it to find
    * what would fail once the state has grown. Nodes do not, because it slows down scans.

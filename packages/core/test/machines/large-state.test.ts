@@ -2,6 +2,7 @@ import { Readable } from "node:stream";
 import { format, inspect, isDeepStrictEqual } from "node:util";
 import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
+import { systemScheduler } from "@octopii/system";
 import { describe, expect, it } from "vitest";
 import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
 import { cloneState } from "../../src/machines/typed/drafts/clone-state.js";
@@ -151,6 +152,17 @@ it("writes a snapshot in small chunks, and refuses a truncated one", async () =>
   expect(await target.read((state) => state)).toEqual({});
   await copySnapshot(source.machine, target.machine);
   expect(await target.read((state) => describeExactly(state))).toBe(describeExactly(model));
+});
+
+it("yields to the event loop while it restores one large chunk", async () => {
+  let now = 0;
+  const clock = { now: () => 5 * now++ };
+  const { machine } = new ScriptedReplica({}, { clock, scheduler: systemScheduler });
+  const bytes = Buffer.concat([...readChunks(new ScriptedReplica(createState(2_000)).machine)]);
+  const turned = new Promise((resolve) => setImmediate(resolve, "turned"));
+  const restored = machine.restore(Readable.from([bytes]));
+  expect(await Promise.race([turned, restored])).toBe("turned");
+  await restored;
 });
 
 it.each<[string, unknown[]]>([

@@ -10,7 +10,7 @@ const lastTurnWeight = 1 / 8;
  * double each single pause, such as a garbage collection.
  */
 export class TimeShare {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, "now">;
   readonly #scheduler: Scheduler;
   readonly #minSliceMs: number;
   readonly #maxSliceMs: number;
@@ -27,7 +27,7 @@ export class TimeShare {
    * @param maxSliceMs - Keeps a long slice from delaying heartbeats and calls further.
    */
   constructor(
-    { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+    { clock, scheduler }: { readonly clock: Pick<Clock, "now">; readonly scheduler: Scheduler },
     minSliceMs = 0,
     maxSliceMs = 100,
   ) {

@@ -1,5 +1,7 @@
 import { type Kind, kinds } from "./stored-value.js";
 
+const inheritedKeys = new Set<unknown>(Object.getOwnPropertyNames(Object.prototype));
+
 export function createNative(kind: Kind): object {
   if (kind === kinds.array) return [];
   if (kind === kinds.map) return new Map();
@@ -14,7 +16,7 @@ export function addNativeChild(native: object, kind: Kind, key: unknown, value: 
   else if (kind === kinds.set) (native as Set<unknown>).add(key);
   // Assigning an inherited name would call the setter of `__proto__`, or fail if the application
   // has frozen `Object.prototype`.
-  else if ((key as string) in Object.prototype)
+  else if (inheritedKeys.has(key))
     Object.defineProperty(native, key as string, describeProperty(value));
   else (native as Record<string, unknown>)[key as string] = value;
 }

@@ -23,7 +23,7 @@ import { type Item, Table } from "./table.js";
 const marks = { open: -1, close: -2 } as const;
 
 /** A part of this weight takes a few milliseconds to encode or to restore. */
-const partWeight = 4_096;
+const partWeight = 2_048;
 
 const needsParts = (stored: unknown): stored is Tree =>
   stored instanceof Tree && stored.childWeight > partWeight;
