@@ -61,6 +61,7 @@ export class CommandScreen {
   /** The term in which the pending proposals are exactly the unapplied ones; 0 for none. */
   #exactTerm = 0;
   #isScheduled = false;
+  #isInSlice = false;
   #sliceSpentMs = 0;
   #hasRefusedCaller = false;
 
@@ -111,14 +112,21 @@ export class CommandScreen {
   readonly #submitWaiting = (): void => {
     const entries = withPromiseHook(() => runDetached(() => this.#screenWaiting()));
     for (const entry of entries) this.#submit(entry);
-    if (this.#sliceSpentMs < sliceMs) this.#isScheduled = false;
-    else {
-      this.#sliceSpentMs = 0;
-      this.#dependencies.scheduler.nextTurn(this.#submitWaiting);
-    }
+    // The calls that arrive after the slice is spent wait for `#endSlice`.
+    this.#isScheduled = this.#sliceSpentMs >= sliceMs;
+    if (!this.#isInSlice) this.#dependencies.scheduler.nextTurn(this.#endSlice);
+    this.#isInSlice = true;
     // The listener may propose a migration, which must follow the entries screened before it.
     if (this.#hasRefusedCaller) this.onCallerWaits?.();
     this.#hasRefusedCaller = false;
+  };
+
+  /** Time from earlier turns must not end a slice, which would split a batch into two writes. */
+  readonly #endSlice = (): void => {
+    const wasSpent = this.#sliceSpentMs >= sliceMs;
+    this.#isInSlice = false;
+    this.#sliceSpentMs = 0;
+    if (wasSpent) this.#submitWaiting();
   };
 
   /** Screens calls until none waits or the slice ends. Submit every returned entry, in order. */

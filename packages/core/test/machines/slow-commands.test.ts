@@ -54,6 +54,17 @@ it("yields while it screens a burst, and keeps the order", async () => {
   expect(thread.longestMs).toBeLessThan(200);
 });
 
+it("does not split a batch because of the time spent in earlier turns", async () => {
+  const turns = new Set<number>();
+  const { run, thread, client } = await start({ snapshotThreshold: 0 }, () => {
+    turns.add(thread.turnedAt);
+    return 10;
+  });
+  for (let batch = 0; batch < 5; batch++)
+    await run(Promise.all([client.next(), client.next(), client.next()]));
+  expect(turns.size).toBe(5);
+});
+
 it("counts the leader's screening toward the next snapshot", async () => {
   const { run, thread, client, restart, node } = await start();
   for (const _ of positions) await run(client.next());
