@@ -137,20 +137,13 @@ class Converter {
 
   /** Recognizes classes by name, because another realm, such as a Jest test, has its own. */
   #convertObject(value: object, depth: number): unknown {
+    if (Array.isArray(value) && value.constructor === Array)
+      return this.#convertArray(value, depth);
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (prototype === null || Object.getPrototypeOf(prototype) === null)
       return this.#convertRecord(value as Record<string, unknown>, depth);
     const name = prototype.constructor?.name;
-    if (name === "Array" && Array.isArray(value)) {
-      // After `items[2e9] = item`, an array takes no memory, but a copy of its holes would.
-      this.#arrayItems += value.length;
-      if (this.#arrayItems > this.#maxItems)
-        this.#reject(`more than ${this.#maxItems} items (maxItems)`, "Split it.");
-      const copy: unknown[] = [];
-      for (let index = 0; index < value.length; index++)
-        copy.push(this.#convertChild(index, value[index], depth + 1));
-      return copy;
-    }
+    if (name === "Array" && Array.isArray(value)) return this.#convertArray(value, depth);
     if (prototype === Buffer.prototype && types.isUint8Array(value)) return value;
     this.#checkDepth(depth + 1);
     const TypedArray = typedArrayClasses.get(name);
@@ -166,6 +159,17 @@ class Converter {
       name === "Object" ? "inherited properties" : `an instance of ${name || "an anonymous class"}`,
       "Convert it to a plain object, an array, a string or a Uint8Array.",
     );
+  }
+
+  #convertArray(items: readonly unknown[], depth: number): unknown {
+    // After `items[2e9] = item`, an array takes no memory, but a copy of its holes would.
+    this.#arrayItems += items.length;
+    if (this.#arrayItems > this.#maxItems)
+      this.#reject(`more than ${this.#maxItems} items (maxItems)`, "Split it.");
+    const copy: unknown[] = [];
+    for (let index = 0; index < items.length; index++)
+      copy.push(this.#convertChild(index, items[index], depth + 1));
+    return copy;
   }
 
   #convertRecord(source: Record<string, unknown>, depth: number): unknown {
