@@ -48,8 +48,9 @@ it.each(seeds)("behaves as plain collections do on every replica, with seed %i",
     (alwaysUsesViews) => new ScriptedReplica(model, { alwaysUsesViews }),
   );
   for (let round = 0; round < 12; round++) {
-    const [leader, , restored] = random.shuffle(replicas) as [Replica, Replica, Replica];
+    const [leader, follower, restored] = random.shuffle(replicas) as [Replica, Replica, Replica];
     const old = { chunks: readChunks(leader.machine), digest: leader.digest, model };
+    const followerChunks = readChunks(follower.machine);
     const pending: Awaited<ReturnType<typeof screen>>[] = [];
     for (let at = 0; at < 4; at++) {
       const base = pending.at(-1)?.model ?? model;
@@ -65,6 +66,9 @@ it.each(seeds)("behaves as plain collections do on every replica, with seed %i",
       }
       model = committed.model;
     }
+    const late = new ScriptedReplica({});
+    await late.machine.restore(Readable.from(followerChunks));
+    expect(late.digest).toBe(old.digest);
     leader.dropPending();
     await expectState(replicas, model, `${seed}/${round}`);
     const isUnchanged = describeExactly(model) === describeExactly(old.model);

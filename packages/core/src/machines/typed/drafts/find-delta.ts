@@ -247,7 +247,7 @@ class DeltaFinder {
 const depthError = (): TypeError =>
   new TypeError(`The state is nested deeper than ${maxLevels} levels. Link by ID.`);
 
-/** The levels of a tree are an upper bound, so this visits its children if that bound is too high. */
+/** A tree's levels are an upper bound, so this visits its children if that bound is too high. */
 function exceedsLevels(stored: unknown, levels: number): boolean {
   if (countLevels(stored) <= levels) return false;
   let exceeds = levels === 0;

@@ -11,7 +11,7 @@ import {
   type Kind,
   kinds,
 } from "./stored-value.js";
-import { Table } from "./table.js";
+import { type Item, Table } from "./table.js";
 
 /**
  * Turns an old stored value into a new one, including the order of its keys. It is one of these:
@@ -49,9 +49,17 @@ export function expectWellFormed(condition: boolean, problem: string): asserts c
  * state, so the leader, a follower and a restore all get the same one.
  * @param before - May be {@link absent}. The delta can then only create a value.
  * @param root - The old state, for the paths of moved values.
+ * @param owner - Spares a series of deltas from copying the same nodes again and again: the tables
+ *   that earlier calls with this owner have copied are modified in place. Use a new owner once
+ *   anything else may hold the state, and none for a delta that {@link hasMoves}.
  * @throws {Error} if the delta is malformed, or does not fit `before`.
  */
-export function applyDelta(before: unknown, delta: Delta, root: unknown = before): unknown {
+export function applyDelta(
+  before: unknown,
+  delta: Delta,
+  root: unknown = before,
+  owner?: object,
+): unknown {
   if (!isCollection(delta)) return delta;
   expectWellFormed(Array.isArray(delta), "a value that is not plain data");
   const tag: unknown = delta[0];
@@ -65,8 +73,12 @@ export function applyDelta(before: unknown, delta: Delta, root: unknown = before
   expectWellFormed(kind !== undefined && tag === edit, "a change of the wrong kind");
   return kind === kinds.array
     ? editItems(before as object, delta, root)
-    : editKeys(before as object, kind, delta, root);
+    : editKeys(before as object, kind, delta, root, owner);
 }
+
+/** Whether a delta may read other places of the old state. A removed key can look like a move. */
+export const hasMoves = (delta: Delta): boolean =>
+  Array.isArray(delta) && (delta[0] === operations.move || delta.some(hasMoves));
 
 /** Adds the children that the delta of a new collection lists. */
 export function addChildren(
@@ -93,16 +105,36 @@ export function readKey(kind: Kind, delta: readonly unknown[], at: number): unkn
   return key;
 }
 
-function editKeys(before: object, kind: Kind, delta: unknown[], root: unknown): object {
-  const after = before instanceof Table ? new Table(kind, before) : new Map<unknown, unknown>();
-  if (after instanceof Map) forEachChild(before, (child, key) => after.set(key, child));
-  for (const key of delta[1] as unknown[]) after.delete(key);
+function openForEdit(before: object, owner: object | undefined): Table | Map<unknown, unknown> {
+  if (!(before instanceof Table)) {
+    const children = new Map<unknown, unknown>();
+    forEachChild(before, (child, key) => children.set(key, child));
+    return children;
+  }
+  if (owner !== undefined && before.owner === owner) return before;
+  const copy = new Table(before.kind, before);
+  copy.owner = owner;
+  return copy;
+}
+
+function editKeys(
+  before: object,
+  kind: Kind,
+  delta: unknown[],
+  root: unknown,
+  owner?: object,
+): object {
+  // A key may be removed and then set to its old value, so read all old values before any write.
+  const items: Item[] = [];
   for (let at = 2; at < delta.length; at += 2) {
     const key = readKey(kind, delta, at);
     const change = delta[at + 1];
-    const needsOld = Array.isArray(change) && !isKind(change[0]);
-    after.set(key, applyDelta(needsOld ? getChild(before, key) : absent, change, root));
+    const old = Array.isArray(change) && !isKind(change[0]) ? getChild(before, key) : absent;
+    items.push({ key, value: applyDelta(old, change, root, owner) });
   }
+  const after = openForEdit(before, owner);
+  for (const key of delta[1] as unknown[]) after.delete(key);
+  for (const { key, value } of items) after.set(key, value);
   if (after instanceof Table) return toStored(after);
   return new CollectionBuilder(kind).addAll(after).finish();
 }

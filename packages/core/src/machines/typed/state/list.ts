@@ -68,7 +68,7 @@ function join(left: ListNode, right: ListNode): ListNode {
   return createBranch(left, right);
 }
 
-/** Concatenates two trees whose heights differ by at most two, with the rotations of an AVL tree. */
+/** Concatenates two trees whose heights differ by at most two, with an AVL tree's rotations. */
 function balance(left: ListNode, right: ListNode): ListNode {
   if (left.height > right.height + 1) {
     const outer = (left as Branch).left;

@@ -45,11 +45,11 @@ export const isCollection = (value: unknown): value is object =>
 /** Returns undefined for a primitive, and for an object that is not plain data. */
 export function getKind(value: unknown): Kind | undefined {
   if (!isCollection(value)) return undefined;
+  if (value instanceof Tree) return value.kind;
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === Object.prototype) return kinds.object;
   if (prototype === Array.prototype && Array.isArray(value)) return kinds.array;
   if (prototype === null) return kinds.bare;
-  if (value instanceof Tree) return value.kind;
   // Recognize classes by name, because another realm, such as a Jest test, has its own.
   const name = prototype.constructor?.name;
   if (name === "Array" && Array.isArray(value)) return kinds.array;

@@ -18,8 +18,9 @@ export interface Item {
   readonly value: unknown;
 }
 
-interface HashedItem extends Item {
+interface MeasuredItem extends Item {
   readonly hash: number;
+  readonly weight: number;
 }
 
 const comparePositions = (a: number, b: number): number => a - b;
@@ -47,8 +48,10 @@ const hashPair = (first: number, second: number): number => hashWord(0, hashWord
  */
 export class Table extends Tree {
   readonly kind: Kind;
+  /** If set, `applyDelta` modifies this table in place when it receives the same owner. */
+  owner: object | undefined;
   readonly #positions: BTreeEx<unknown, number>;
-  readonly #items: BTreeEx<number, HashedItem>;
+  readonly #items: BTreeEx<number, MeasuredItem>;
   #childWeight = 0;
   #levels = 1;
   /**
@@ -110,7 +113,12 @@ export class Table extends Tree {
     const old = position === undefined ? undefined : this.#items.get(position);
     const hash = hashPair(~hashState(key), hashState(value));
     // Both B-trees refer to the key. Keep its first string, so that it is in memory only once.
-    const item = { key: old === undefined ? key : old.key, value, hash };
+    const item = {
+      key: old === undefined ? key : old.key,
+      value,
+      hash,
+      weight: weighChild(value, key),
+    };
     if (old !== undefined) this.#account(old, -1);
     this.#items.set(position ?? this.#addKey(key), item);
     this.#account(item, 1);
@@ -120,7 +128,7 @@ export class Table extends Tree {
   delete(key: unknown): void {
     const position = this.#positions.get(toTreeKey(key));
     if (position === undefined) return;
-    this.#account(this.#items.get(position) as HashedItem, -1);
+    this.#account(this.#items.get(position) as MeasuredItem, -1);
     this.#sum = (this.#sum - this.#hashLinks(position, key)) | 0;
     this.#positions.delete(toTreeKey(key));
     this.#items.delete(position);
@@ -137,8 +145,8 @@ export class Table extends Tree {
     return position;
   }
 
-  #account({ key, value, hash }: HashedItem, sign: 1 | -1): void {
-    this.#childWeight += sign * weighChild(value, key);
+  #account({ hash, weight }: MeasuredItem, sign: 1 | -1): void {
+    this.#childWeight += sign * weight;
     this.#sum = (this.#sum + sign * hash) | 0;
   }
 
