@@ -77,7 +77,8 @@ const listNumbers = (length: number): number[] => Array.from({ length }, (_, at)
 /** Has collections on both sides of each limit at which they become trees. */
 const atThresholds = store([
   [64, 65].map((size) => [listNumbers(size), new Set(listNumbers(size))]),
-  [511, 512].map((units) => ({ text: "x".repeat(32 * units) })),
+  [2_048, 2_049].map((length) => ({ text: "x".repeat(length) })),
+  [0, 1].map((more) => [...Array(8).fill("x".repeat(2_047)), ...listNumbers(more)]),
 ]);
 
 const toSnapshot = (at: number, root: Root): Uint8Array =>

@@ -9,7 +9,7 @@ export interface ScreenHost {
   readonly maxEntryBytes: number;
   readonly clock: Pick<Clock, "now">;
   readonly logger: Logger;
-  /** Lets a restore yield to the event loop. */
+  /** Lets a snapshot and a restore yield to the event loop. */
   readonly scheduler?: Scheduler;
   /**
    * Gives queries views of small collections too, as they get of large ones. Tests set it to find
@@ -28,6 +28,8 @@ export interface ScreenHooks {
   readonly release: { readonly version: number; readonly number: number };
   /** The `version` of the applied state. */
   readonly stateVersion: number;
+  /** The total time spent encoding snapshots. */
+  readonly snapshotMs: number;
   /**
    * Call it once, before {@link screen}.
    * @throws {CoreError} `CONFIGURATION_INVALID` if the initial state does not fit in an entry.

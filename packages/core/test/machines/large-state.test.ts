@@ -165,6 +165,16 @@ it("yields to the event loop while it restores one large chunk", async () => {
   await restored;
 });
 
+it("yields to the event loop while it encodes a snapshot, and reports the time", async () => {
+  let now = 0;
+  const host = { clock: { now: () => now++ }, scheduler: systemScheduler };
+  const { machine, hooks } = new ScriptedReplica(createState(2_000), host);
+  const turned = new Promise((resolve) => setImmediate(resolve, "turned"));
+  const encoded = Readable.from(readChunks(machine)).toArray();
+  expect(await Promise.race([turned, encoded])).toBe("turned");
+  expect(await encoded).toHaveLength(hooks.snapshotMs);
+});
+
 it.each<[string, unknown[]]>([
   ["an unknown kind", [[-1, null, 9]]],
   [

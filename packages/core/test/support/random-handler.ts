@@ -1,7 +1,11 @@
 // Random handlers that use only the standard methods of collections. With the same seed, a handler
 // must do and observe the same on plain data as on the state of a typed machine.
 import type { SeededRandom } from "@octopii/testing";
-import { maxNativeSize, maxNativeWeight } from "../../src/machines/typed/state/stored-value.js";
+import {
+  maxNativeSize,
+  maxNativeTextLength,
+  maxNativeWeight,
+} from "../../src/machines/typed/state/stored-value.js";
 
 type Entry = [key: unknown, value: unknown];
 type Keyed = Map<unknown, unknown> | Set<unknown>;
@@ -142,8 +146,10 @@ export class RandomHandler {
 
   #createValue(level: number): unknown {
     const random = this.#random;
-    if (level < 3 && random.chance(1, 15))
-      return "x".repeat(32 * (maxNativeWeight - random.below(6)));
+    if (level < 3 && random.chance(1, 15)) return "x".repeat(maxNativeTextLength + random.below(2));
+    // Eight such strings weigh exactly as much as native data may.
+    if (level < 3 && random.chance(1, 20))
+      return Array(8).fill("x".repeat(4 * maxNativeWeight - 1));
     if (level > 3 || random.chance(1, 2)) return random.pick(primitives);
     const size = level < 2 ? random.pick(sizes) : random.below(3);
     return this.#createCollection(random.pick(samples), size, level);

@@ -91,7 +91,10 @@ export class BusyLeaderRelief implements Feature {
   #takeSample(): Sample {
     const { clock, measureLeaderWork } = this.#context.dependencies;
     const at = clock.now();
-    const leaderWorkMs = measureLeaderWork() + this.#parts.group.stateMachine.screenMs;
+    const { stateMachine, screen } = this.#parts.group;
+    // A large snapshot keeps a node busy for seconds, but the next leader would take one too.
+    const snapshotMs = screen?.hooks.snapshotMs ?? 0;
+    const leaderWorkMs = measureLeaderWork() + stateMachine.screenMs + snapshotMs;
     return { at, activeMs: at - (clock.idleTime?.() ?? 0), leaderWorkMs };
   }
 

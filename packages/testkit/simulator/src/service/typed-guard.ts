@@ -51,6 +51,9 @@ export class TypedGuard {
         get stateVersion() {
           return hooks.stateVersion;
         },
+        get snapshotMs() {
+          return hooks.snapshotMs;
+        },
         attach: (host) => hooks.attach({ ...host, ...overrides }),
         screen: (call, isIdle) => {
           const entry = run(() => hooks.screen(call, isIdle));

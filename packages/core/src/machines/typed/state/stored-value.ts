@@ -5,12 +5,14 @@ import { types } from "node:util";
 import { hashText, hashWord } from "@octopii/common";
 
 /**
- * A collection is a tree if it exceeds either limit, or contains a tree. Trees have other hashes
+ * A collection is a tree if it exceeds one limit, or contains a tree. Trees have other hashes
  * than native data, and replicas compare those, so the limits are part of the stored format.
  */
 export const maxNativeSize = 64;
 /** See {@link weigh}. */
 export const maxNativeWeight = 512;
+/** A row with a longer string is a tree, so changing another field does not hash it again. */
+export const maxNativeTextLength = 2_048;
 
 /** Bounds the recursion. A level can take two of the 512 levels that the CBOR codec allows. */
 export const maxLevels = 250;
@@ -93,7 +95,7 @@ export function isIndex(key: unknown): boolean {
 
 /**
  * Estimates the work of hashing or encoding a stored value: one unit for each value in it, and one
- * for each 32 characters. A tree has at least the weight that makes its parent a tree too.
+ * for each 32 characters. A tree or a long string weighs enough to make its parent a tree.
  */
 export function weigh(stored: unknown): number {
   if (!isCollection(stored)) return 1 + weighText(stored);
@@ -105,7 +107,10 @@ export function weigh(stored: unknown): number {
   return weight;
 }
 
-const weighText = (value: unknown): number => (typeof value === "string" ? value.length >> 5 : 0);
+function weighText(value: unknown): number {
+  if (typeof value !== "string") return 0;
+  return Math.max(value.length >> 5, value.length > maxNativeTextLength ? maxNativeWeight : 0);
+}
 
 export const weighChild = (child: unknown, key: unknown): number => weigh(child) + weighText(key);
 
