@@ -149,6 +149,8 @@ async function runUnderLoad(
     rows.push(createLimitRow(`longest-block-${name}`, blockMs, "ms", maxBlockMs));
   }
   const calls = await stop();
+  if (countFailures(calls) > 0 || (await readTerm()) > firstTerm)
+    for (const voter of cluster.voters) progress(voter.readLog());
   const slowestMs = calls.reduce((max, { ms }) => Math.max(max, ms), 0);
   progress(`typed: the slowest of ${calls.length} calls took ${Math.round(slowestMs)} ms`);
   return [
