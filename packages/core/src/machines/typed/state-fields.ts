@@ -1,0 +1,118 @@
+// The "fields" of a state are the properties of the plain objects in its initial value.
+import { cloneState } from "./drafts/clone-state.js";
+import {
+  absent,
+  countChildren,
+  forEachChild,
+  getChild,
+  getKind,
+  isRecordKind,
+} from "./state/stored-value.js";
+import type { Fields } from "./stored-format.js";
+
+const isRecord = (value: unknown): value is Record<string, unknown> => isRecordKind(getKind(value));
+
+export function listFields(initial: unknown): Fields {
+  const fields = new Map<string, Fields>();
+  if (isRecord(initial))
+    forEachChild(initial, (child, key) => fields.set(key as string, listFields(child)));
+  return fields;
+}
+
+/** Assigns the properties of `initial` that `known` lacks. Returns `known` if there are none. */
+export function addNewFields(view: unknown, known: Fields, initial: unknown): Fields {
+  if (!isRecord(view) || !isRecord(initial)) return known;
+  let fields: Map<string, Fields> | undefined;
+  forEachChild(initial, (initialChild, childKey) => {
+    const key = childKey as string;
+    const knownChild = known.get(key);
+    if (!Object.hasOwn(view, key)) {
+      if (knownChild !== undefined) return;
+      view[key] = cloneState(initialChild);
+    }
+    const child = addNewFields(view[key], knownChild ?? new Map(), initialChild);
+    if (child === knownChild) return;
+    fields ??= new Map(known);
+    fields.set(key, child);
+  });
+  return fields ?? known;
+}
+
+/**
+ * Refuses migrations that may have lost a field. If a migration drops `users` and forgets to assign
+ * `accounts`, then `accounts` looks like a new field, and its initial value would hide the loss. A
+ * field can also move between levels, so after any drop, no field may be left to its initial value.
+ * @param history - The stored state, and then the result of each migration.
+ * @param known - The fields of the stored state.
+ * @throws {TypeError} that names the dropped and the missing fields.
+ */
+export function checkMigratedFields(
+  history: readonly object[],
+  known: Fields,
+  initial: object,
+): void {
+  const gaps = listGaps({ initial, stored: history[0], migrated: history.at(-1) }, known, "");
+  if (gaps.length === 0) return;
+  const dropped = history
+    .slice(1)
+    .flatMap((after, at) => listDropped(history[at], after, initial, ""));
+  const gap = dropped.length > 0 ? gaps[0] : gaps.find(({ value }) => value !== absent);
+  if (gap === undefined) return;
+  const problem = `"${gap.path}" is ${gap.value === absent ? "missing" : String(gap.value)}`;
+  throw new TypeError(
+    dropped.length === 0
+      ? `The migrated field ${problem}. Assign it in the migration, which receives only what was stored.`
+      : `A migration dropped ${dropped.slice(0, 5).join(", ")}, and the field ${problem}. Assign every declared field in that migration, even a new one.`,
+  );
+}
+
+/** A declared field that is {@link absent}, undefined or NaN. */
+interface Gap {
+  readonly path: string;
+  readonly value: unknown;
+}
+
+const joinPath = (path: string, key: unknown): string =>
+  path === "" ? `${key}` : `${path}.${key}`;
+
+const isEmpty = (value: unknown): boolean =>
+  value === absent || value === undefined || Number.isNaN(value);
+
+/** @param known - Undefined if the stored state has never had the field at `path`. */
+function listGaps(
+  { initial, stored, migrated }: Record<"initial" | "stored" | "migrated", unknown>,
+  known: Fields | undefined,
+  path: string,
+): Gap[] {
+  if (isEmpty(migrated)) {
+    const wasClearedByCommand = known !== undefined && Object.is(migrated, stored);
+    return wasClearedByCommand || Object.is(migrated, initial) ? [] : [{ path, value: migrated }];
+  }
+  const gaps: Gap[][] = [];
+  if (isRecord(initial) && isRecord(migrated))
+    forEachChild(initial, (child, key) => {
+      const values = {
+        initial: child,
+        stored: getChild(stored, key),
+        migrated: getChild(migrated, key),
+      };
+      gaps.push(listGaps(values, known?.get(key as string), joinPath(path, key)));
+    });
+  return gaps.flat();
+}
+
+/** An object that declares no fields is a table of rows, so deleting its keys drops no field. */
+function listDropped(before: unknown, after: unknown, initial: unknown, path: string): string[] {
+  if (Object.is(before, after) || before === absent) return [];
+  const hasFields = isRecord(initial) && countChildren(initial) > 0;
+  if (isEmpty(after) || (hasFields && !(isRecord(before) && isRecord(after))))
+    return [path === "" ? "the old state" : `"${path}"`];
+  const dropped: string[][] = [];
+  if (hasFields)
+    forEachChild(before as object, (child, key) => {
+      dropped.push(
+        listDropped(child, getChild(after, key), getChild(initial, key), joinPath(path, key)),
+      );
+    });
+  return dropped.flat();
+}

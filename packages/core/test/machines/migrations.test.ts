@@ -1,0 +1,108 @@
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { expect, it } from "vitest";
+import { defineStateMachine } from "../../src/index.js";
+
+type Migration = (state: Record<string, never>) => unknown;
+
+const define = (state: object, ...steps: Migration[]) =>
+  defineStateMachine({
+    name: "app",
+    version: 1 + steps.length,
+    state,
+    migrations: Object.fromEntries(steps.map((step, at) => [at + 2, step])),
+    commands: { drop: (all, key: string) => Reflect.deleteProperty(all, key) },
+    queries: { all: (all) => all },
+  });
+
+const migrate = async (state: object, initial: object, ...steps: Migration[]) =>
+  define(initial, ...steps)
+    .testClient({ version: 1, state })
+    .all();
+
+const rename: Migration = ({ users, ...rest }) => ({ accounts: users, ...rest });
+
+it.each([20, 2_000])("renames a map of %i rows on a cluster", async (length) => {
+  const users = new Map(Array.from({ length }, (_, id) => [id, { name: `user ${id}` }]));
+  const old = define({ users, nextId: length, banner: "" });
+  const renamed = define({ accounts: new Map(), nextId: 0, banner: "" }, rename);
+  const { run, node, nodes, powerCycle } = await startCluster(old.create);
+  await run(old.client(node(1)).drop("banner"));
+  await powerCycle([1, 2, 3], 0, renamed.create);
+  for (const one of nodes)
+    expect(await run(renamed.client(one).all())).toEqual({ accounts: users, nextId: length });
+});
+
+it("shows no initial value to any migration, and adds new fields after the last", async () => {
+  const seen: string[] = [];
+  const record: Migration = (state) => void seen.push(JSON.stringify(state));
+  const initial = { limits: { a: 0, b: 2 }, added: [3] };
+  expect(await migrate({ limits: { a: 1 } }, initial, record, record)).toEqual({
+    limits: { a: 1, b: 2 },
+    added: [3],
+  });
+  expect(seen).toEqual(Array(2).fill('{"limits":{"a":1}}'));
+});
+
+it.each<[string, object, object, ...Migration[]]>([
+  ['dropped "a", and the field "b" is missing', { a: 1 }, { b: 0 }, () => ({})],
+  ['dropped "a", and the field "b" is undefined', { a: 1 }, { b: 0 }, ({ typo }) => ({ b: typo })],
+  [
+    'dropped "a", and the field "b" is NaN',
+    { a: 1 },
+    { b: 0 },
+    ({ typo }) => ({ b: Number(typo) }),
+  ],
+  ['dropped "a", and the field "c" is missing', { a: 1 }, { c: 0 }, () => ({ a: undefined })],
+  ['dropped "a", and the field "a" is missing', { a: 1 }, { a: 0 }, () => ({})],
+  ['dropped "n.a", and the field "n.b"', { n: { a: 1 } }, { n: { b: 0 } }, () => ({ n: {} })],
+  ['dropped "a", and the field "n.a"', { a: 1, n: {} }, { n: { a: 0 } }, ({ n }) => ({ n })],
+  ['dropped "n", and the field "n.a"', { n: 1 }, { n: { a: 0 } }, () => ({ n: {} })],
+  ['dropped the old state, and the field "a"', new Set([1]), { a: 0 }, () => ({})],
+  ['dropped "b", and the field "c"', {}, { c: 0 }, () => ({ b: 1 }), () => ({})],
+  ['field "b" is NaN', { a: 1 }, { a: 0, b: 0 }, ({ a, b }) => ({ a, b: Number(b) + 1 })],
+  [
+    "also returned an object",
+    { n: {} },
+    { n: {} },
+    ({ n }) => Object.assign(n as never, { n: {} }),
+  ],
+  ["is an array, but the definition has a Map", new Map(), new Map(), () => []],
+])("refuses a migration: %s", async (message, state, initial, ...steps) => {
+  await expect(migrate(state, initial, ...steps)).rejects.toThrow(message);
+});
+
+it("accepts a removed field, deleted rows, and a field that is undefined by design", async () => {
+  expect(await migrate({ a: 1, b: 2 }, { a: 0 }, ({ a }) => ({ a }))).toEqual({ a: 1 });
+  expect(await migrate({ rows: { x: 1 } }, { rows: {}, b: 2 }, () => ({ rows: {} }))).toEqual({
+    rows: {},
+    b: 2,
+  });
+  expect(await migrate({ a: undefined }, { b: undefined }, ({ a }) => ({ b: a }))).toStrictEqual({
+    b: undefined,
+  });
+});
+
+it("separates an object that one migration stores twice before the next runs", async () => {
+  const split: Migration = ({ a }) => ({ a, b: a });
+  const change: Migration = ({ b }) => void Object.assign(b as never, { n: 2 });
+  expect(await migrate({ a: { n: 1 } }, { a: {}, b: {} }, split, change)).toEqual({
+    a: { n: 1 },
+    b: { n: 2 },
+  });
+});
+
+it("refuses only the states that need a deleted migration, or a later version", () => {
+  const migrations = { 3: () => undefined };
+  const { testClient } = defineStateMachine({
+    name: "a",
+    version: 3,
+    migrations,
+    state: {},
+    commands: {},
+    queries: {},
+  });
+  for (const version of [2, 3]) expect(() => testClient({ version, state: {} })).not.toThrow();
+  expect(() => testClient({ version: 1, state: {} })).toThrow("no migrations[2]");
+  expect(() => testClient({ version: 4, state: {} })).toThrow("version");
+  expect(() => testClient({ state: {} } as never)).toThrow("stored.version");
+});
