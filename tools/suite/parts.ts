@@ -103,6 +103,7 @@ function listLongModeParts(directory: string): Part[] {
   const scenarios = "packages/testkit/simulator/test/octopii";
   return [
     createPart("raft-fuzz", "packages/raft/test/fuzz"),
+    createPart("large-map", "tools/docs/test/convert-large-map.slow.test.ts"),
     createPart("raft-property", "packages/raft/test/property"),
     createPart(
       "wal",
