@@ -88,6 +88,12 @@ export interface NodeStatus {
   readonly stateMachine: string | null;
   /** Set if that state machine is from `defineStateMachine`. */
   readonly isTyped?: true;
+  /**
+   * Set on a typed machine or a store until the node has caught up and found that its code can use
+   * the state or migrate it. It stays set while its migration fails, or if the node started on a
+   * state of a later `version`. The node is then not ready, but it replicates and votes.
+   */
+  readonly cannotUseState?: true;
   readonly role: NodeRole;
   readonly term: number;
   /** The candidate that this node voted for in the current term; 0 for none. */

@@ -9,6 +9,7 @@ export interface Problem {
     | "lagging"
     | "recovering"
     | "halted"
+    | "version"
     | "alarm";
   readonly message: string;
 }
@@ -41,6 +42,12 @@ export function findProblems(status: NodeStatus): Problem[] {
     );
   if (halted !== null)
     add("halted", `The state machine halted at entry ${halted.index}. See the node's log.`);
+  // Each problem above keeps the node from checking its code, and so is the real cause.
+  if (status.cannotUseState && problems.length === 0)
+    add(
+      "version",
+      "The node is catching up, its migration fails, or the state has a later version than its code. If this lasts, see its alarm deployStuck.",
+    );
   for (const alarm of alarms) if (alarm.type !== "halted") add("alarm", describeAlarm(alarm));
   return problems;
 }
