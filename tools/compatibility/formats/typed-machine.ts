@@ -146,7 +146,14 @@ export const typedMachine: Format = defineSamples({
     schema: hashState(after.schema),
     thresholds: hashState(atThresholds),
   }),
-  call: createSample({ name: "add", input: ada, release: { version: 3, number: 7 } }, callCodec),
+  call: createSample(
+    { name: "add", input: ada, release: { version: 3, minVersion: 3, number: 7 } },
+    callCodec,
+  ),
+  "call with minCallerVersion": createSample(
+    { name: "add", input: ada, release: { version: 3, minVersion: 2, number: 7 } },
+    callCodec,
+  ),
   "call for the names": createSample({ name: null, input: undefined, release: null }, callCodec),
   result: createSample(ada, { encode: encodeResult, decode: decodeResult }),
   failure: {

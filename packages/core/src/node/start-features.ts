@@ -21,6 +21,7 @@ export interface Features {
   readonly alarmMonitor: AlarmMonitor;
   readonly diskMonitor: DiskMonitor;
   readonly joining: Joining;
+  readonly releaseLeader: ReleaseLeader | undefined;
   readonly removal: RemovalDetector;
   readonly stateChecker: StateChecker;
   readonly timekeeper: Timekeeper;
@@ -75,5 +76,14 @@ export function startFeatures(
   const diskMonitor = new DiskMonitor(context, parts);
   expireLog(context, { group, snapshots, wal, walrus, retryTimers, backup });
   const joining = startJoining(context, parts);
-  return { alarmMonitor, diskMonitor, joining, removal, stateChecker, timekeeper, backup };
+  return {
+    alarmMonitor,
+    diskMonitor,
+    joining,
+    releaseLeader,
+    removal,
+    stateChecker,
+    timekeeper,
+    backup,
+  };
 }

@@ -43,24 +43,27 @@ export async function catchUpForQuery(
 }
 
 /**
- * Passes a client's query to the leader if this node's release may not run it. The client may know
- * no other address, and the leader has the newest code that can use the state.
+ * Passes a query to the leader if this node's code may not run it. A client may know no other
+ * address, and the leader has the newest code that can use the state.
  * @throws `error` if it has another cause, or if no other node leads.
  */
 async function forwardRefusedQuery(
-  { forwarder }: Parts,
+  { forwarder, group }: Parts,
   error: unknown,
   request: Uint8Array,
   limits: AttemptLimits,
-  context: RpcContext,
+  context: RpcContext | undefined,
 ): Promise<Uint8Array> {
   if (!isCoreError(error) || !error.details.needsOtherCode) throw error;
   const runHere = () => Promise.reject(error);
   const call = { method: queryMethod, request, runHere, context };
   const response = await forwarder.run({ ...call, onLeaderChange: "abandon" }, limits);
-  context.reserveMemory(response.length);
+  context?.reserveMemory(response.length);
   // The leader's response is a view of a transport buffer.
-  return copyBytes(response);
+  const result = copyBytes(response);
+  // The caller's next query may read this replica, as a watch does, and must not go backwards.
+  if (context === undefined) await group.raft.readIndex(limits);
+  return result;
 }
 
 /** @throws {CoreError} `UNAVAILABLE` while the node waits to be bootstrapped or repaired. */
@@ -110,7 +113,11 @@ export class QueryRunner {
     remote: RpcContext | undefined,
   ): Response {
     const { stateMachine } = node.group;
-    if (remote === undefined || stateMachine.hooks === undefined)
+    const { hooks } = stateMachine;
+    if (
+      hooks === undefined ||
+      (remote === undefined && hooks.stateVersion === hooks.release.version)
+    )
       return this.#queryHere(stateMachine, request, call, remote);
     const queryHere = async () => this.#queryHere(stateMachine, request, call, remote);
     return queryHere().catch((error: unknown) =>

@@ -69,10 +69,9 @@ it("fails no call during a canary, runs none on older code, and rolls back", asy
   expect(await run(first.client(node(2)).read())).toBe(170);
 });
 
-it("migrates nothing for a minority, whose queries see a migrated view", async () => {
+it("migrates nothing for a minority, whose calls wait", async () => {
   const { run, node, restart, world, leader } = await startBank();
   await restart(2, migrated.create);
-  expect(await run(migrated.client(node(2)).read())).toBe(1_000);
   await run(node(1).transferLeadership(2));
   await run(first.client(node(1)).deposit(1));
   await world.runFor(2_000);
@@ -80,7 +79,7 @@ it("migrates nothing for a minority, whose queries see a migrated view", async (
   const waiting = migrated.client(node(2)).deposit(1, { timeoutMs: 1_000 });
   await expect(run(waiting)).rejects.toThrow("when a majority of the voters runs version 2");
   expect(leader().status().lastIndex).toBe(lastIndex);
-  expect(await run(migrated.client(node(2)).read())).toBe(1_100);
+  await expect(run(migrated.client(node(2)).read())).rejects.toThrow("when a majority");
   expect(await run(first.client(await restart(2)).read())).toBe(11);
 });
 

@@ -2,18 +2,19 @@ import {
   chooseLeaders,
   isNewer,
   isSameRelease,
-  objectOrEmpty,
   type Release,
   type VoterCode,
 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
+import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
 import { statusMethod } from "../../protocol/methods.js";
 import type { CommandScreen } from "../../replication/command-screen.js";
 import { isImpaired } from "../../replication/storage-alarms.js";
 import { isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
 import type { ScreenHooks } from "../../types/screened.js";
+import { CodeTrial } from "./code-trial.js";
 import { Handover, type HandoverParts, type HandoverSettings, handoverMethod } from "./handover.js";
 
 /** Returns the code that the receiving member runs. */
@@ -24,17 +25,18 @@ export const releaseMethod: Method<void, VoterCode> = defineMethod("octopii.rele
 
 /** The least time between two polls of the voters, because each waiting call requests one. */
 const minPollIntervalMs = 100;
-/** How often a node tries its migration on a copy, since commands change what it has to convert. */
-const trialIntervalMs = 10_000;
 /** A leader that cannot serve raises the alarm after this time. A handover takes far less. */
 const stuckAfterMs = 5_000;
 /** The delays after successive handovers to one release. The last one repeats. */
 const handoverDelaysMs = [500, 500, 1_000, 2_000, 4_000, 15_000, 60_000];
+/** This many handovers to one newer release raise the alarm. A sound release needs one. */
+const stuckAfterHandovers = 3;
 /** The delays start again after this time without a handover. */
 const stableMs = 5 * 60_000;
 
 interface Parts extends HandoverParts {
   readonly rpc: Rpc;
+  readonly events: NodeEventEmitter;
 }
 
 /**
@@ -50,29 +52,35 @@ interface Parts extends HandoverParts {
  */
 export class ReleaseLeader implements Feature {
   readonly release: Release;
+  readonly trial: CodeTrial;
   readonly #context: HandoverSettings;
   readonly #parts: Parts;
   readonly #screen: CommandScreen;
   readonly #hooks: ScreenHooks;
   readonly #reported = new Map<NodeId, Release>();
   #nextPollAt = -Infinity;
-  #nextTrialAt = -Infinity;
-  #migrationError: Error | null = null;
+  /** The responses to the last poll. */
+  #polled: readonly VoterCode[] = [];
   /** Since when this node has led without being able to serve. */
   #stuckSince = Infinity;
   /** The commit indexes at the last two rounds. A caught-up voter has applied the older one. */
   #commitIndexes = { older: 0, newer: 0 };
-  #handovers = { to: { version: 0, number: 0 }, count: 0, nextAt: -Infinity };
+  #handovers = { to: { id: 0, version: 0, number: 0 }, count: 0, nextAt: -Infinity };
 
   constructor(context: HandoverSettings, parts: Parts, screen: CommandScreen) {
     const { hooks } = screen;
     this.#screen = screen;
-    this.release = hooks.release;
+    this.release = { version: hooks.release.version, number: hooks.release.number };
+    this.trial = new CodeTrial(context, parts.group, hooks);
     this.#context = context;
     this.#parts = parts;
     this.#hooks = hooks;
     parts.rpc.router.handle(releaseMethod, () => this.#createReport());
     screen.onCallerWaits = () => this.#startPoll();
+    parts.events.emitter.on("leader:changed", () => {
+      void this.trial.run();
+      if (!this.#canServe) this.#startPoll();
+    });
   }
 
   /** Takes the release from a member's report. */
@@ -90,7 +98,7 @@ export class ReleaseLeader implements Feature {
     const { raft, alarms } = this.#parts.group;
     const now = this.#context.dependencies.clock.now();
     this.#commitIndexes = { older: this.#commitIndexes.newer, newer: raft.status().commitIndex };
-    this.#tryMigration();
+    void this.trial.run();
     const isStuck = this.#isLeader && !this.#canServe;
     this.#stuckSince = isStuck ? Math.min(this.#stuckSince, now) : Infinity;
     if (isStuck) this.#startPoll();
@@ -111,44 +119,42 @@ export class ReleaseLeader implements Feature {
   #describeObstacle(now: number): string | null {
     const { version } = this.release;
     const { stateVersion } = this.#hooks;
-    if (this.#migrationError !== null)
+    if (this.trial.hasMigrationFailed)
       return `The migration to version ${version} failed and changed nothing. See "Migration failed" in this node's log. Deploy a corrected migration, or roll back.`;
-    if (now - this.#stuckSince < stuckAfterMs) return null;
-    const remedy =
-      stateVersion > version
-        ? `A migration cannot be undone. Deploy version ${stateVersion} or later.`
-        : "Deploy the same new version on a majority of the voters.";
-    return `The state has version ${stateVersion}, the leader runs version ${version}, and no other voter can take over. ${remedy}`;
+    if (this.#canServe) return this.#describeUnstableRelease(now);
+    const isStuckLeader = now - this.#stuckSince >= stuckAfterMs;
+    if (stateVersion < version) return isStuckLeader ? this.#describePendingMigration() : null;
+    if (this.trial.hasPassed && !isStuckLeader) return null;
+    return `The state is migrated to version ${stateVersion}, but this node runs version ${version}. A migration cannot be undone. Deploy version ${stateVersion} or later.`;
   }
 
-  /** Finds a faulty migration on the first upgraded node, while older code still serves. */
-  #tryMigration(): void {
-    const now = this.#context.dependencies.clock.now();
-    if (this.#hooks.stateVersion >= this.release.version) {
-      this.#migrationError = null;
-      return;
-    }
-    if (now < this.#nextTrialAt || this.#parts.group.raft.leaderId === 0) return;
-    this.#nextTrialAt = now + trialIntervalMs;
-    try {
-      this.#hooks.tryMigration();
-      this.#migrationError = null;
-    } catch (error) {
-      this.#recordFailure(error as Error);
-    }
+  #describePendingMigration(): string {
+    const { version } = this.release;
+    const { voters } = this.#parts.group.raft.status().configuration;
+    const obstacles = voters.flatMap((voter) => {
+      const code = this.#polled.find(({ id }) => id === voter);
+      if (code === undefined) return [`node ${voter} does not respond`];
+      if (code.version !== version) return [`node ${voter} runs version ${code.version}`];
+      return code.hasFailed ? [`the migration fails on node ${voter}`] : [];
+    });
+    const cause =
+      obstacles.length < voters.length / 2
+        ? "The leader cannot commit it. See its other alarms and its log."
+        : `It needs a majority of the voters, but ${obstacles.join(", and ")}. Run the same working release on a majority, or roll back.`;
+    return `Calls wait for the migration from version ${this.#hooks.stateVersion} to ${version}. ${cause}`;
   }
 
-  #recordFailure(error: Error): void {
-    const { clock, logger } = this.#context.dependencies;
-    if (error.message !== this.#migrationError?.message)
-      logger.error({ error, stack: objectOrEmpty(error.cause).stack }, "Migration failed");
-    this.#migrationError = error;
-    this.#nextTrialAt = clock.now() + trialIntervalMs;
+  #describeUnstableRelease(now: number): string | null {
+    const { to, count, nextAt } = this.#handovers;
+    if (count < stuckAfterHandovers || now >= nextAt + stableMs) return null;
+    const isDeployed = isSameRelease(this.#reported.get(to.id), to);
+    if (!isDeployed || !isNewer(to, this.release)) return null;
+    return `Version ${to.version}, release ${to.number} keeps losing the leadership, last on node ${to.id}. Look for a crash or a hang in that node's log. Deploy a corrected release, or roll back.`;
   }
 
-  #createReport(): VoterCode {
-    this.#tryMigration();
-    const hasFailed = this.#migrationError !== null;
+  async #createReport(): Promise<VoterCode> {
+    if (this.trial.needsMigration) await this.trial.run();
+    const hasFailed = this.trial.hasMigrationFailed;
     // A missing migration fails the trial, so `migratesFrom` need not exclude any version.
     return { ...this.release, id: this.#context.config.id, migratesFrom: 1, hasFailed };
   }
@@ -181,6 +187,7 @@ export class ReleaseLeader implements Feature {
     const responses = await Promise.allSettled(calls);
     if (!this.#isLeader) return;
     const reports = responses.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+    this.#polled = reports;
     const stored = { version: this.#hooks.stateVersion };
     const leaders = chooseLeaders(stored, reports, voters.length).filter(
       (one) => one.version === stored.version || !one.hasFailed,
@@ -200,7 +207,7 @@ export class ReleaseLeader implements Feature {
       await this.#screen.proposeMigration();
       if (this.#canServe) logger.info({ version: this.release.version }, "Migration finished");
     } catch (error) {
-      if (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED")) this.#recordFailure(error);
+      if (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED")) this.trial.recordFailure(error);
       else logger.debug({ error }, "Migration was not committed; retrying");
     }
   }
@@ -247,7 +254,7 @@ export class ReleaseLeader implements Feature {
     this.#handovers = { to, count, nextAt: clock.now() + delayMs };
     const fields = { target: to.id, version: to.version, release: to.number };
     logger.info(fields, "Transferring leadership to another release");
-    if (count >= handoverDelaysMs.length && this.#canServe)
+    if (count >= stuckAfterHandovers && this.#canServe)
       logger.error(fields, "Newer release keeps losing the leadership; fix it or roll it back");
   }
 }

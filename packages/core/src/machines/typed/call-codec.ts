@@ -5,13 +5,19 @@ import { Rejection } from "../../types/state-machine.js";
 
 const codec: Codec<unknown> = cborCodec();
 
+/** The code of a caller or a node. */
+export interface CallRelease extends Release {
+  /** The definition's `minCallerVersion`. */
+  readonly minVersion: number;
+}
+
 /** A command or a query, as its caller sends it. */
 export interface Call {
   /** Null in the query that returns the {@link HandlerNames}. */
   readonly name: string | null;
   readonly input: unknown;
   /** Null if the caller has no definition, and so accepts the code that serves. */
-  readonly release: Release | null;
+  readonly release: CallRelease | null;
 }
 
 export type HandlerNames = Record<"commands" | "queries", string[]>;
@@ -19,17 +25,22 @@ export type HandlerNames = Record<"commands" | "queries", string[]>;
 /** The first byte of every call: CBOR's header of an array with four items. */
 export const callMark = 0x84;
 
-export const encodeCall = ({ name, input, release }: Call): Uint8Array =>
-  codec.encode([name, input, release?.version ?? null, release?.number ?? null]);
+export function encodeCall({ name, input, release }: Call): Uint8Array {
+  if (release === null) return codec.encode([name, input, null, null]);
+  const { version, minVersion, number } = release;
+  const versions = minVersion === version ? version : [minVersion, version];
+  return codec.encode([name, input, versions, number]);
+}
 
 /** @throws {Rejection} if `request` is not a call. */
 export function decodeCall(request: Uint8Array): Call {
   try {
-    const [name, input, version, number] = codec.decode(request) as unknown[];
+    const [name, input, versions, number] = codec.decode(request) as unknown[];
     if (typeof name === "string" || name === null) {
-      if (version === null && number === null) return { name, input, release: null };
-      if (Number.isSafeInteger(version) && Number.isSafeInteger(number))
-        return { name, input, release: { version, number } as Release };
+      if (versions === null && number === null) return { name, input, release: null };
+      const [minVersion, version] = Array.isArray(versions) ? versions : [versions, versions];
+      if ([minVersion, version, number].every(Number.isSafeInteger))
+        return { name, input, release: { version, minVersion, number } as CallRelease };
     }
   } catch {
     // Invalid CBOR has the same cause and remedy as a call of the wrong shape.

@@ -1,5 +1,6 @@
-import { isNewer, type Release } from "@octopii/common";
+import type { Release } from "@octopii/common";
 import { CoreError } from "../../types/errors.js";
+import type { CallRelease } from "./call-codec.js";
 
 /** Returns the error that makes a caller retry, here or on another node, until its deadline. */
 export const deployWaitError = (message: string): CoreError =>
@@ -7,26 +8,40 @@ export const deployWaitError = (message: string): CoreError =>
 
 const describe = ({ version, number }: Release): string => `version ${version}, release ${number}`;
 
+const explainMigration = (version: number): string =>
+  `The migration starts when a majority of the voters runs version ${version}. If it does not, look for the alarm deployStuck on those nodes.`;
+const deployCode =
+  "Deploy that code on a voter, or see the leader's log for why that voter does not lead.";
+
 /**
- * Checks that this node's code may serve a caller (invariant: no older code). The versions must be
- * equal, because a migration may change what an input or a result means.
+ * Checks that this node's code may serve a caller (invariant: no older code). Only code of the
+ * state's version serves. A migration may change what an input or a result means, so if the caller
+ * has another version, the newer of the two must allow the older with `minCallerVersion`.
  * @param caller - Null if the caller has no definition.
  * @param stateVersion - The version of the applied state.
  * @throws {CoreError} `SCHEMA_MISMATCH` if no node can ever serve the caller, else `UNAVAILABLE`.
  */
-export function checkCaller(caller: Release | null, own: Release, stateVersion: number): void {
-  if (caller !== null && caller.version < stateVersion)
+export function checkCaller(
+  caller: CallRelease | null,
+  own: CallRelease,
+  stateVersion: number,
+): void {
+  if (own.version !== stateVersion) {
+    const remedy = own.version > stateVersion ? explainMigration(own.version) : deployCode;
+    throw deployWaitError(
+      `The state needs code of version ${stateVersion}, but the node runs ${describe(own)}. ${remedy}`,
+    );
+  }
+  if (caller === null) return;
+  if (caller.version < own.minVersion)
     throw new CoreError(
       "OCTOPII_CORE_SCHEMA_MISMATCH",
-      `The caller has version ${caller.version}, but the state is migrated to version ${stateVersion}. A migration cannot be undone, so deploy version ${stateVersion} or later to the caller.`,
+      `The caller has version ${caller.version}, but the state is migrated to version ${stateVersion}, and minCallerVersion is ${own.minVersion}. A migration cannot be undone, so deploy version ${own.minVersion} or later to the caller.`,
     );
-  const needed = caller ?? { version: stateVersion, number: 0 };
-  if (needed.version === own.version && !isNewer(needed, own)) return;
-  const remedy =
-    needed.version > stateVersion
-      ? `The migration starts when a majority of the voters runs version ${needed.version}. If it does not, look for the alarm deployStuck on those nodes.`
-      : "Deploy that code on a voter, or see the leader's log for why that voter does not lead.";
+  if (caller.version < own.version) return;
+  if (caller.minVersion <= own.version && caller.number <= own.number) return;
+  const remedy = caller.version > stateVersion ? explainMigration(caller.version) : deployCode;
   throw deployWaitError(
-    `The call needs ${describe(needed)}, but the node runs ${describe(own)}. ${remedy}`,
+    `The call needs ${describe(caller)}, but the node runs ${describe(own)}. ${remedy}`,
   );
 }
