@@ -99,7 +99,8 @@ async function startBank(size: number, version: number, backup?: string) {
       await expect.poll(isReady, { timeout: patient.timeoutMs }).toBe(true);
     }
   }
-  return { root, client, deploy, stop, readLog: () => log };
+  const readStatus = () => client.status(addresses[0] as string);
+  return { root, client, deploy, stop, readStatus, readLog: () => log };
 }
 
 /** Runs `work` while callers write and read rows all over the map, and update `balances`. */
@@ -138,7 +139,7 @@ async function expectBalances(client: Client, balances: number[]): Promise<void>
 }
 
 it("converts every row under load, and restores a backup from each step", async () => {
-  const { root, client, deploy, stop } = await startBank(3, 1);
+  const { root, client, deploy, stop, readStatus } = await startBank(3, 1);
   const balances = Array<number>(rows).fill(0);
   const backups: { file: string; balances: number[]; isRefused: boolean }[] = [];
   async function backUp(isRefused: boolean): Promise<void> {
@@ -154,9 +155,9 @@ it("converts every row under load, and restores a backup from each step", async 
   await backUp(true);
   await underLoad(client, balances, () => deploy(2));
   await backUp(true);
-  const { term } = await client.status();
+  const { term } = await readStatus();
   await underLoad(client, balances, () => convertUntil(client, 2_000));
-  if (isLong) expect((await client.status()).term).toBe(term);
+  if (isLong) expect((await readStatus()).term).toBe(term);
   await backUp(false);
   await underLoad(client, balances, () => deploy(3));
   await backUp(false);
@@ -167,7 +168,7 @@ it("converts every row under load, and restores a backup from each step", async 
     const restored = await startBank(1, 3, backup.file);
     if (backup.isRefused) {
       await expect.poll(restored.readLog).toMatch(/\d+ rows are not converted/);
-      expect((await restored.client.status()).cannotUseState).toBeTruthy();
+      expect((await restored.readStatus()).cannotUseState).toBeTruthy();
       await restored.deploy(2);
       await convertUntil(restored.client, 0);
       await restored.deploy(3);
