@@ -11,6 +11,7 @@ import {
   integer,
   markAllocating,
 } from "@octopii/common";
+import { clearSource } from "cbor-x/decode";
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
 import {
@@ -83,6 +84,12 @@ const defaultMaxItems = 250_000;
 const decoderOptions = { useRecords: false, mapsAsObjects: true, copyBuffers: true };
 const cbor = new Encoder({ ...decoderOptions, variableMapSize: true, tagUint8Array: true });
 
+// A timeout of `node:vm` can terminate cbor-x at any statement, and skips its cleanup. It could then
+// write numbers to another buffer than the rest of a message, or decode an object as a Map. These
+// variables stay set after a call that has not returned, so that the next call resets cbor-x.
+let isEncoding = false;
+let activeDecoder: Encoder | null = null;
+
 /**
  * Small inputs are copied here. cbor-x needs a DataView of its input, and keeps it in a property of
  * that input. Creating the two costs more than decoding a small object.
@@ -137,9 +144,13 @@ export function encodeCbor(
   structures?: CborStructures,
   dataClasses = false,
 ): Uint8Array {
-  const encoded = cbor.encode(
-    toEncodable(value, maxDepth, maxItems, structures?.select, dataClasses),
-  );
+  const encodable = toEncodable(value, maxDepth, maxItems, structures?.select, dataClasses);
+  // The type declarations lack this method.
+  if (isEncoding)
+    (cbor as Encoder & { useBuffer(buffer: Buffer): void }).useBuffer(Buffer.alloc(8_192));
+  isEncoding = true;
+  const encoded = cbor.encode(encodable);
+  isEncoding = false;
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
   const problem =
     encoded.length > maxItems
@@ -169,6 +180,11 @@ function rejectProblem(problem: string | null): void {
 }
 
 function decodeValid(bytes: Uint8Array, decoder: Encoder): unknown {
+  if (activeDecoder !== null) {
+    clearSource();
+    Object.assign(activeDecoder, decoderOptions);
+  }
+  activeDecoder = decoder;
   try {
     // Pass a new view: the decoder adds a property to its input, and slices it for byte strings.
     if (bytes.length > scratch.length)
@@ -182,6 +198,8 @@ function decodeValid(bytes: Uint8Array, decoder: Encoder): unknown {
       `Failed to decode the CBOR item: ${describeCause(cause)}.`,
       { cause },
     );
+  } finally {
+    activeDecoder = null;
   }
 }
 
