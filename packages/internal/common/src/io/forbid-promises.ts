@@ -4,6 +4,11 @@ import v8 from "node:v8";
 
 /** Enough to reach the application's code from deep inside a library. */
 const maxFrames = 40;
+/**
+ * A call of a `console` method, or of a diagnostics channel's `publish()`. Monitoring libraries
+ * create promises there to send logs. Both return nothing, so a handler cannot depend on those.
+ */
+const loggerFrame = /^ +at (?:(?:\w+\.)?console\.\S+ |\S*publish \(node:diagnostics_channel:)/gm;
 
 /** The running handler. `origin` has the stack of its first promise. */
 let running: { origin?: Error } | undefined;
@@ -14,12 +19,25 @@ function recordPromise(promise: Promise<unknown>): void {
   if (running === undefined) return;
   created?.push(promise);
   if (running.origin !== undefined) return;
+  const origin = captureStack(recordPromise);
+  const loggerFrames = countLoggerFrames(origin);
+  // The handler itself may have been called by a channel's subscriber, which excuses nothing.
+  if (loggerFrames > 0 && loggerFrames > countLoggerFrames(captureStack(forbidPromises))) return;
+  running.origin = origin;
+}
+
+const countLoggerFrames = ({ stack }: Error): number =>
+  String(stack).match(loggerFrame)?.length ?? 0;
+
+/** Returns an error whose stack starts at the caller of the innermost call of `callee`. */
+function captureStack(callee: (...args: never[]) => unknown): Error {
   const { stackTraceLimit } = Error;
-  running.origin = new Error("The promise was created here");
+  const error = new Error("The promise was created here");
   // Unlike an assignment, this does not throw under `--frozen-intrinsics`.
   Reflect.set(Error, "stackTraceLimit", maxFrames);
-  Error.captureStackTrace(running.origin, recordPromise);
+  Error.captureStackTrace(error, callee);
   Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  return error;
 }
 
 /**
