@@ -326,6 +326,7 @@ class CoreCluster extends SimulatedCluster<CoreKind> {
     this.events[id - 1] ??= [];
     const all: NodeDependencies = {
       stateMachine: createMachine(),
+      runContained: (run) => run(),
       onEvent: (event) => this.events[id - 1]?.push(event),
       ...dependencies,
     };

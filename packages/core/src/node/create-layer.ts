@@ -65,6 +65,7 @@ async function openGroup(context: NodeContext, storage: ReplicaStorage): Promise
     clock,
     scheduler,
     logger,
+    runContained: dependencies.runContained,
     onTick: () => dependencies.polls.runDue(),
   };
   const observer: RaftGroupObserver = {

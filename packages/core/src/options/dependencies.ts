@@ -6,6 +6,7 @@ import {
   checkOptions,
   createDefaultLogger,
   rule,
+  runContained,
   systemRules,
   withMethods,
 } from "@octopii/common";
@@ -38,6 +39,7 @@ import type { BaseDependencies } from "../types/base-dependencies.js";
 import { configurationError } from "../types/errors.js";
 import type { Alarm, NodeEvent } from "../types/events.js";
 import type { Authorize } from "../types/operation.js";
+import type { RunContained } from "../types/screened.js";
 import {
   type EmbeddedStateMachine,
   isStateMachineName,
@@ -84,6 +86,11 @@ export interface NodeDependencies {
   readonly resolveHost?: ResolveHost;
   /** Called up to once a second, for the alarm `memoryLow`. Default: measures this process. */
   readonly measureMemory?: () => MemoryUsage;
+  /**
+   * Runs the typed commands that a session has resent, and throws if one exits or `timeoutMs`
+   * passes. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
+   */
+  readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;
   /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */
   readonly logger?: Logger;
   /** Called synchronously for every internal event. Must not throw. */
@@ -177,6 +184,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly random: Random;
   readonly resolveHost: ResolveHost;
   readonly measureMemory: () => MemoryUsage;
+  readonly runContained: RunContained;
   readonly onEvent: ((event: NodeEvent) => void) | null;
   readonly onMessage: MessageTap | null;
   readonly services: RpcRouter | null;
@@ -222,6 +230,7 @@ export function validateDependencies(
       openLog: aFunction,
       resolveHost: aFunction,
       measureMemory: aFunction,
+      runContained: aFunction,
       services: rule(
         "a router created by createRouter() of @octopii/rpc",
         withMethods("a router", "find").accepts,
@@ -307,6 +316,7 @@ export function resolveDependencies(
     random: provided.random ?? systemRandom,
     resolveHost: provided.resolveHost ?? systemResolveHost,
     measureMemory: provided.measureMemory ?? systemMeasureMemory,
+    runContained: provided.runContained ?? runContained,
     logger,
     onEvent: provided.onEvent ?? null,
     onMessage: provided.onMessage ?? null,

@@ -14,6 +14,7 @@ import { parseSerialNumber } from "./serial-number.js";
  * - 4 skip: `index u64`.
  * - 5 revoke: the certificate's serial number, as ASCII text.
  * - 6 backup: `nonce u64, headNonce u64, ownerId u64`. The nonce 0 turns the backup off.
+ * - 7 resent: like 2, after an attempt that may have run. The leader logs it as 2.
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
@@ -56,7 +57,16 @@ const headerBytes = 6;
 const commandHeaderBytes = headerBytes + 24;
 /** The most that an envelope adds to a command. */
 export const maxEnvelopeOverheadBytes: number = commandHeaderBytes;
-const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4, revoke: 5, backup: 6 } as const;
+const kinds = {
+  plain: 0,
+  open: 1,
+  command: 2,
+  close: 3,
+  skip: 4,
+  revoke: 5,
+  backup: 6,
+  resent: 7,
+} as const;
 
 /** Encodes a command outside a session. Usually returns `command` itself. */
 export function encodePlain(command: Uint8Array): Uint8Array {
@@ -97,13 +107,11 @@ export function encodeNonce({ nonce, headNonce, ownerId }: NonceEntry): Uint8Arr
   return bytes;
 }
 
-export function encodeSessionCommand({
-  session,
-  sequence,
-  lowestPendingSequence,
-  command,
-}: Omit<SessionCommand, "kind">): Uint8Array {
-  const bytes = envelope("command", commandHeaderBytes + command.length);
+export function encodeSessionCommand(
+  { session, sequence, lowestPendingSequence, command }: Omit<SessionCommand, "kind">,
+  mayHaveRun = false,
+): Uint8Array {
+  const bytes = envelope(mayHaveRun ? "resent" : "command", commandHeaderBytes + command.length);
   writeU64(bytes, headerBytes, session);
   writeU64(bytes, headerBytes + 8, sequence);
   writeU64(bytes, headerBytes + 16, lowestPendingSequence);
@@ -113,6 +121,17 @@ export function encodeSessionCommand({
 
 /** Whether `bytes` is meant to open a session. Cheaper than decoding it. */
 export const isOpen = (bytes: Uint8Array): boolean => hasMagic(bytes) && bytes[5] === kinds.open;
+
+/** Whether `bytes` is a session's command of which an earlier attempt may have run. */
+export const isResent = (bytes: Uint8Array): boolean =>
+  hasMagic(bytes) && bytes[5] === kinds.resent;
+
+/** Returns a copy of a resent command, as its first attempt was encoded. */
+export function removeResentMark(bytes: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(bytes);
+  copy[5] = kinds.command;
+  return copy;
+}
 
 /** Decodes an entry's bytes. They may come from an untrusted client, so this never throws. */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
@@ -154,6 +173,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
         ownerId: readU64(bytes, headerBytes + 16),
       };
     case kinds.command:
+    case kinds.resent:
       if (bytes.length < commandHeaderBytes) return malformed("the header is truncated");
       return {
         kind: "command",

@@ -174,9 +174,9 @@ class OpenSession implements Session {
   ): Promise<Uint8Array> {
     const commands = this.#commands;
     try {
-      const send = (limits: CallOptions) => this.#send(sequence, command, limits);
       const state = new RetryState(true);
       state.mayHaveRun = !isNew;
+      const send = (limits: CallOptions) => this.#send(sequence, command, state.mayHaveRun, limits);
       const getBacklogMs = (): number =>
         commands.bytesInFlight / bytesPerMs + (commands.inFlight - 1) * perCommandMs;
       const result = await sendUntilDone(this.#dependencies, send, options, state, getBacklogMs);
@@ -196,12 +196,20 @@ class OpenSession implements Session {
     }
   }
 
-  async #send(sequence: number, command: Uint8Array, limits: CallOptions): Promise<Uint8Array> {
+  async #send(
+    sequence: number,
+    command: Uint8Array,
+    mayHaveRun: boolean,
+    limits: CallOptions,
+  ): Promise<Uint8Array> {
     // Read on every attempt, so that responses received since then free space for this command.
     const lowestPendingSequence = this.#commands.oldest;
     try {
       return await this.#dependencies.send(
-        encodeSessionCommand({ session: this.id, sequence, lowestPendingSequence, command }),
+        encodeSessionCommand(
+          { session: this.id, sequence, lowestPendingSequence, command },
+          mayHaveRun,
+        ),
         limits,
       );
     } catch (error) {

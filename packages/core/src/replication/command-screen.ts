@@ -12,6 +12,8 @@ import type { SessionTable } from "./session-table.js";
 
 /** How long screening may block the event loop: half of the default heartbeat interval. */
 const sliceMs = 50;
+const slabBytes = 16 * 1024;
+const maxTerminations = 1_024;
 /**
  * Raft gets neither the caller's timeout nor its signal. It would drop the command, although later
  * ones were screened on its result.
@@ -28,6 +30,16 @@ interface ScreenedEntry {
   readonly entry: Uint8Array;
   /** Equal for all attempts of a session's command. Null for any other entry. */
   readonly key: string | null;
+}
+
+/** The calls that one loop has screened. */
+interface Batch {
+  readonly status: RaftStatus;
+  /** When the slice is spent. */
+  readonly endsAt: number;
+  readonly entries: ScreenedEntry[];
+  /** Rejected after the loop, because a watchdog must not interrupt a change of the deadlines. */
+  readonly refusals: { readonly call: ScreenedCall; readonly error: unknown }[];
 }
 
 /**
@@ -52,12 +64,18 @@ export class CommandScreen {
   readonly #machine: ScreenedMachine;
   readonly #dependencies: BaseDependencies;
   readonly #deadlines: DeadlineQueue;
-  readonly #entrySlab = new Slab(16 * 1024);
+  #entrySlab = new Slab(slabBytes);
   /** The calls that have not been screened yet, oldest first. */
   readonly #waiting = new Set<ScreenedCall>();
   /** The number of screened entries whose proposals have not settled. */
   #pendingCount = 0;
   readonly #pendingKeys = new Set<string>();
+  /**
+   * The errors of the commands that the watchdog has terminated, by key. Waiting for the watchdog
+   * can depose the leader before it commits the failure, and so can each further attempt. A node
+   * therefore fails such a command without running it again.
+   */
+  readonly #terminations = new Map<string, Error>();
   /** The term in which the pending proposals are exactly the unapplied ones; 0 for none. */
   #exactTerm = 0;
   #isScheduled = false;
@@ -78,11 +96,14 @@ export class CommandScreen {
     this.#deadlines = new DeadlineQueue(dependencies.clock, dependencies.scheduler);
   }
 
-  /** Proposes an encoded envelope, and takes ownership of it. May throw synchronously. */
-  propose(data: Uint8Array, limits: AttemptLimits): Promise<Uint8Array> {
+  /**
+   * Proposes an encoded envelope, and takes ownership of it. May throw synchronously.
+   * @param mayHaveRun - Guards the command, because an earlier attempt may have stopped a leader.
+   */
+  propose(data: Uint8Array, limits: AttemptLimits, mayHaveRun: boolean): Promise<Uint8Array> {
     limits.signal?.throwIfAborted();
     const now = this.#dependencies.clock.now();
-    const call = new ScreenedCall(data, limits, now, this.#forget);
+    const call = new ScreenedCall(data, mayHaveRun, limits, now, this.#forget);
     this.#waiting.add(call);
     this.#deadlines.add(call);
     if (!this.#isScheduled) queueMicrotask(this.#submitWaiting);
@@ -132,30 +153,80 @@ export class CommandScreen {
   /** Screens calls until none waits or the slice ends. Submit every returned entry, in order. */
   #screenWaiting(): ScreenedEntry[] {
     const { clock } = this.#dependencies;
-    const status = this.#raft.status();
-    const entries: ScreenedEntry[] = [];
     const startedAt = clock.now();
+    const endsAt = startedAt + sliceMs - this.#sliceSpentMs;
+    const batch: Batch = { status: this.#raft.status(), endsAt, entries: [], refusals: [] };
     let elapsedMs = 0;
     for (const call of this.#waiting) {
-      this.#waiting.delete(call);
-      call.isWaiting = false;
-      try {
-        const screened = this.#screenCall(call, status);
-        entries.push(screened);
-        this.#pendingCount++;
-        if (screened.key !== null) this.#pendingKeys.add(screened.key);
-      } catch (error) {
-        call.reject(error);
-      }
+      if (call.mayHaveRun) this.#screenGuarded(call, batch);
+      else this.#addToBatch(call, batch);
       elapsedMs = clock.now() - startedAt;
       if (this.#sliceSpentMs + elapsedMs >= sliceMs) break;
     }
+    for (const { call, error } of batch.refusals) call.reject(error);
     this.#machine.screenMs += elapsedMs;
     this.#sliceSpentMs += elapsedMs;
-    return entries;
+    return batch.entries;
   }
 
-  #screenCall(call: ScreenedCall, status: RaftStatus): ScreenedEntry {
+  /**
+   * Screens the resent calls at the head of the queue. They share a watchdog, because each one
+   * starts a thread. No call starts after the slice has ended, so the last one to start has used
+   * nearly all the time if the watchdog fires. Only that call is undone, and it then fails.
+   */
+  #screenGuarded(first: ScreenedCall, batch: Batch): void {
+    let last = { call: first, undo: this.#createSavepoint(batch) };
+    const failure = this.hooks.runGuarded(() => {
+      for (const call of this.#waiting) {
+        if (!call.mayHaveRun) return;
+        last = { call, undo: this.#createSavepoint(batch) };
+        this.#addToBatch(call, batch);
+        if (this.#dependencies.clock.now() >= batch.endsAt) return;
+      }
+    });
+    if (failure === null) return;
+    last.undo();
+    this.#addToBatch(last.call, batch, failure);
+  }
+
+  /** Returns a function that undoes the next `#addToBatch`, wherever that was terminated. */
+  #createSavepoint({ entries, refusals }: Batch): () => void {
+    const undoScreening = this.hooks.createSavepoint();
+    const pendingCount = this.#pendingCount;
+    const entryCount = entries.length;
+    const refusalCount = refusals.length;
+    return () => {
+      undoScreening();
+      this.#pendingCount = pendingCount;
+      for (const { key } of entries.splice(entryCount))
+        if (key !== null) this.#pendingKeys.delete(key);
+      refusals.length = refusalCount;
+      this.#entrySlab = new Slab(slabBytes);
+    };
+  }
+
+  #addToBatch(call: ScreenedCall, batch: Batch, failure?: Error): void {
+    this.#waiting.delete(call);
+    call.isWaiting = false;
+    try {
+      const screened = this.#screenCall(call, batch.status, failure);
+      batch.entries.push(screened);
+      this.#pendingCount++;
+      if (screened.key === null) return;
+      this.#pendingKeys.add(screened.key);
+      if (failure !== undefined) this.#recordTermination(screened.key, failure);
+    } catch (error) {
+      batch.refusals.push({ call, error });
+    }
+  }
+
+  #recordTermination(key: string, failure: Error): void {
+    this.#terminations.set(key, failure);
+    const [oldest] = this.#terminations.keys();
+    if (this.#terminations.size > maxTerminations) this.#terminations.delete(oldest as string);
+  }
+
+  #screenCall(call: ScreenedCall, status: RaftStatus, failure: Error | undefined): ScreenedEntry {
     const { data } = call;
     const { role } = status;
     // Raft rejects a proposal in these states, so pass it on unscreened to get that error. A
@@ -175,7 +246,8 @@ export class CommandScreen {
     // session table needs to respond.
     if (inSession && !this.#machine.sessions.isNew(envelope))
       return { call, entry: data.subarray(0, headerBytes), key };
-    const changes = this.#runCommand(plainView(envelope.command));
+    const earlierFailure = key === null ? undefined : this.#terminations.get(key);
+    const changes = this.#runCommand(plainView(envelope.command), failure ?? earlierFailure);
     const entry = this.#entrySlab.allocate(headerBytes + changes.length);
     if (headerBytes > 0) entry.set(data.subarray(0, headerBytes));
     entry.set(changes, headerBytes);
@@ -196,9 +268,9 @@ export class CommandScreen {
     throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
   }
 
-  #runCommand(command: Uint8Array): Uint8Array {
+  #runCommand(command: Uint8Array, failure: Error | undefined): Uint8Array {
     try {
-      return this.hooks.screen(command, this.#pendingCount === 0);
+      return this.hooks.screen(command, this.#pendingCount === 0, failure);
     } catch (error) {
       if (isCoreError(error, "OCTOPII_UNAVAILABLE")) this.#hasRefusedCaller = true;
       throw error;

@@ -4,6 +4,9 @@ import type { StateMachine } from "./state-machine.js";
 /** Registered, because a definition and its node may come from different copies of the package. */
 export const screenKey: unique symbol = Symbol.for("octopii.screen");
 
+/** Runs synchronous code, and throws if it calls `process.exit()` or exceeds `timeoutMs`. */
+export type RunContained = (run: () => unknown, timeoutMs: number) => unknown;
+
 /** What a typed replica needs from the node that runs it. */
 export interface ScreenHost {
   readonly maxEntryBytes: number;
@@ -11,6 +14,8 @@ export interface ScreenHost {
   readonly logger: Logger;
   /** Lets a snapshot and a restore yield to the event loop. */
   readonly scheduler?: Scheduler;
+  /** Default: guarded handlers have no limits. */
+  readonly runContained?: RunContained;
   /**
    * Gives queries views of small collections too, as they get of large ones. Tests set it to find
    * what would fail once the state has grown. Nodes do not, because it slows down scans.
@@ -39,10 +44,21 @@ export interface ScreenHooks {
    * Runs a command without changing the applied state. The leader calls it for each new command, in
    * log order.
    * @param isIdle - Whether every earlier entry has been applied or never will be.
+   * @param failure - Makes the command fail with this error, without running its handler.
    * @returns The entry to log: the changes and the result, or the rejection.
    * @throws {CoreError} if this code must not run the call. Nothing is logged then.
    */
-  screen(call: Uint8Array, isIdle: boolean): Uint8Array;
+  screen(call: Uint8Array, isIdle: boolean, failure?: Error): Uint8Array;
+  /**
+   * Runs `work`, whose handlers may have stopped another node, under one watchdog. A handler that
+   * calls `process.exit()` gets an exception. The watchdog terminates `work` at any statement and
+   * skips its `finally` blocks, so the caller must be able to undo what `work` changes.
+   * @param work - Must not throw.
+   * @returns The error for the running handler if `work` was terminated, otherwise null.
+   */
+  runGuarded(work: () => void): Error | null;
+  /** Returns a function that undoes later calls of {@link screen}. Apply no entry in between. */
+  createSavepoint(): () => void;
   /**
    * Like {@link screen}, but returns the entry that migrates the state to this code's version.
    * @throws {CoreError} `HANDLER_FAILED` if a migration is missing, throws or changes too much.

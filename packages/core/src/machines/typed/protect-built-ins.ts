@@ -76,6 +76,8 @@ const listProtected = {
   all: () => findReachable(dataClasses, 2),
 };
 const baselines = new Map<Protection, Baseline[]>();
+/** The baselines of the handler that is running, or that was terminated. */
+let unchecked: readonly Baseline[] | null = null;
 
 /** Each chain of keys from plain data to a shared prototype has one of these names. */
 const prototypeKeys = ["__proto__", "constructor"].map((key) => Buffer.from(key));
@@ -93,11 +95,18 @@ export function chooseProtection(call: Uint8Array): Protection {
 export function protectBuiltIns(name: string, protection: Protection, run: () => unknown): unknown {
   const expected = baselines.get(protection)?.map(refresh) ?? listProtected[protection]();
   baselines.set(protection, expected);
+  unchecked = expected;
   try {
     return run();
   } finally {
     undoChanges(name, expected);
   }
+}
+
+/** Undoes the changes of a handler that a timeout of `node:vm` has terminated. */
+export function restoreBuiltIns(): void {
+  for (const baseline of unchecked ?? []) if (!baseline.isCurrent) baseline.restore();
+  unchecked = null;
 }
 
 function undoChanges(name: string, expected: readonly Baseline[]): void {
@@ -107,6 +116,7 @@ function undoChanges(name: string, expected: readonly Baseline[]): void {
     baseline.restore();
     hasChanged = true;
   }
+  unchecked = null;
   if (hasChanged)
     throw new TypeError(
       `${name}() changed a built-in object that the whole process shares, which has been undone. A key such as "__proto__" or "constructor" leads from a plain object to one. Use a Map for keys that callers choose.`,

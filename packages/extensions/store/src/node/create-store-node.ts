@@ -10,6 +10,7 @@ import {
   hideRaftLimits,
   objectOrEmpty,
   optional,
+  runContained as runInVm,
 } from "@octopii/common";
 import type { Alarm, NodeEvent, NodeOptions } from "@octopii/core";
 import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
@@ -23,7 +24,6 @@ import type { StoreDefinition } from "../definition/definition.js";
 import { isStoreError } from "../definition/errors.js";
 import { aTracing } from "../definition/tracing-rules.js";
 import { Executor } from "../execution/executor/executor.js";
-import { runContained as runInVm } from "../execution/executor/io/run-contained.js";
 import { Reads } from "../execution/executor/reads.js";
 import { StoreClock } from "../execution/executor/store-clock.js";
 import { createExpiryFeature } from "../features/expiry-feature.js";

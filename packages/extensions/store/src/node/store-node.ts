@@ -30,7 +30,10 @@ export interface StoreNodeOptions extends NodeOptions {
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */
 export interface StoreNodeDependencies
-  extends Omit<NodeDependencies, "stateMachine" | "remoteProposals" | "continuousBackup"> {
+  extends Omit<
+    NodeDependencies,
+    "stateMachine" | "remoteProposals" | "continuousBackup" | "runContained"
+  > {
   /**
    * Creates the handler behind `monitor()` of `openStore`, for each node before it starts: pass
    * `createHttpHandler` of `@octopii/http`. The node's `close()` closes it. Default: none.

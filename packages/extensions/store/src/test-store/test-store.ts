@@ -8,13 +8,13 @@ import {
   createDefaultLogger,
   integer,
   maxTimerMs,
+  runContained,
   systemRules,
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { printToStderr, systemClock } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { JobContext, TypesOf } from "../definition/store.js";
-import { runContained } from "../execution/executor/io/run-contained.js";
 import { aDefinition } from "../node/argument-rules.js";
 import { createStoreNode } from "../node/create-store-node.js";
 import { isDebugging } from "../node/io/development.js";

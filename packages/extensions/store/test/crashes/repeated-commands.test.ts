@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { runContained } from "@octopii/common";
 import { defineService, unary } from "@octopii/rpc";
 import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { members } from "@octopii/test-helpers/simulated-cluster";
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { runContained } from "../../src/execution/executor/io/run-contained.js";
 import { type BatchResponse, isFailure } from "../../src/execution/requests/batch.js";
 import { decodeError } from "../../src/execution/requests/wire-error.js";
 import { defineStore, table } from "../../src/index.js";

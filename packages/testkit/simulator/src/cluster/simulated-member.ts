@@ -453,7 +453,14 @@ export class SimulatedMember {
       return { node: service.cluster, service };
     }
     const stateMachine = observe(this.#source(dependencies.scheduler, this.id));
-    const node = createNode(options, { ...dependencies, stateMachine, continuousBackup });
+    // The default has a timeout in real time, which would make a run depend on the machine.
+    const runContained = (run: () => unknown): unknown => run();
+    const node = createNode(options, {
+      ...dependencies,
+      runContained,
+      stateMachine,
+      continuousBackup,
+    });
     return { node, service: node };
   }
 }

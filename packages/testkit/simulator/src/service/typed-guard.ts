@@ -55,8 +55,10 @@ export class TypedGuard {
           return hooks.snapshotMs;
         },
         attach: (host) => hooks.attach({ ...host, ...overrides }),
-        screen: (call, isIdle) => {
-          const entry = run(() => hooks.screen(call, isIdle));
+        runGuarded: (work) => hooks.runGuarded(work),
+        createSavepoint: () => hooks.createSavepoint(),
+        screen: (call, isIdle, failure) => {
+          const entry = run(() => hooks.screen(call, isIdle, failure));
           this.#calls.set(`${getEnvironment().term}/${quoteBytes(entry)}`, new Uint8Array(call));
           return entry;
         },

@@ -4,6 +4,7 @@ import {
   defaultMaxEntryBytes,
   getErrorMessage,
   integer,
+  runContained,
 } from "@octopii/common";
 import { verifyBackup } from "@octopii/core";
 import { readBackupState, type StorageDependencies } from "@octopii/core/embedding";
@@ -16,7 +17,6 @@ import { updateCatalog } from "../../../data/tables/row-access.js";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { SchemaCheck, SchemaFinding } from "../../../definition/schema-check.js";
 import type { Handlers } from "../../../execution/executor/handlers.js";
-import { runContained } from "../../../execution/executor/io/run-contained.js";
 import { buildIndexes, hasIndexWork } from "../../../schema/build-indexes.js";
 import { applyIndexes, applyTtls, deriveSchema } from "../../../schema/derive-schema.js";
 import {

@@ -1,0 +1,119 @@
+import { runContained } from "@octopii/common";
+import { startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { defineStateMachine } from "../../src/index.js";
+import { decodeResult, encodeCall } from "../../src/machines/typed/call-codec.js";
+import { PendingEntries } from "../../src/machines/typed/pending-entries.js";
+import { encodeSessionCommand } from "../../src/protocol/envelope.js";
+import { RaftGroup } from "../../src/replication/raft-group.js";
+
+const failed = "OCTOPII_CORE_HANDLER_FAILED";
+const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
+
+function hang(): never {
+  for (;;);
+}
+
+/** The item "bad" calls `misbehave` under the guard. Without the guard, it cuts the leader off. */
+async function start(misbehave: () => void) {
+  const runs: string[] = [];
+  let isGuarded = false;
+  const guard = vi.fn((work: () => unknown, timeoutMs: number) => {
+    isGuarded = true;
+    try {
+      return runContained(work, timeoutMs);
+    } finally {
+      isGuarded = false;
+    }
+  });
+  const list = defineStateMachine({
+    name: "list",
+    state: [] as string[],
+    commands: {
+      push(items, item: string): number {
+        runs.push(isGuarded ? `guarded ${item}` : item);
+        items.push(item);
+        if (item === "bad" && isGuarded) misbehave();
+        if (item === "bad" && !isGuarded) cluster.isolateLeader();
+        return items.length;
+      },
+    },
+    queries: { all: (items) => items },
+  });
+  const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
+  const follower = cluster.follower();
+  const propose = vi.spyOn(RaftGroup.prototype, "propose");
+  const session = await cluster.run(follower.openSession());
+  const group = propose.mock.contexts.at(-1) as RaftGroup;
+  propose.mockRestore();
+  /** Passes a marked command directly to the first leader. */
+  const resend = (input: string, sequence: number) => {
+    const command = encodeCall({ name: "push", input, release: null });
+    const fields = { session: session.id, sequence, lowestPendingSequence: 1, command };
+    const result = group.propose(encodeSessionCommand(fields, true), { timeoutMs: 5_000 });
+    return settle(result.then(decodeResult));
+  };
+  return { ...cluster, client: list.client(session), runs, guard, resend };
+}
+
+it.each([
+  ["did not return within", hang],
+  ["called process.exit()", () => process.exit(1)],
+])("fails a resent command with the cause: %s", async (cause, misbehave) => {
+  const { run, client, runs } = await start(misbehave);
+  await expect(run(client.push("bad"))).rejects.toMatchObject({
+    code: failed,
+    outcome: "failed",
+    message: expect.stringContaining(cause),
+  });
+  expect(await run(client.push("a"))).toBe(1);
+  expect(runs).toEqual(["bad", "guarded bad", "a"]);
+});
+
+it("guards a command that is resent much later with `again`", async () => {
+  const { run, client, runs, world } = await start(() => process.exit(1));
+  const again = await run(client.push("bad", { timeoutMs: 100 }).catch((error) => error));
+  await world.runFor(30_000);
+  expect(await run(settle(client.push("bad", { again })))).toBe(failed);
+  expect(runs).toEqual(["bad", "guarded bad"]);
+});
+
+function polluteAndHang(): void {
+  Reflect.set(Object.prototype, "polluted", true);
+  hang();
+}
+
+function hangAfterHandler(): void {
+  const { push } = PendingEntries.prototype;
+  PendingEntries.prototype.push = function (pending) {
+    PendingEntries.prototype.push = push;
+    this.push(pending);
+    hang();
+  };
+}
+
+it.each([polluteAndHang, hangAfterHandler])("spares the rest of a batch: %o", async (misbehave) => {
+  onTestFinished(() => void Reflect.deleteProperty(Object.prototype, "polluted"));
+  const { run, client, runs, guard, resend } = await start(misbehave);
+  const items = ["a", "b", "bad", "c", "d"];
+  const results = await run(Promise.all(items.map((item, at) => resend(item, at + 1))));
+  expect(results).toEqual([1, 2, failed, 3, 4]);
+  expect(guard).toHaveBeenCalledTimes(2);
+  expect(await run(resend("bad", 3))).toBe(failed);
+  expect(runs).toEqual(items.map((item) => `guarded ${item}`));
+  expect(await run(client.all())).toEqual(["a", "b", "c", "d"]);
+  expect("polluted" in {}).toBe(false);
+});
+
+it("does not run a terminated command again if its failure was not committed", async () => {
+  const { run, runs, resend, world, leader, isolateLeader, agreeOnLeader } = await start(hang);
+  const { id } = leader();
+  isolateLeader();
+  expect(await run(resend("bad", 1))).not.toBe(failed);
+  await world.runFor(2_000);
+  world.network.heal();
+  await run((await agreeOnLeader()).transferLeadership(id));
+  await world.runFor(500);
+  expect(await run(resend("bad", 1))).toBe(failed);
+  expect(runs).toEqual(["guarded bad"]);
+});
