@@ -15,7 +15,7 @@ ENV NODE_ENV=production HTTP_HOST=0.0.0.0 PORT=3000 TSX_DISABLE_CACHE=1 \
 WORKDIR /app
 COPY --from=build /app/node_modules node_modules
 COPY --chown=1000:1000 . .
-# The release orders old and new code during a deploy. It defaults to the time of this build.
+# A store's release orders old and new code during a deploy. It defaults to the time of this build.
 ARG SOURCE_DATE_EPOCH=0
 RUN echo "SOURCE_DATE_EPOCH=$((SOURCE_DATE_EPOCH ? SOURCE_DATE_EPOCH : $(date +%s)))" > release.env
 # Commands such as "octopii backup today.backup" write to the working directory, and only the volume

@@ -6,7 +6,7 @@ import { declineInstallScripts, type Project } from "./install-packages.js";
 import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packages.js";
 
 const projectFiles = [".dockerignore", ".gitignore", "Dockerfile", "compose.yaml", "tsconfig.json"];
-const serviceFiles = [...projectFiles, "create-service.sh", "src/release.ts", "vitest.config.ts"];
+const serviceFiles = [...projectFiles, "create-service.sh", "vitest.config.ts"];
 
 /**
  * The folders of `examples` that `create-app` can copy. `files` come from the template's own

@@ -1,5 +1,4 @@
 import { defineStateMachine, Rejection } from "@octopii/core";
-import { readRelease } from "./release.js";
 
 interface Licence {
   seats: number;
@@ -15,7 +14,8 @@ function getLicence<L>(byKey: ReadonlyMap<string, L>, key: string): L {
 
 export const licences = defineStateMachine({
   name: "licences",
-  release: readRelease(),
+  // Raise it when you add a command, a query or an input, so that old code never runs such a call.
+  release: 1,
   version: 1,
   state: { byKey: new Map<string, Licence>(), keyByCustomer: new Map<string, string>() },
 

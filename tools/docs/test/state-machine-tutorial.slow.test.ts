@@ -61,3 +61,22 @@ it("responds to the tutorial's requests as the page shows", async ({ skip }) => 
   expect(responses).toHaveLength(3);
   expect(normalize(stdout)).toBe(normalize(responses.join("")));
 }, 120_000);
+
+it("fails the release test after the edit, until it is confirmed or the release is raised", async () => {
+  const cwd = createEditedProject();
+  const runVitest = (args: string) =>
+    promisify(execFile)(process.execPath, ["node_modules/vitest/vitest.mjs", ...args.split(" ")], {
+      cwd,
+      env: { PATH: process.env.PATH },
+    });
+  await expect(runVitest("run release")).rejects.toThrow("The handlers have changed");
+
+  const confirmation = "run release --update";
+  expect(text).toContain(`npx vitest ${confirmation}`);
+  await runVitest(confirmation);
+  await runVitest("run release");
+
+  const file = join(cwd, "src/licences.ts");
+  writeFileSync(file, readFileSync(file, "utf8").replace("release: 1", "release: 2"));
+  await runVitest("run release");
+}, 120_000);

@@ -60,7 +60,7 @@ async function createProject() {
 it("runs three local nodes, and has the starter's deployment files", async () => {
   const { cwd, ports, send, issue } = await createProject();
   const read = (...path: string[]) => readFileSync(join(...path), "utf8");
-  for (const file of ["Dockerfile", "compose.yaml", "create-service.sh", "src/release.ts"])
+  for (const file of ["Dockerfile", "compose.yaml", "create-service.sh"])
     expect(read(cwd, file)).toBe(read(repositoryRoot, "examples/starter", file));
   expect(read(cwd, ".gitignore").split("\n")).toEqual(expect.arrayContaining([".env*", "*.env"]));
 
@@ -102,8 +102,8 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
     OCTOPII_SECRET_FILE: "app.secret",
   });
   const children = new Map<number, ChildProcess>();
-  const start = async (id: number, release: number) => {
-    const env = { ...getEnvironment(id), SOURCE_DATE_EPOCH: String(release) };
+  const start = async (id: number) => {
+    const env = getEnvironment(id);
     const args = ["--import", "tsx", "src/server.ts"];
     const stdio = process.env.SHOW_NODE_LOGS ? "inherit" : "ignore";
     const child = spawn(process.execPath, args, { cwd, env, stdio });
@@ -113,7 +113,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
       .poll(() => send(id, "GET", "/ops/readyz"), patiently)
       .toEqual({ status: 200, text: "" });
   };
-  await Promise.all(ids.map((id) => start(id, 1)));
+  await Promise.all(ids.map((id) => start(id)));
   for (const path of ["/ops/", "/ops/metrics"]) {
     expect((await send(1, "GET", path)).status).toBe(404);
     expect((await send(0, "GET", path)).status).toBe(200);
@@ -157,7 +157,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
     child.kill();
     try {
       expect(await once(child, "exit")).toEqual([0, null]);
-      await start(id, 2);
+      await start(id);
       await activate(id, `after-${id}`);
     } finally {
       isRestarting = false;
@@ -171,7 +171,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
   rmSync(join(cwd, "data"), { recursive: true });
   await runCli("backup verify today.backup");
   await Promise.all(ids.map((id) => runCli("restore today.backup", getEnvironment(id))));
-  await Promise.all(ids.map((id) => start(id, 2)));
+  await Promise.all(ids.map((id) => start(id)));
   await activate(1, "restored");
   await expectAllWrites();
 }, 480_000);
