@@ -84,9 +84,9 @@ const defaultMaxItems = 250_000;
 const decoderOptions = { useRecords: false, mapsAsObjects: true, copyBuffers: true };
 const cbor = new Encoder({ ...decoderOptions, variableMapSize: true, tagUint8Array: true });
 
-// A timeout of `node:vm` can terminate cbor-x at any statement, and skips its cleanup. It could then
-// write numbers to another buffer than the rest of a message, or decode an object as a Map. These
-// variables stay set after a call that has not returned, so that the next call resets cbor-x.
+// A timeout of `node:vm` can terminate cbor-x at any statement, and skips its cleanup. It could
+// then write numbers to the wrong buffer, or decode an object as a Map. These variables stay set
+// after a call that has not returned, so that the next call resets cbor-x.
 let isEncoding = false;
 let activeDecoder: Encoder | null = null;
 
