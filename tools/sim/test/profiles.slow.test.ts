@@ -48,6 +48,9 @@ it.each([
     [
       "typed: migrated",
       "typed: migration failed",
+      "typed: older caller served",
+      "typed: newer caller served",
+      "deploy: node stayed unready",
       "typed: large collections emptied",
       "typed: thousands of items",
     ],

@@ -12,6 +12,7 @@ import { type Collections, changeCollections, createCollections } from "./collec
 export interface Build {
   readonly release: number;
   readonly version: number;
+  readonly minCallerVersion: number;
   /** Whether its last migration throws, after it has changed its draft. */
   readonly isFaulty: boolean;
 }
@@ -49,9 +50,17 @@ export function checkLedger({ version, total, receipts, recent }: Ledger): void 
 }
 
 /** Defines a release. The simulator reports a failed assertion in a handler as a violation. */
-export function defineLedger({ release, version, isFaulty }: Build): LedgerDefinition {
+export function defineLedger({
+  release,
+  version,
+  minCallerVersion,
+  isFaulty,
+}: Build): LedgerDefinition {
   const checkCall = (state: { readonly version: number }, caller: Build): void => {
-    assert.equal(caller.version, version, "a call ran on another version than its caller's");
+    assert(caller.version >= minCallerVersion, "a call ran on a version that excludes its caller");
+    assert(version >= caller.minCallerVersion, "a call ran on a version that its caller excludes");
+    if (caller.version < version) sometimes("typed: older caller served");
+    if (caller.version > version) sometimes("typed: newer caller served");
     assert.equal(state.version, version, "a call ran on the state of another version");
     assert(caller.release <= release, "a call ran on older code than its caller's");
   };
@@ -75,6 +84,7 @@ export function defineLedger({ release, version, isFaulty }: Build): LedgerDefin
     name: "ledger",
     release,
     version,
+    minCallerVersion,
     migrations,
     state: { ...initial, [`addedBy${release}`]: release } as Ledger,
     commands: {

@@ -7,7 +7,14 @@ export type ListedMember = Omit<MemberStatus, "connectionError">;
 export interface SimulatedStatus
   extends Pick<
     NodeStatus,
-    "role" | "term" | "leaderId" | "lastIndex" | "commitIndex" | "appliedIndex" | "isRecovering"
+    | "role"
+    | "term"
+    | "leaderId"
+    | "lastIndex"
+    | "commitIndex"
+    | "appliedIndex"
+    | "isRecovering"
+    | "cannotUseState"
   > {
   readonly members: readonly ListedMember[];
 }

@@ -1,16 +1,14 @@
 import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getScreenHooks, type ScreenHooks } from "@octopii/core/embedding";
+import { getScreenHooks } from "@octopii/core/embedding";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
 import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
 import { guardStateMachine } from "./guarded-machine.js";
 import { createFailureLogger, type GetEnvironment, TypedGuard } from "./typed-guard.js";
 
-/** Whether a typed machine has refused a caller of another release, or cannot migrate for it. */
-const needsOtherCode = (error: unknown, { stateVersion, release }: ScreenHooks): boolean =>
-  isCoreError(error, "OCTOPII_UNAVAILABLE") ||
-  isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH") ||
-  (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED") && stateVersion < release.version);
+/** Whether a typed machine has refused a caller of another release. */
+const needsOtherCode = (error: unknown): boolean =>
+  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH");
 
 /**
  * Checks a user's service by comparing the clients' proposals and responses with the calls to the
@@ -52,7 +50,7 @@ export class ServiceGuard {
         );
       },
       threw: (method, error) => {
-        if (hooks === undefined || !needsOtherCode(error, hooks)) fail(method, error);
+        if (hooks === undefined || !needsOtherCode(error)) fail(method, error);
       },
       busy: (call, isBusy) =>
         void (isBusy
