@@ -24,6 +24,13 @@ describe("/livez and /readyz", () => {
     expect(await leader.get("/livez")).toBe("200 ok\n");
   });
 
+  it("report a node whose code cannot use the state as live but not ready", async () => {
+    const [{ node, get }] = await createHosts().start();
+    vi.spyOn(node, "status").mockReturnValue({ ...node.status(), cannotUseState: true });
+    expect(await get("/readyz")).toMatch(/^503 version: .* deployStuck/);
+    expect(await get("/livez")).toBe("200 ok\n");
+  });
+
   it("name the members that a bootstrap waits for", async () => {
     const { hosts, run } = createHosts();
     await run(hosts[0].node.start());
