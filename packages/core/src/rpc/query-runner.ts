@@ -1,8 +1,9 @@
-import { andThen, copyBytes, orAborted } from "@octopii/common";
+import { andThen, copyBytes, objectOrEmpty, orAborted } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import type { RpcContext } from "@octopii/rpc";
 import type { Timekeeper } from "../cluster/time/timekeeper.js";
+import { isRetryable } from "../protocol/error-mapping.js";
 import { queryMethod } from "../protocol/methods.js";
 import type { AttemptLimits } from "../protocol/retry.js";
 import type { RaftGroup } from "../replication/raft-group.js";
@@ -57,7 +58,13 @@ async function forwardRefusedQuery(
   if (!isCoreError(error) || !error.details.needsOtherCode) throw error;
   const runHere = () => Promise.reject(error);
   const call = { method: queryMethod, request, runHere, context };
-  const response = await forwarder.run({ ...call, onLeaderChange: "abandon" }, limits);
+  const forwarded = forwarder.run({ ...call, onLeaderChange: "abandon" }, limits);
+  const response = await forwarded.catch((cause: unknown) => {
+    if (objectOrEmpty(cause).outcome !== "unknown" || !isRetryable(cause, true)) throw cause;
+    // The outcome `unknown` would end the caller's retries, although a query changes nothing.
+    const message = "The leader did not respond to the forwarded query. Retry it.";
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed", cause });
+  });
   context?.reserveMemory(response.length);
   // The leader's response is a view of a transport buffer.
   const result = copyBytes(response);
