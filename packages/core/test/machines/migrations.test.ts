@@ -66,6 +66,13 @@ it.each<[string, object, object, ...Migration[]]>([
     { n: {} },
     ({ n }) => Object.assign(n as never, { n: {} }),
   ],
+  [
+    '"a" is an array, but the definition has a Map',
+    { a: new Map() },
+    { a: new Map() },
+    () => ({ a: [] }),
+  ],
+  ['dropped "a", and the field "d"', { a: [1] }, { d: [] }, () => ({ a: null })],
   ["is an array, but the definition has a Map", new Map(), new Map(), () => []],
 ])("refuses a migration: %s", async (message, state, initial, ...steps) => {
   await expect(migrate(state, initial, ...steps)).rejects.toThrow(message);
@@ -105,4 +112,32 @@ it("refuses only the states that need a deleted migration, or a later version", 
   expect(() => testClient({ version: 1, state: {} })).toThrow("no migrations[2]");
   expect(() => testClient({ version: 4, state: {} })).toThrow("version");
   expect(() => testClient({ state: {} } as never)).toThrow("stored.version");
+});
+
+const base = { name: "app", commands: { run: () => 0 }, queries: {} };
+
+it("keeps a node unready and following if its kind of state changes without a version", async () => {
+  const old = defineStateMachine({ ...base, state: {} });
+  const { run, node, restart, world } = await startCluster(old.create);
+  await run(old.client(node(1)).run());
+  await restart(2, defineStateMachine({ ...base, release: 1, state: new Map() }).create);
+  await world.runFor(8_000);
+  expect(node(2).status()).toMatchObject({
+    cannotUseState: true,
+    alarms: [{ type: "deployStuck" }],
+  });
+  await run(old.client(node(1)).run());
+});
+
+it("runs no call of an older version that needs a higher release", async () => {
+  const hotfix = defineStateMachine({ ...base, state: {}, release: 5 });
+  const next = defineStateMachine({
+    ...base,
+    state: {},
+    release: 4,
+    version: 2,
+    minCallerVersion: 1,
+  });
+  const { run, node } = await startCluster(next.create, { size: 1 });
+  await expect(run(hotfix.client(node(1)).run())).rejects.toThrow("needs version 1, release 5");
 });

@@ -20,7 +20,11 @@ export class CodeTrial {
   readonly #group: RaftGroup;
   readonly #hooks: ScreenHooks;
   #hasPassed = false;
-  #failure: { readonly message: string; readonly retryAt: number } | null = null;
+  #failure: {
+    readonly message: string;
+    readonly stateVersion: number;
+    readonly retryAt: number;
+  } | null = null;
 
   constructor(context: HandoverSettings, group: RaftGroup, hooks: ScreenHooks) {
     this.#context = context;
@@ -32,13 +36,9 @@ export class CodeTrial {
     return this.#hasPassed;
   }
 
-  get needsMigration(): boolean {
-    return this.#hooks.stateVersion < this.#hooks.release.version;
-  }
-
-  /** Whether the state needs a migration whose last attempt on this node failed. */
+  /** Whether this node has failed to convert the current version of the state. */
   get hasMigrationFailed(): boolean {
-    return this.#failure !== null && this.needsMigration;
+    return this.#failure?.stateVersion === this.#hooks.stateVersion;
   }
 
   /** Runs the trial if it is due. It never rejects. */
@@ -50,7 +50,8 @@ export class CodeTrial {
     const index = await raft.readIndex({ timeoutMs }).catch(() => null);
     if (index === null || !stateMachine.canQuery || !this.#isDue()) return;
     try {
-      if (this.needsMigration) this.#hooks.tryMigration();
+      // This also finds code that declares another kind of state without a new version.
+      this.#hooks.tryMigration();
       this.#hasPassed = true;
       this.#failure = null;
     } catch (error) {
@@ -64,12 +65,16 @@ export class CodeTrial {
     if (error.message !== this.#failure?.message)
       logger.error({ error, stack: objectOrEmpty(error.cause).stack }, "Migration failed");
     this.#hasPassed = false;
-    this.#failure = { message: error.message, retryAt: clock.now() + retryIntervalMs };
+    this.#failure = {
+      message: error.message,
+      stateVersion: this.#hooks.stateVersion,
+      retryAt: clock.now() + retryIntervalMs,
+    };
   }
 
   #isDue(): boolean {
     if (this.#hasPassed || this.#hooks.stateVersion > this.#hooks.release.version) return false;
-    if (this.#failure === null || !this.needsMigration) return true;
+    if (this.#failure === null || !this.hasMigrationFailed) return true;
     return this.#context.dependencies.clock.now() >= this.#failure.retryAt;
   }
 }

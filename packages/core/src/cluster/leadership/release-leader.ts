@@ -153,7 +153,7 @@ export class ReleaseLeader implements Feature {
   }
 
   async #createReport(): Promise<VoterCode> {
-    if (this.trial.needsMigration) await this.trial.run();
+    await this.trial.run();
     const hasFailed = this.trial.hasMigrationFailed;
     // A missing migration fails the trial, so `migratesFrom` need not exclude any version.
     return { ...this.release, id: this.#context.config.id, migratesFrom: 1, hasFailed };
@@ -189,9 +189,7 @@ export class ReleaseLeader implements Feature {
     const reports = responses.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
     this.#polled = reports;
     const stored = { version: this.#hooks.stateVersion };
-    const leaders = chooseLeaders(stored, reports, voters.length).filter(
-      (one) => one.version === stored.version || !one.hasFailed,
-    );
+    const leaders = chooseLeaders(stored, reports, voters.length).filter((one) => !one.hasFailed);
     const mayLead = this.#canServe || leaders.some((one) => one.id === id);
     // A higher release may have corrected the migration, so the handover comes first.
     await this.#handOver(mayLead ? leaders.filter((one) => this.#deservesHandover(one)) : leaders);

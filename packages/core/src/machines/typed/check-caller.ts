@@ -38,7 +38,6 @@ export function checkCaller(
       "OCTOPII_CORE_SCHEMA_MISMATCH",
       `The caller has version ${caller.version}, but the state is migrated to version ${stateVersion}, and minCallerVersion is ${own.minVersion}. A migration cannot be undone, so deploy version ${own.minVersion} or later to the caller.`,
     );
-  if (caller.version < own.version) return;
   if (caller.minVersion <= own.version && caller.number <= own.number) return;
   const remedy = caller.version > stateVersion ? explainMigration(caller.version) : deployCode;
   throw deployWaitError(

@@ -6,11 +6,16 @@ import {
   forEachChild,
   getChild,
   getKind,
+  isCollection,
   isRecordKind,
+  type Kind,
 } from "./state/stored-value.js";
 import type { Fields } from "./stored-format.js";
 
 const isRecord = (value: unknown): value is Record<string, unknown> => isRecordKind(getKind(value));
+
+const kindNames = ["an object", "an object", "a Map", "a Set", "an array"] as const;
+export const describeKind = (stored: object): string => kindNames[getKind(stored) as Kind];
 
 export function listFields(initial: unknown): Fields {
   const fields = new Map<string, Fields>();
@@ -44,7 +49,7 @@ export function addNewFields(view: unknown, known: Fields, initial: unknown): Fi
  * field can also move between levels, so after any drop, no field may be left to its initial value.
  * @param history - The stored state, and then the result of each migration.
  * @param known - The fields of the stored state.
- * @throws {TypeError} that names the dropped and the missing fields.
+ * @throws {TypeError} that names the dropped and the missing fields, or a field of the wrong kind.
  */
 export function checkMigratedFields(
   history: readonly object[],
@@ -61,7 +66,7 @@ export function checkMigratedFields(
   const problem = `"${gap.path}" is ${gap.value === absent ? "missing" : String(gap.value)}`;
   throw new TypeError(
     dropped.length === 0
-      ? `The migrated field ${problem}. Assign it in the migration, which receives only what was stored.`
+      ? `The migrated field ${problem}. Assign it in the migration, which receives only what was stored. Give a field that may be missing a default with ??.`
       : `A migration dropped ${dropped.slice(0, 5).join(", ")}, and the field ${problem}. Assign every declared field in that migration, even a new one.`,
   );
 }
@@ -88,6 +93,14 @@ function listGaps(
     const wasClearedByCommand = known !== undefined && Object.is(migrated, stored);
     return wasClearedByCommand || Object.is(migrated, initial) ? [] : [{ path, value: migrated }];
   }
+  if (
+    isCollection(initial) &&
+    isCollection(migrated) &&
+    describeKind(initial) !== describeKind(migrated)
+  )
+    throw new TypeError(
+      `The migrated field "${path}" is ${describeKind(migrated)}, but the definition has ${describeKind(initial)}. Convert it in the migration.`,
+    );
   const gaps: Gap[][] = [];
   if (isRecord(initial) && isRecord(migrated))
     forEachChild(initial, (child, key) => {
@@ -105,7 +118,8 @@ function listGaps(
 function listDropped(before: unknown, after: unknown, initial: unknown, path: string): string[] {
   if (Object.is(before, after) || before === absent) return [];
   const hasFields = isRecord(initial) && countChildren(initial) > 0;
-  if (isEmpty(after) || (hasFields && !(isRecord(before) && isRecord(after))))
+  const isErased = isEmpty(after) || (after === null && initial === absent);
+  if (isErased || (hasFields && !(isRecord(before) && isRecord(after))))
     return [path === "" ? "the old state" : `"${path}"`];
   const dropped: string[][] = [];
   if (hasFields)
