@@ -134,13 +134,12 @@ export class ReleaseLeader implements Feature {
     const obstacles = voters.flatMap((voter) => {
       const code = this.#polled.find(({ id }) => id === voter);
       if (code === undefined) return [`node ${voter} does not respond`];
-      if (code.version !== version) return [`node ${voter} runs version ${code.version}`];
-      return code.hasFailed ? [`the migration fails on node ${voter}`] : [];
+      return code.version === version ? [] : [`node ${voter} runs version ${code.version}`];
     });
     const cause =
       obstacles.length < voters.length / 2
         ? "The leader cannot commit it. See its other alarms and its log."
-        : `It needs a majority of the voters, but ${obstacles.join(", and ")}. Run the same working release on a majority, or roll back.`;
+        : `It needs a majority of the voters, but ${obstacles.join(", and ")}. Run the same version on a majority, or roll back.`;
     return `Calls wait for the migration from version ${this.#hooks.stateVersion} to ${version}. ${cause}`;
   }
 
