@@ -31,6 +31,7 @@ export function getStatus(
     stateMachine: dependencies.stateMachine.name ?? null,
     ...(screenKey in dependencies.stateMachine && { isTyped: true }),
     ...(running?.releaseLeader?.trial.hasPassed === false && { cannotUseState: true }),
+    ...(running && !isStopped && !dependencies.canUseState() && { cannotUseState: true }),
     role: isStopped ? "stopped" : (raft?.role ?? "stopped"),
     term: raft?.currentTerm ?? 0,
     votedFor: raft?.votedFor ?? 0,

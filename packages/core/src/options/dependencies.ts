@@ -172,6 +172,8 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly measureLeaderWork?: () => number;
   /** Returns the application's active alarms, one of each type at most. Called once a second. */
   readonly findAlarms?: () => readonly Alarm[];
+  /** While it returns false, the status has `cannotUseState`. Default: always true. */
+  readonly canUseState?: () => boolean;
 }
 
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
@@ -199,6 +201,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly mayHandOverTo: (id: number) => boolean;
   readonly measureLeaderWork: () => number;
   readonly findAlarms: () => readonly Alarm[];
+  readonly canUseState: () => boolean;
   readonly continuousBackup: BackupExtension | null;
   readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
@@ -249,6 +252,7 @@ export function validateDependencies(
       mayHandOverTo: aFunction,
       measureLeaderWork: aFunction,
       findAlarms: aFunction,
+      canUseState: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       continuousBackup: withMethods("the export of @octopii/backup", "configure"),
       faults: withMethods("a fault table", "of"),
@@ -332,6 +336,7 @@ export function resolveDependencies(
     mayHandOverTo: provided.mayHandOverTo ?? (() => true),
     measureLeaderWork: provided.measureLeaderWork ?? (() => 0),
     findAlarms: provided.findAlarms ?? (() => []),
+    canUseState: provided.canUseState ?? (() => true),
     continuousBackup: provided.continuousBackup ?? null,
     faults: provided.faults ?? null,
     tasks,

@@ -94,6 +94,7 @@ export function createStoreNode<D extends StoreDefinition>(
       void (await Promise.all([schema.close(), shutdown.drain(signal)])),
     resetTime: (): Promise<void> => leadership.resetTime(),
     findAlarms: () => health.findAlarms(),
+    canUseState: (): boolean => schema.trial.canUseState,
     onEvent(event) {
       if (event.type === "stopped") jobs.abandon();
       leadership.observe(event);
@@ -167,6 +168,7 @@ interface NodeCallbacks {
   readonly beforeClose: (signal: AbortSignal) => Promise<void>;
   readonly resetTime: () => Promise<void>;
   readonly findAlarms: () => Alarm[];
+  readonly canUseState: () => boolean;
   readonly onEvent: (event: NodeEvent) => void;
 }
 

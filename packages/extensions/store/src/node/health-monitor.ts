@@ -1,9 +1,11 @@
+import { isNewer } from "@octopii/common";
 import type { Alarm } from "@octopii/core";
 import type { JobTypeStatus } from "../definition/jobs.js";
 import type { ReadTransaction } from "../execution/executor/transaction.js";
 import { JobReader } from "../features/jobs/job-rows.js";
 import { readStatus } from "../features/jobs/job-table.js";
 import { listUnready } from "../schema/build-indexes.js";
+import { maxHandovers, readHandovers } from "../schema/handovers.js";
 import { readManifests } from "../schema/manifest.js";
 import { formatRelease } from "../schema/release.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
@@ -95,11 +97,26 @@ export class HealthMonitor {
     const { id } = this.#parts.machine.head;
     // Reuse the last findings until another entry is applied, so that an idle store reads no rows.
     if (id !== this.#entryId)
-      this.#replicated = [...this.#findJobProblems(view), ...findSchemaProblems(view)];
+      this.#replicated = [
+        ...this.#findJobProblems(view),
+        ...this.#findCrashingReleases(view),
+        ...findSchemaProblems(view),
+      ];
     this.#entryId = id;
     const message = this.#schema.describeObstacle();
     if (message === null) return this.#replicated;
     return [...this.#replicated, { type: "deployStuck", message, isLocal: true }];
+  }
+
+  *#findCrashingReleases(view: ReadTransaction): Generator<Problem> {
+    const { machine, releaseGate } = this.#parts;
+    for (const [id, manifests] of readManifests(view))
+      for (const manifest of manifests) {
+        if (!isNewer(manifest, releaseGate.release)) continue;
+        if (readHandovers(machine.rows, manifest) < maxHandovers) continue;
+        const message = `Release ${formatRelease(manifest)} on node ${id} lost the leadership ${maxHandovers} times in a row, so older code leads. See that node's log for a crash, and fix the release or roll it back.`;
+        yield { type: "deployStuck", message };
+      }
   }
 
   *#findJobProblems(view: ReadTransaction): Generator<Problem> {

@@ -15,6 +15,8 @@ type Handovers = readonly (readonly [release: string, count: number])[];
 
 /** A release that has led for this long is considered stable. */
 export const stableLeaderMs: number = 10 * 60_000;
+/** After this many handovers to a release that keeps losing the leadership, older code keeps it. */
+export const maxHandovers = 5;
 const maxEntries = 8;
 const rowKey = encodeKey("$settings", "handovers");
 

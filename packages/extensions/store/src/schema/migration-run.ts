@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
-import { formatValue } from "@octopii/common";
+import { formatValue, getErrorMessage } from "@octopii/common";
 import { decodeValue, encodeValue } from "../data/encoding/values.js";
 import { updateCatalog } from "../data/tables/row-access.js";
 import type { Migration, StoreDefinition } from "../definition/definition.js";
+import { StoreError } from "../definition/errors.js";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
 import type { Handlers } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
@@ -142,6 +143,15 @@ export class MigrationRun {
       if (error instanceof NoProgressError) throw error;
     }
   }
+}
+
+/** Wraps what a step of the migration to version `target` threw. */
+export function createMigrationError(target: number, cause: unknown): StoreError {
+  const message = `The migration to schema version ${target} failed. Deploy a corrected migration, which continues at the failed step. Cause: ${getErrorMessage(cause)}`;
+  return new StoreError("OCTOPII_STORE_MIGRATION_FAILED", message, {
+    cause,
+    details: { version: target },
+  });
 }
 
 const hash = (data: string | Uint8Array): string =>

@@ -1,6 +1,5 @@
 import {
   chooseLeaders,
-  getErrorMessage,
   isNewer,
   isSameRelease,
   type Release,
@@ -16,10 +15,11 @@ import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js"
 import { isExpiryBacklog, StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
-import { readHandovers, setHandovers, stableLeaderMs } from "./handovers.js";
+import { CodeTrial } from "./code-trial.js";
+import { maxHandovers, readHandovers, setHandovers, stableLeaderMs } from "./handovers.js";
 import type { Manifest } from "./manifest.js";
 import type { ManifestRecorder } from "./manifest-recorder.js";
-import { MigrationRun } from "./migration-run.js";
+import { createMigrationError, MigrationRun } from "./migration-run.js";
 import { formatRelease } from "./release.js";
 import type { StoreParts } from "./store-parts.js";
 import {
@@ -33,6 +33,8 @@ import {
 export interface CodeReport extends VoterCode {
   /** Whether it has caught up with a leader, and is neither recovering nor closing. */
   readonly isReady: boolean;
+  /** Whether it leads, and can neither serve nor migrate without an operator's help. */
+  readonly isBlocked: boolean;
 }
 
 interface Parts
@@ -61,8 +63,6 @@ const pollMs = 500;
 const minPollsBeforeMismatch = 4;
 /** The delay before retrying a leadership transfer, because each attempt suspends commands. */
 const transferBackoffMs = 5_000;
-/** After this many handovers to a release that keeps losing the leadership, older code keeps it. */
-const maxHandovers = 5;
 
 /**
  * Moves leadership to the newest code that can use the stored data, and runs migrations.
@@ -81,10 +81,11 @@ const maxHandovers = 5;
  * next leader continues from there.
  */
 export class SchemaMigrator {
+  readonly trial: CodeTrial;
   readonly #parts: Parts;
   readonly #version: number;
   #migratesFrom: number;
-  /** The last error of a migration on this node. Cleared when the node serves as the leader. */
+  /** The last error of a migration on this leader. Cleared when it serves or passes a trial. */
   #migrationError: StoreError | null = null;
   /** The error that callers get while this leader cannot serve without an operator's help. */
   #blockingError: StoreError | null = null;
@@ -102,6 +103,7 @@ export class SchemaMigrator {
     const { release } = releaseGate;
     const engine = machine.rows;
     this.#parts = { definition, cluster, executor, handlers, scheduler, logger, release, engine };
+    this.trial = new CodeTrial(parts);
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
@@ -117,8 +119,18 @@ export class SchemaMigrator {
       // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
       this.#hasCaughtUp = true;
+      this.trial.checkVersion();
       const announcement = [this.#report(), releaseGate.manifest, keepsNewerReleases] as const;
-      return cluster.service(codeService, leaderId).announce(announcement, { signal });
+      const isDone = await cluster
+        .service(codeService, leaderId)
+        .announce(announcement, { signal });
+      if (this.trial.isDue && !(await this.#isMigratingOn(leaderId, signal))) {
+        // A step keeps only the indexes that a recorded manifest of its version declares, so the
+        // trial waits until this node has applied its own.
+        await reads.barrier({ signal });
+        if (!signal.aborted) this.#runTrial();
+      }
+      return isDone;
     });
   }
 
@@ -154,9 +166,24 @@ export class SchemaMigrator {
 
   /** Why a deploy is blocked here, or null. Omits a migration's error, which may quote rows. */
   describeObstacle(): string | null {
-    if (this.#migrationError === null) return this.#blockingError?.message ?? null;
-    if (this.isMatching) return null;
-    return `The migration to schema version ${this.#version} failed. See "Migration failed" in this node's log, and deploy a corrected migration.`;
+    const mismatch = this.#migrationError === null ? this.#blockingError?.message : undefined;
+    return mismatch ?? this.trial.describeObstacle();
+  }
+
+  /**
+   * Whether the leader runs the real migration to this node's version, or is about to. That replaces
+   * the trial. A step may end its process despite the guard, and only leaders count such crashes.
+   */
+  async #isMigratingOn(leaderId: NodeId, signal: AbortSignal): Promise<boolean> {
+    const service = this.#parts.cluster.service(codeService, leaderId);
+    const { version, isBlocked } = await service.schema(null, { signal });
+    return version === this.#version && !isBlocked;
+  }
+
+  #runTrial(): void {
+    this.trial.run();
+    // A step that failed for the log has now passed, so this node may be chosen to migrate again.
+    if (this.trial.canUseState) this.#migrationError = null;
   }
 
   /**
@@ -188,6 +215,7 @@ export class SchemaMigrator {
           if (reports[0]?.hasFailed) this.#blockingError = this.#migrationError;
         } else if (leaders.length > 0) await this.#transfer(leaders, signal);
         else if (polls >= minPollsBeforeMismatch) this.#reportMismatch(stored, reports);
+        if (!signal.aborted && this.#blockingError !== null) this.#runTrial();
         await this.#sleep(signal);
       }
       return null;
@@ -201,6 +229,7 @@ export class SchemaMigrator {
     const { engine, release, scheduler } = this.#parts;
     this.#migrationError = null;
     this.#hasCaughtUp = true;
+    this.trial.checkVersion();
     this.#leading = signal;
     if (engine.readIfIntact(() => readHandovers(engine, release)))
       void sleep(scheduler, stableLeaderMs, signal).then(() =>
@@ -303,11 +332,12 @@ export class SchemaMigrator {
       }
       if (result === "done") logger.info({ version: this.#version }, "Migration finished");
       if (result === "done") break;
-      if (result === "more") this.#blockingError = null;
-      else if (isExpiryBacklog(result.cause)) await this.deleteBacklog(signal);
+      if (result === "more") {
+        this.#blockingError = null;
+        this.trial.recordSuccess();
+      } else if (isExpiryBacklog(result.cause)) await this.deleteBacklog(signal);
       else {
-        if (result.message !== this.#migrationError?.message)
-          logger.error({ error: result }, "Migration failed");
+        this.trial.recordFailure(result);
         this.#migrationError = result;
         return false;
       }
@@ -352,11 +382,7 @@ export class SchemaMigrator {
       });
       return "more";
     } catch (cause) {
-      const message = `The migration to schema version ${target} failed. Deploy a corrected migration, which continues at the failed step. Cause: ${getErrorMessage(cause)}`;
-      return new StoreError("OCTOPII_STORE_MIGRATION_FAILED", message, {
-        cause,
-        details: { version: target },
-      });
+      return createMigrationError(target, cause);
     }
   }
 
@@ -368,6 +394,7 @@ export class SchemaMigrator {
       id: cluster.id,
       migratesFrom: this.#migratesFrom,
       hasFailed: this.#migrationError !== null,
+      isBlocked: this.#blockingError !== null,
       isReady: this.#hasCaughtUp && !this.#isClosing && !isRecovering && halted === null,
     };
   }

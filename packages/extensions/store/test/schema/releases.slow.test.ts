@@ -129,6 +129,10 @@ describe("a deploy without a migration", () => {
       await elect();
     }
     expect(crashes).toBe(5);
+    await world.runFor(15_000);
+    expect((await elect()).cluster.status().alarms).toMatchObject([
+      { type: "deployStuck", message: expect.stringContaining("lost the leadership 5 times") },
+    ]);
     await run(node((id % 3) + 1).commands.place({ id: "tea", amount: 1 }));
     const refused = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
     await expect(run(node(id).commands.place(euros))).rejects.toMatchObject(refused);

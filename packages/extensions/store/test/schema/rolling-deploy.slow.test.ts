@@ -65,7 +65,9 @@ describe("a rolling deploy", () => {
     const stale = node(1).queries.total(undefined, { consistency: "stale" });
     await expect(run(stale)).rejects.toMatchObject(waited);
     expect(await add(2)).toBe(1);
-    expect(steps).toEqual([]);
+    // The node's trial ran the first step and looked ahead at the second, and committed neither.
+    expect(steps).toEqual([2, 2]);
+    steps.length = 0;
 
     const waiting = node(1).commands.add("k10");
     await deploy(next, 2);
@@ -95,6 +97,9 @@ describe("a rolling deploy", () => {
     const { world, run, node, nodes, deploy, restart, total } = await startLedger();
     await deploy(next, 1);
     await run(node(3).commands.addLater("k39"));
+    // Count only the real steps, which follow the first node's trial.
+    await world.runUntil(() => !node(1).cluster.status().cannotUseState);
+    cursors.length = 0;
     await restart(2, next);
     await world.runUntil(() => cursors.length === 3);
     const crashed = nodes.find(({ cluster }) => cluster.isLeader)?.cluster.id as number;
