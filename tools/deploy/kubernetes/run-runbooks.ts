@@ -19,7 +19,7 @@ const folder = join(repositoryRoot, "docs/operations");
 const guide = readdirSync(folder)
   .map((page) => readFileSync(join(folder, page), "utf8"))
   .join("\n");
-const blockPattern = /kubernetes\.long\.test\.ts -->\s*```sh\n(.*?)```/gs;
+const blockPattern = /\/kubernetes\.long\.test\.ts -->\s*```sh\n(.*?)```/gs;
 const blocks = [...guide.matchAll(blockPattern)].map(([, code = ""]) => code);
 const unusedBlocks = new Set(blocks);
 

@@ -1,0 +1,42 @@
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { describeFailure, run } from "../../shared/run.js";
+import type { ImageStore } from "../images.js";
+import { runUnderKubelet } from "./run-under-kubelet.js";
+
+/** Builds the counter's image from the built packages. The CLI depends on all that it imports. */
+async function buildImage(images: ImageStore, directory: string): Promise<string[]> {
+  const context = join(directory, "counter");
+  const args = ["--filter=@octopii/cli", "deploy", "--prod", context];
+  const deployed = await run("pnpm", args, {
+    cwd: repositoryRoot,
+    output: "capture",
+    timeoutMs: 300_000,
+  });
+  expect(describeFailure(deployed), deployed.output).toBeNull();
+  cpSync(join(import.meta.dirname, "../kubernetes/counter"), context, { recursive: true });
+  await images.build("counter", context);
+  return ["counter"];
+}
+
+it("stops faulty deploys and finishes correct ones", { timeout: 1_740_000 }, async (context) => {
+  const { lines, output } = await runUnderKubelet(context, "run-migrations.ts", buildImage);
+  for (const kind of ["typed", "store"])
+    expect(
+      lines.filter((line) => line.startsWith(kind)),
+      output,
+    ).toEqual([
+      `${kind}: a throwing migration stops`,
+      `${kind}: an old pod restarts before the migration`,
+      `${kind}: an old pod is deleted`,
+      `${kind}: the migration is corrected`,
+      `${kind}: a rollback stops`,
+      `${kind}: the rollback is corrected`,
+      `${kind}: an old pod restarts after the migration`,
+      `${kind}: the rollout replaces that pod`,
+      `${kind}: all pods restart together`,
+      `${kind}-single: one node migrates`,
+    ]);
+});
