@@ -55,7 +55,16 @@ it.each([
       "typed: thousands of items",
     ],
   ],
-  ["deploys", ["deploy: canaryRollback", "deploy: migration", "deploy: job"]],
+  [
+    "deploys",
+    [
+      "deploy: canaryRollback",
+      "deploy: migration",
+      "deploy: job",
+      "deploy: faulty migration",
+      "deploy: older caller served",
+    ],
+  ],
   [
     "store-overload",
     ["flood refused", "served after a flood", "job completed by the sender of a flood"],

@@ -11,6 +11,7 @@ import {
   table,
 } from "../../../../packages/extensions/store/src/index.js";
 import { getErrorCode, objectOrEmpty } from "../../../../packages/internal/common/src/index.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
 import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
 import {
@@ -37,6 +38,8 @@ export interface Write {
   readonly fieldChoice: number;
   readonly email: string;
   readonly ttlMs: number | undefined;
+  /** Undefined for a client, which accepts any version. */
+  readonly callerVersion?: number | undefined;
 }
 
 /** A request for a job or a timer of some type that the running code has. */
@@ -111,6 +114,10 @@ function write(context: Context, input: Write, build: Build): void {
   const { number, key, style, email, ttlMs } = input;
   const name = input.table in build.tables ? input.table : "items";
   const rows = getTable(context, name) as Table<Fields>;
+  const callerVersion = input.callerVersion ?? build.version;
+  if (callerVersion < build.minCallerVersion || callerVersion > build.version)
+    db.violations.set("update", `version ${build.version} served a caller of ${callerVersion}`);
+  if (callerVersion < build.version) sometimes("deploy: older caller served");
   recordExpired(context, build);
   db.counters.set("operation", number);
   db.counters.set("writes", (db.counters.get("writes") ?? 0) + 1);
@@ -165,6 +172,7 @@ function migrate(
     rows?.set(row.key, value);
     context.db.model.set(key, { ...row, value });
   }
+  if (build.isFaulty && format === build.version) throw new Error("The migration is faulty.");
   return page.cursor;
 }
 

@@ -3,6 +3,7 @@ import {
   isCoordinationError,
 } from "../../../../packages/extensions/coordination/src/index.js";
 import type { Store } from "../../../../packages/extensions/store/src/index.js";
+import { readSchema } from "../../../../packages/extensions/store/src/schema/stored-schema.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
 import { getErrorCode, sleep } from "../../../../packages/internal/common/src/index.js";
 import { Rollout, type Stage } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
@@ -104,11 +105,18 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
   const runner = new JobRunner(plan.faults.length === 0 && plan.lossPerMillion === 0);
   const [checker, live] = [new DeployChecker(codes), new LiveFollower()];
   let startedOperations = 0;
+  let storedVersion = 0;
+  /** The nodes that last started with a faulty migration as the next one to run. */
+  const faultyNodes = new Set<number>();
+  rollout.findReadinessError = (id) => (faultyNodes.has(id) ? "its migration is faulty" : null);
   return createStoreService<Code, Operation, null>({
     definition: rollout.completed,
     rollout,
     workerProcesses: workerId === null ? 1 : 0,
     createNodeParts: (_, { scheduler }, id) => {
+      const { isFaulty, version } = rollout.getCode(id).build;
+      if (isFaulty && storedVersion === version - 1) faultyNodes.add(id);
+      else faultyNodes.delete(id);
       const handler = runner.createHandler(scheduler, "node");
       return {
         definition: defineBuild(rollout.getCode(id).build, handler),
@@ -129,11 +137,17 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
     call: async (store, { command, input }) => {
       const { permits } = (store.definition ?? rollout.completed).build;
       if (command === "semaphore") await usePermit(store, store.time, permits);
+      else if (command === "write")
+        await Reflect.get(
+          store.commands,
+          command,
+        )({ ...input, callerVersion: store.definition?.version });
       else await Reflect.get(store.commands, command)(input);
       return null;
     },
     checkEntry: (rows) => {
       runner.check();
+      storedVersion = readSchema(rows)?.version ?? 0;
       checker.check(rows, startedOperations);
     },
     findUnfinished: (_db, node, rows) =>

@@ -17,6 +17,8 @@ export interface Build {
   readonly number: number;
   readonly version: number;
   readonly minCallerVersion: number;
+  /** Whether the first step of its last migration throws, after it has written rows. */
+  readonly isFaulty?: boolean;
   /** Whether `number` is passed as `release`. */
   readonly hasRelease: boolean;
   /** Whether the tables' schemas reject unknown fields. Otherwise they strip them. */
@@ -114,6 +116,7 @@ function addMigration(build: Build, servesOldCallers: boolean): Build {
  */
 export function generateDeploys(random: SeededRandom, fixedVoters: number): Deploys {
   let running = drawFirstBuild(random);
+  const faults = random.fork("faulty migrations");
   const builds = [running];
   const stages: Stage<Build>[] = [];
   const steps: Deploys["steps"][number][] = [];
@@ -126,6 +129,13 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
     const hasMigration = random.chance(1, 4);
     if (hasMigration) next = addMigration(next, random.chance(1, 2));
     const strategy = random.pick(listStrategies(hasMigration));
+    if (hasMigration && faults.chance(1, 2)) {
+      const faulty = { ...next, isFaulty: true };
+      builds.push(faulty);
+      stages.push({ code: faulty, nodes: "all", mayStall: true });
+      names.push("faulty migration");
+      next = { ...next, number: builds.length };
+    }
     builds.push(next);
     stages.push(...listStages(running, next, strategy));
     steps.push({ strategy, edits: hasMigration ? [...names, "migration"] : names });
