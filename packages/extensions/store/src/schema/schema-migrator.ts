@@ -34,7 +34,7 @@ export interface CodeReport extends VoterCode {
   /** Whether it has caught up with a leader, and is neither recovering nor closing. */
   readonly isReady: boolean;
   /** Whether it leads, and can neither serve nor migrate without an operator's help. */
-  readonly isBlocked: boolean;
+  readonly isBlocked?: boolean;
 }
 
 interface Parts
@@ -177,7 +177,7 @@ export class SchemaMigrator {
   async #isMigratingOn(leaderId: NodeId, signal: AbortSignal): Promise<boolean> {
     const service = this.#parts.cluster.service(codeService, leaderId);
     const { version, isBlocked } = await service.schema(null, { signal });
-    return version === this.#version && !isBlocked;
+    return version === this.#version && isBlocked === false;
   }
 
   #runTrial(): void {
