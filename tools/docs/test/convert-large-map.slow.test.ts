@@ -45,8 +45,8 @@ const oldCaller = defineStateMachine({
   queries: { getDollars: (_, _ids: number[]): number[] => [] },
 });
 
-const pages = Array.from({ length: rows / 5_000 }, (_, at) =>
-  Array.from({ length: 5_000 }, (_, offset) => 5_000 * at + offset),
+const pages = Array.from({ length: rows / 1_000 }, (_, at) =>
+  Array.from({ length: 1_000 }, (_, offset) => 1_000 * at + offset),
 );
 
 async function startBank(size: number, version: number, backup?: string) {

@@ -217,9 +217,9 @@ export interface BackupAlarm {
  *   minutes. Remedy: Start a worker, or raise `concurrency`.
  * - `indexFailed`: A new index found duplicates or values that it cannot hold. Remedy: Fix the rows
  *   that `octopii data` lists, or remove the index.
- * - `deployStuck`: A migration failed, no reachable voter has code for the stored version, or
- *   releases have stayed mixed for 15 minutes. Remedy: Deploy working code for that version to
- *   every member.
+ * - `deployStuck`: A migration failed, no reachable voter has code for the stored version, a newer
+ *   release keeps losing the leadership, or releases have stayed mixed for 15 minutes. Remedy:
+ *   Deploy working code for that version to every member.
  */
 export interface StoreAlarm {
   readonly type: "jobsFailing" | "jobsOverdue" | "indexFailed" | "deployStuck";

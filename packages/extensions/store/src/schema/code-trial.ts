@@ -1,3 +1,4 @@
+import { isObject } from "@octopii/common";
 import { maxEntryHeaderBytes, transactionHeaderBytes } from "../data/machine/entry.js";
 import { isExpiryBacklog, type StoreError } from "../definition/errors.js";
 import { maxGuardedMs } from "../execution/executor/handlers.js";
@@ -9,6 +10,10 @@ import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /** How often a failed step is tried again, since a command may have corrected the data. */
 const retryIntervalMs = 10_000;
+
+/** Whether the watchdog of `node:vm` has caused an error. */
+const hasTimedOut = (error: unknown): boolean =>
+  isObject(error) && (error.code === "ERR_SCRIPT_EXECUTION_TIMEOUT" || hasTimedOut(error.cause));
 
 /**
  * Checks that the code of a starting node can use the stored data, or run the next step of its
@@ -46,7 +51,7 @@ export class CodeTrial {
 
   /** Like {@link checkVersion}, and also tries the migration if that is due. */
   run(): void {
-    const { clock } = this.#parts;
+    const { clock, logger } = this.#parts;
     this.checkVersion();
     if (!this.isDue) return;
     const stored = this.#readMismatch();
@@ -58,9 +63,14 @@ export class CodeTrial {
     } catch (cause) {
       // A leader has no time limit, and deletes a backlog of expired rows first. A trial that
       // fails for either reason must not block a migration that may be correct.
-      const isInconclusive = isExpiryBacklog(cause) || clock.now() - startedAt >= maxGuardedMs;
-      if (isInconclusive && this.#failure === null) this.#hasPassed = true;
-      else this.recordFailure(createMigrationError(stored.version + 1, cause));
+      // Only a step that has stopped using its tables reaches the watchdog, so that one hangs.
+      const hasHung = hasTimedOut(cause);
+      const isSlow = !hasHung && clock.now() - startedAt >= maxGuardedMs;
+      const error = createMigrationError(stored.version + 1, cause);
+      if (this.#failure !== null || !(isSlow || isExpiryBacklog(cause)))
+        return this.recordFailure(error);
+      logger.warn({ error }, "Trial of the migration was cut short; assuming that it works");
+      this.#hasPassed = true;
     }
   }
 

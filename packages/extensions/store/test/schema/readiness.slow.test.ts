@@ -7,6 +7,10 @@ function fail(): never {
   throw new Error("hunter2");
 }
 
+function hang(): never {
+  for (;;);
+}
+
 const old = defineLedger(1);
 const correct = defineLedger(2, { 2: scale() });
 const faulty = defineLedger(2, { 2: scale(fail) });
@@ -39,6 +43,7 @@ describe("the readiness of a starting node", () => {
   it.each([
     ["throws", faulty, /version 2 failed/],
     ["exits", defineLedger(2, { 2: () => process.exit(1) }), /version 2 failed/],
+    ["hangs", defineLedger(2, { 2: hang }), /version 2 failed/],
     ["makes no progress", defineLedger(2, { 2: () => "again" }), /version 2 failed/],
     ["is missing", defineLedger(3, { 3: scale() }), /no migrations\[2\]/],
   ])("stops a deploy whose migration %s, until it is corrected", async (_, code, cause) => {
