@@ -38,7 +38,7 @@ async function buildImages(directory: string, build: Build): Promise<string[]> {
 }
 
 /**
- * Runs a script of ../kubernetes in namespaces of its own, or skips the test if this machine cannot.
+ * Runs a script of ../kubernetes in namespaces of its own, or skips the test if it cannot.
  * Returns the lines of its stdout, and the end of all its output.
  */
 export async function runUnderKubelet(

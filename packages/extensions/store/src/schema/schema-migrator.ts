@@ -171,8 +171,9 @@ export class SchemaMigrator {
   }
 
   /**
-   * Whether the leader runs the real migration to this node's version, or is about to. That replaces
-   * the trial. A step may end its process despite the guard, and only leaders count such crashes.
+   * Whether the leader runs the real migration to this node's version, or is about to. That
+   * replaces the trial, because a step may end its process despite the guard, and only leaders
+   * count such crashes.
    */
   async #isMigratingOn(leaderId: NodeId, signal: AbortSignal): Promise<boolean> {
     const service = this.#parts.cluster.service(codeService, leaderId);
