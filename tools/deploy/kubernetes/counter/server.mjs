@@ -55,12 +55,13 @@ async function startStore() {
 
 const { node, commands } = await (KIND === "typed" ? startTyped() : startStore());
 const ops = createHttpHandler(node, { basePath: "/ops" });
-const server = createServer(async ({ url }, response) => {
+async function respond({ url }, response) {
   if (url === "/crash") return response.end(() => process.exit(1));
   if (url === "/add")
     return response.end(await commands.add(undefined, { timeoutMs: 60_000 }).then(String, String));
   const reply = await ops.fetch(new Request(`http://localhost${url}`));
   response.writeHead(reply.status).end(await reply.text());
-});
+}
+const server = createServer((request, response) => void respond(request, response));
 server.listen(Number(PORT));
 closeOnSignal(node, { server });
