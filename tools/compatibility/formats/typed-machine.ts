@@ -127,7 +127,7 @@ const createSnapshot = (root: Root): Sample => ({
 });
 
 const callCodec = { encode: encodeCall, decode: decodeCall };
-const failure = { code: "OCTOPII_CORE_HANDLER_FAILED", message: "A bug." } as const;
+const failure = { code: "OCTOPII_HANDLER_FAILED", message: "A bug." } as const;
 
 export const typedMachine: Format = defineSamples({
   "first entry": createChange(emptyRoot, describeInitial(initial), before),

@@ -142,9 +142,7 @@ it("deploys and rolls back each kind of change under load", async () => {
   await makesProgress(1);
   const last = await Promise.all(ids.map((id) => ask(id, "stop")));
   const reports = [...stopped, ...last];
-  expect(reports.flatMap(({ problems }) => problems)).toEqual([
-    "OCTOPII_STORE_SCHEMA_MISMATCH failed",
-  ]);
+  expect(reports.flatMap(({ problems }) => problems)).toEqual(["OCTOPII_SCHEMA_MISMATCH failed"]);
   const placed = reports.reduce((sum, report) => sum + report.placed, 0);
   expect(await client.queries.total()).toBe(100 * placed);
   await vi.waitFor(async () => {

@@ -88,7 +88,7 @@ it("fails and repeats nothing after a pause in the debugger", { timeout: 120_000
 it("keeps its time limits under a debugger in production", { timeout: 120_000 }, async () => {
   const source = `process.env.NODE_ENV = "production";${pausingScript}`;
   const lines = await runScript(process.execPath, ["--inspect=127.0.0.1:0"], source);
-  expect(lines).toEqual(["OCTOPII_STORE_HANDLER_FAILED"]);
+  expect(lines).toEqual(["OCTOPII_HANDLER_FAILED"]);
 });
 
 it("removes the data of a test process that exits, or that was killed", async () => {

@@ -106,8 +106,7 @@ export function crashService(): SimulatedService<Work, null> {
         if (kind?.startsWith("query")) await queries.run(work);
         else await (kind?.startsWith("command") ? commands.run(work) : commands.start(work));
       } catch (error) {
-        if (!kind?.endsWith("exit") || !isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED"))
-          throw error;
+        if (!kind?.endsWith("exit") || !isStoreError(error, "OCTOPII_HANDLER_FAILED")) throw error;
         sometimes("exit contained");
       }
       return null;

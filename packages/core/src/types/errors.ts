@@ -26,8 +26,15 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  *   `maxClients`.
  * - `OCTOPII_STATE_MACHINE_MISMATCH`: The call, directory or cluster belongs to a state machine or
  *   store with another name. Remedy: Check the name, addresses and directory.
- * - `OCTOPII_INTERNAL`: The member failed unexpectedly, for example in `query`. Remedy: Fix the
- *   error in `cause` or in its log.
+ * - `OCTOPII_HANDLER_FAILED`: A handler of a typed machine or a store threw, created a promise, or
+ *   used its context after it returned. It changed nothing. Remedy: Fix the handler. The node that
+ *   ran it logs the stack.
+ * - `OCTOPII_UNKNOWN_NAME`: The node has no such command, query, job or table. Remedy: Correct the
+ *   name, or deploy its code with a higher `release`.
+ * - `OCTOPII_SCHEMA_MISMATCH`: The data was migrated past the caller's `version`, or no reachable
+ *   voter of a store can use it. Remedy: Deploy code for the stored version.
+ * - `OCTOPII_INTERNAL`: The member failed unexpectedly, for example in a hand-written `query`.
+ *   Remedy: Fix the error in `cause` or in its log.
  */
 export type CallErrorCode =
   | "OCTOPII_UNAVAILABLE"
@@ -42,6 +49,9 @@ export type CallErrorCode =
   | "OCTOPII_PERMISSION_DENIED"
   | "OCTOPII_TOO_MANY_CLIENTS"
   | "OCTOPII_STATE_MACHINE_MISMATCH"
+  | "OCTOPII_HANDLER_FAILED"
+  | "OCTOPII_UNKNOWN_NAME"
+  | "OCTOPII_SCHEMA_MISMATCH"
   | "OCTOPII_INTERNAL";
 
 /**
@@ -56,12 +66,6 @@ export type CallErrorCode =
  *   up-to-date voter.
  * - `OCTOPII_CORE_SESSION_EXPIRED`: The session or the retried command's result was evicted.
  *   Remedy: Check `outcome`, and open a new session.
- * - `OCTOPII_CORE_HANDLER_FAILED`: A command or a migration of `defineStateMachine` threw, and
- *   changed nothing. Remedy: Fix the handler. The node that ran it logs the stack.
- * - `OCTOPII_CORE_UNKNOWN_NAME`: The node has no such command or query. Remedy: Correct the name,
- *   or deploy its code with a higher `release`.
- * - `OCTOPII_CORE_SCHEMA_MISMATCH`: The state was migrated past the caller's `version`. Remedy:
- *   Deploy that version to the caller.
  * - `OCTOPII_CORE_SNAPSHOT_FAILED`: A snapshot failed. No data is lost. Remedy: Check the disk
  *   space and `snapshot()`.
  * - `OCTOPII_CORE_BACKUP_FAILED`: A backup could not be produced or written. Remedy: Fix `cause`,
@@ -76,9 +80,6 @@ export type CoreErrorCode =
   | "OCTOPII_CORE_CHANGE_REJECTED"
   | "OCTOPII_CORE_TRANSFER_FAILED"
   | "OCTOPII_CORE_SESSION_EXPIRED"
-  | "OCTOPII_CORE_HANDLER_FAILED"
-  | "OCTOPII_CORE_UNKNOWN_NAME"
-  | "OCTOPII_CORE_SCHEMA_MISMATCH"
   | "OCTOPII_CORE_SNAPSHOT_FAILED"
   | "OCTOPII_CORE_BACKUP_FAILED"
   | "OCTOPII_CORE_BACKUP_INVALID";

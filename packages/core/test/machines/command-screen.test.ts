@@ -75,7 +75,7 @@ it("shares one promise hook among concurrent calls, but no failure or async cont
   onTestFinished(() => onInit.mockRestore());
   const calls = [tenant.run("a", client.getTenant), client.leakPromise(), client.getTenant()];
   const outcomes = await run(Promise.all(calls.map(settle)));
-  expect(outcomes).toEqual(["none", "OCTOPII_CORE_HANDLER_FAILED", "none"]);
+  expect(outcomes).toEqual(["none", "OCTOPII_HANDLER_FAILED", "none"]);
   expect(onInit).toHaveBeenCalledOnce();
 });
 
@@ -87,7 +87,7 @@ it("screens the retry of a command that timed out but is in the log", async () =
   expect(await run(settle(client.pop(undefined, { timeoutMs: 20 })))).toBe("OCTOPII_TIMEOUT");
   const retry = settle(client.pop());
   world.network.heal();
-  expect(await run(retry)).toBe("OCTOPII_CORE_HANDLER_FAILED");
+  expect(await run(retry)).toBe("OCTOPII_HANDLER_FAILED");
   expect(await run(client.all())).toEqual([]);
 });
 
@@ -115,7 +115,7 @@ it("runs a session's forwarded command once on the copy, however often it is sen
     const pushed = client.push("a");
     if (isApplied) await run(pushed);
     const outcomes = await run(Promise.all([pushed, client.pop(), client.pop()].map(settle)));
-    expect(outcomes).toEqual([1, "a", "OCTOPII_CORE_HANDLER_FAILED"]);
+    expect(outcomes).toEqual([1, "a", "OCTOPII_HANDLER_FAILED"]);
   }
 });
 
@@ -140,7 +140,7 @@ it("applies no command that depends on one that was too large", async () => {
   const client = stack.client(leader());
   await run(client.all());
   const calls = [client.push("a".repeat(4096)), client.pop()];
-  expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_CORE_HANDLER_FAILED");
+  expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_HANDLER_FAILED");
   expect(await run(client.all())).toEqual([]);
 });
 
@@ -166,7 +166,7 @@ it.each<[string, (session: number) => Uint8Array[]]>([
   const client = stack.client(leader());
   const popped = settle(client.pop());
   await run(Promise.all(sent));
-  expect(await run(popped)).toBe("OCTOPII_CORE_HANDLER_FAILED");
+  expect(await run(popped)).toBe("OCTOPII_HANDLER_FAILED");
   // The pop is retried, so a concurrent push could overtake it.
   expect(await run(client.push("b"))).toBe(1);
   await world.runFor(500);

@@ -91,7 +91,7 @@ it("migrates for a majority, and then refuses older callers and leaders", async 
   const waiting = migrated.client(await restart(2, migrated.create)).deposit(1);
   await restart(3, migrated.create);
   await run(waiting);
-  const refusal = { code: "OCTOPII_CORE_SCHEMA_MISMATCH", outcome: "failed" };
+  const refusal = { code: "OCTOPII_SCHEMA_MISMATCH", outcome: "failed" };
   for (const id of [1, 2]) {
     await expect(run(first.client(node(id)).deposit(1))).rejects.toMatchObject(refusal);
     await expect(run(first.client(node(id)).read())).rejects.toMatchObject(refusal);
@@ -174,7 +174,7 @@ it("logs the stack of a command's error once a second, and reports no rejection"
       .add(-1)
       .catch((error) => error);
   const [error] = await run(Promise.all(Array.from({ length: 20 }, fail)));
-  expect(error).toMatchObject({ code: "OCTOPII_CORE_HANDLER_FAILED", outcome: "failed" });
+  expect(error).toMatchObject({ code: "OCTOPII_HANDLER_FAILED", outcome: "failed" });
   expect(isRejection(error)).toBe(false);
   await world.runFor(1_000);
   await run(fail());

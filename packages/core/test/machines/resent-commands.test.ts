@@ -7,7 +7,7 @@ import { PendingEntries } from "../../src/machines/typed/pending-entries.js";
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { RaftGroup } from "../../src/replication/raft-group.js";
 
-const failed = "OCTOPII_CORE_HANDLER_FAILED";
+const failed = "OCTOPII_HANDLER_FAILED";
 const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
 
 function hang(): never {

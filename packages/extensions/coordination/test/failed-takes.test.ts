@@ -57,7 +57,7 @@ async function start(options?: { maxDataBytes?: number; maxEntryBytes?: number }
 
 it("keeps only the take of a failed command, and takes nothing for a stored answer", async () => {
   const { run, leader, guess, countTaken } = await start();
-  const failed = "OCTOPII_STORE_HANDLER_FAILED";
+  const failed = "OCTOPII_HANDLER_FAILED";
   for (const [how, idempotencyKey, code, taken] of [
     ["reject", undefined, "WRONG", 1],
     ["throw", undefined, failed, 2],

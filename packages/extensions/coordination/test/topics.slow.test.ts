@@ -387,8 +387,8 @@ it("rejects bad input, and changes nothing", async () => {
     ["STORE_INVALID_INPUT", () => events.seek(client, { consumer: "c" } as never)],
     ["STORE_INVALID_INPUT", () => leader().commands.apply(0.5)],
     ["INVALID_ARGUMENT", () => events.follow(client, { from: Number.NaN }).next()],
-    ["STORE_UNKNOWN_NAME", () => other.append(client, "x")],
-    ["STORE_UNKNOWN_NAME", () => other.follow(leader()).next()],
+    ["UNKNOWN_NAME", () => other.append(client, "x")],
+    ["UNKNOWN_NAME", () => other.follow(leader()).next()],
   ];
   for (const [code, call] of cases)
     await expect(run(call())).rejects.toMatchObject({ code: `OCTOPII_${code}` });

@@ -26,7 +26,7 @@ describe("toErrorResponse", () => {
     [new Rejection("No."), 409, { code: "OCTOPII_CORE_REJECTED" }],
     [new Rejection("No.", { code: "NOT_FOUND", data: 1n }), 404, { code: "NOT_FOUND", data: "1" }],
     [new Rejection("No.", { code: "OCTOPII_BUSY" }), 409, { code: "OCTOPII_BUSY" }],
-    [{ code: "OCTOPII_CORE_SCHEMA_MISMATCH" }, 503, { code: "OCTOPII_CORE_SCHEMA_MISMATCH" }],
+    [{ code: "OCTOPII_SCHEMA_MISMATCH" }, 503, { code: "OCTOPII_SCHEMA_MISMATCH" }],
     [new SyntaxError("a secret"), 400, { code: "INVALID_JSON", message: "Invalid JSON." }],
     [
       new StoreError("OCTOPII_STORE_INVALID_INPUT", "No name."),

@@ -204,7 +204,7 @@ export class ReleaseLeader implements Feature {
       await this.#screen.proposeMigration();
       if (this.#canServe) logger.info({ version: this.release.version }, "Migration finished");
     } catch (error) {
-      if (isCoreError(error, "OCTOPII_CORE_HANDLER_FAILED")) this.trial.recordFailure(error);
+      if (isCoreError(error, "OCTOPII_HANDLER_FAILED")) this.trial.recordFailure(error);
       else logger.debug({ error }, "Migration was not committed; retrying");
     }
   }

@@ -35,7 +35,7 @@ export function checkCaller(
   if (caller === null) return;
   if (caller.version < own.minVersion)
     throw new CoreError(
-      "OCTOPII_CORE_SCHEMA_MISMATCH",
+      "OCTOPII_SCHEMA_MISMATCH",
       `The caller has version ${caller.version}, but the state is migrated to version ${stateVersion}, and minCallerVersion is ${own.minVersion}. A migration cannot be undone, so deploy version ${own.minVersion} or later to the caller.`,
     );
   if (caller.minVersion <= own.version && caller.number <= own.number) return;

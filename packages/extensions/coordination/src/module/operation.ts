@@ -60,5 +60,5 @@ export function getCaller(
 
 function createNotIncludedError(name: string): StoreError {
   const message = `The store has no handler named ${name}. Add the module to its include.`;
-  return new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+  return new StoreError("OCTOPII_UNKNOWN_NAME", message);
 }

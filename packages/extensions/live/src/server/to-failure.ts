@@ -11,7 +11,7 @@ const outageCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_TIMEOUT",
   "OCTOPII_UNAVAILABLE",
   "OCTOPII_STORE_INDEX_NOT_READY",
-  "OCTOPII_STORE_SCHEMA_MISMATCH",
+  "OCTOPII_SCHEMA_MISMATCH",
 ]);
 /** A retry fails again. The cause may be the input, or the server's code and data. */
 const valueCodes: ReadonlySet<unknown> = new Set([

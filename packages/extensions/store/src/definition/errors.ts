@@ -21,10 +21,6 @@ import type { Key } from "./table.js";
  * - `OCTOPII_STORE_INDEX_NOT_READY`: A read, or a write of a unique value, needs `details.index` of
  *   `details.table`, whose `details.state` is `building`, `failed` or `missing`. Remedy: Wait for
  *   the build, or see the alarm `indexFailed`.
- * - `OCTOPII_STORE_UNKNOWN_NAME`: The node has no such command, query, job or table. Remedy:
- *   Correct the name, or deploy its code.
- * - `OCTOPII_STORE_HANDLER_FAILED`: A handler threw `cause` and was rolled back, or its context was
- *   used after it returned. Remedy: Fix the handler. The node that ran it logs the stack.
  * - `OCTOPII_STORE_LEASE_LOST`: The job's attempt was superseded or canceled. Remedy: End the
  *   attempt.
  * - `OCTOPII_STORE_JOB_FAILED`: The job of `jobs.wait()` has no result. `details.state` is
@@ -33,8 +29,6 @@ import type { Key } from "./table.js";
  *   Give each operation its own key.
  * - `OCTOPII_STORE_REVISION_UNAVAILABLE`: A watch's revision has left the history, precedes a
  *   migration, or does not exist. Remedy: Read the rows again, and watch from there.
- * - `OCTOPII_STORE_SCHEMA_MISMATCH`: No reachable voter can use the stored schema version, or the
- *   data is newer than the caller. Remedy: Deploy code for the stored version.
  * - `OCTOPII_STORE_MIGRATION_FAILED`: A migration threw `cause`, and no node can serve. Remedy:
  *   Deploy a corrected migration.
  * - `OCTOPII_STORE_UNSUPPORTED_RUNTIME`: The runtime is not supported. Remedy: Use a supported
@@ -46,13 +40,10 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_INVALID_INPUT"
   | "OCTOPII_STORE_INVALID_VALUE"
   | "OCTOPII_STORE_INDEX_NOT_READY"
-  | "OCTOPII_STORE_UNKNOWN_NAME"
-  | "OCTOPII_STORE_HANDLER_FAILED"
   | "OCTOPII_STORE_LEASE_LOST"
   | "OCTOPII_STORE_JOB_FAILED"
   | "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED"
   | "OCTOPII_STORE_REVISION_UNAVAILABLE"
-  | "OCTOPII_STORE_SCHEMA_MISMATCH"
   | "OCTOPII_STORE_MIGRATION_FAILED"
   | "OCTOPII_STORE_UNSUPPORTED_RUNTIME";
 

@@ -305,7 +305,7 @@ function createFailureLog(
 ): (error: unknown, handler: string) => unknown {
   const loggedAt = new Map<string, number>();
   return (error, handler) => {
-    if (!isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED")) return error;
+    if (!isStoreError(error, "OCTOPII_HANDLER_FAILED")) return error;
     if (clock.now() - (loggedAt.get(handler) ?? -Infinity) < failureLogIntervalMs) return error;
     loggedAt.set(handler, clock.now());
     const { stack } = objectOrEmpty(error.cause ?? error);

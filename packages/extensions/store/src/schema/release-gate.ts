@@ -157,5 +157,5 @@ function findObsoleteError(
   const needed = stored.version + (isPartial ? 1 : 0);
   const message = `The caller has schema version ${version}, but the data is ${isPartial ? "partly " : ""}migrated to ${needed}. Deploy version ${needed} or later to the caller.`;
   const details = { storedVersion: stored.version };
-  return new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details });
+  return new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details });
 }

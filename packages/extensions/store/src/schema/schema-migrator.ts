@@ -446,7 +446,7 @@ export class SchemaMigrator {
     const message = `No reachable voter can use the stored data, which has schema version ${stored.version}${state}: ${versions}. ${getRemedy(stored, reports)}`;
     if (message === this.#blockingError?.message) return;
     const details = { storedVersion: stored.version };
-    this.#blockingError = new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details });
+    this.#blockingError = new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details });
     this.#parts.logger.error({ error: this.#blockingError }, "Schema version mismatch");
   }
 

@@ -67,7 +67,7 @@ describe("an operator's edit", () => {
         { code: "OCTOPII_STORE_INVALID_VALUE", details: { position: 1 } },
       ],
       [addUser(4, { email: "1@a" }), { code: "UNIQUE_VIOLATION" }],
-      [{ ...addUser(4), table: "constructor" }, { code: "OCTOPII_STORE_UNKNOWN_NAME" }],
+      [{ ...addUser(4), table: "constructor" }, { code: "OCTOPII_UNKNOWN_NAME" }],
       [{ table: "$settings", key: "catalog" }, { message: expect.stringMatching(/read-only/) }],
     ] as const;
     for (const [edit, error] of refused)

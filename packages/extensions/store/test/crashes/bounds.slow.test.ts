@@ -118,7 +118,7 @@ describe.each([
   { how: "exit", calls: 1, timers: 1, attempts: 3, elections: 1 },
   { how: "abort", calls: 2, timers: 11, attempts: 10, elections: 10 },
 ] as const)("a handler that calls $how()", ({ how, calls, timers, attempts, elections }) => {
-  const code = how === "exit" ? "OCTOPII_STORE_HANDLER_FAILED" : "OCTOPII_UNAVAILABLE";
+  const code = how === "exit" ? "OCTOPII_HANDLER_FAILED" : "OCTOPII_UNAVAILABLE";
 
   it.each(["commands", "queries"] as const)(
     "ends a bounded number of nodes in %s",

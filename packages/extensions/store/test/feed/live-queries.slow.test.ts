@@ -179,7 +179,7 @@ describe("a live query", () => {
     await set("c", 3);
     expect(aborted.error).toBe("stop");
     expect(rejected?.error).toMatchObject({ name: "StoreRejection", code: "NEGATIVE", data: -1 });
-    expect(exiting?.error).toMatchObject({ code: "OCTOPII_STORE_HANDLER_FAILED" });
+    expect(exiting?.error).toMatchObject({ code: "OCTOPII_HANDLER_FAILED" });
     expect(healthy).toMatchObject({ items: [{ result: 0 }, { result: 3 }], error: undefined });
     expect(() => live.get("x".repeat(20_000))).toThrow("Store it in a row");
   });
@@ -304,7 +304,7 @@ describe("a client's live query", () => {
     for (const process of processes.slice(1)) process.kill();
     await world.runFor(25_000);
     expect([unknown, closed, cutOff].map(({ error }) => Object(error).code)).toEqual([
-      "OCTOPII_STORE_UNKNOWN_NAME",
+      "OCTOPII_UNKNOWN_NAME",
       "OCTOPII_CLOSED",
       "OCTOPII_UNAVAILABLE",
     ]);

@@ -56,7 +56,7 @@ describe("a remote watch", () => {
       details: { currentRevision: 3 },
     });
     expect(await run(client.watch("nope" as never).next())).toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_NAME",
+      code: "OCTOPII_UNKNOWN_NAME",
     });
     expect(
       await run(connect([1], asClient("read-only", "eve")).watch("counts").next()),

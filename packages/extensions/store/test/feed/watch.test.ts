@@ -162,7 +162,7 @@ describe("watch", () => {
     const { run, leader } = await startCluster(board);
     const { watch } = leader();
     await expect(run(watch("nope" as never).next())).rejects.toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_NAME",
+      code: "OCTOPII_UNKNOWN_NAME",
     });
     expect(() => watch("$history" as never)).toThrow(/table/);
     expect(() => watch("notes", { afterRevision: -1 })).toThrow(/afterRevision/);

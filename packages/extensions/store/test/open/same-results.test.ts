@@ -56,7 +56,7 @@ function observe(value: unknown): unknown {
 
 const rejection = { name: "StoreRejection", code: "NO", isOwnClass: false, data: kept };
 const cause = { name: "PaymentError", code: "DECLINED", isOwnClass: false };
-const failure = { ...cause, name: "StoreError", code: "OCTOPII_STORE_HANDLER_FAILED", cause };
+const failure = { ...cause, name: "StoreError", code: "OCTOPII_HANDLER_FAILED", cause };
 const first = async (results: AsyncIterable<{ result: unknown }>) => {
   for await (const { result } of results) return result;
   return undefined;

@@ -221,7 +221,7 @@ describe("a client", () => {
       outcome: "failed",
     });
     expect(await settle(client.commands.note("tea"))).toMatchObject({
-      code: "OCTOPII_STORE_UNKNOWN_NAME",
+      code: "OCTOPII_UNKNOWN_NAME",
       outcome: "failed",
     });
     const waiting = connect({ release: 7 }).commands.place(euros);
@@ -249,7 +249,7 @@ describe("a client", () => {
     const early = Promise.all([upgraded.queries.get("tea"), next(upgraded, 0)]);
     await world.runFor(1_000);
     for (const id of [1, 2]) await restart(id, shops.cents);
-    const mismatch = { code: "OCTOPII_STORE_SCHEMA_MISMATCH", outcome: "failed" };
+    const mismatch = { code: "OCTOPII_SCHEMA_MISMATCH", outcome: "failed" };
     expect(await run(oldWatches)).toMatchObject([mismatch, mismatch]);
     expect(await run(early)).toMatchObject([
       { amount: 10_000 },

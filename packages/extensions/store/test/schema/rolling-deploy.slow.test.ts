@@ -46,7 +46,7 @@ const waited = {
   outcome: "failed",
   message: expect.stringContaining("when a majority of the voters runs version"),
 };
-const obsolete = { code: "OCTOPII_STORE_SCHEMA_MISMATCH", outcome: "failed" };
+const obsolete = { code: "OCTOPII_SCHEMA_MISMATCH", outcome: "failed" };
 
 describe("a rolling deploy", () => {
   it("starts a new store at the current version without a migration", async () => {
@@ -141,7 +141,7 @@ describe("a rolling deploy", () => {
     expect(await total(1)).toMatchObject(failed);
     await deploy(defineLedger(1), 1, 2);
     expect(await add(1)).toMatchObject({
-      code: "OCTOPII_STORE_SCHEMA_MISMATCH",
+      code: "OCTOPII_SCHEMA_MISMATCH",
       message: expect.stringContaining("partly migrated to 2"),
     });
     await deploy(defineLedger(2, { 2: scale() }), 3);
@@ -154,7 +154,7 @@ describe("a rolling deploy", () => {
     expect(await add(3)).toBe(1);
     await deploy(defineLedger(3, { 3: scale() }), 3);
     expect(await add(1)).toMatchObject({
-      code: "OCTOPII_STORE_SCHEMA_MISMATCH",
+      code: "OCTOPII_SCHEMA_MISMATCH",
       message: expect.stringContaining("migrations[2]"),
     });
     await deploy(defineLedger(1), 2);
@@ -167,7 +167,7 @@ describe("a rolling deploy", () => {
     expect(await add(3)).toBe(2);
     await deploy(defineLedger(1), 3);
     const mismatch = {
-      code: "OCTOPII_STORE_SCHEMA_MISMATCH",
+      code: "OCTOPII_SCHEMA_MISMATCH",
       message: expect.stringContaining("Deploy version 2"),
     };
     expect(await add(1)).toMatchObject(mismatch);

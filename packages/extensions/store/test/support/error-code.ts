@@ -1,4 +1,11 @@
-const sharedNames = ["TIMEOUT", "TOO_LARGE", "CLOSED", "STATE_MACHINE_MISMATCH"];
+const sharedNames = [
+  "HANDLER_FAILED",
+  "UNKNOWN_NAME",
+  "TIMEOUT",
+  "TOO_LARGE",
+  "CLOSED",
+  "STATE_MACHINE_MISMATCH",
+];
 
 /** Returns the full code of a store's error. */
 export const toErrorCode = (name: string): string =>

@@ -8,7 +8,7 @@ import { createFailureLogger, type GetEnvironment, TypedGuard } from "./typed-gu
 
 /** Whether a typed machine has refused a caller of another release. */
 const needsOtherCode = (error: unknown): boolean =>
-  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_CORE_SCHEMA_MISMATCH");
+  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_SCHEMA_MISMATCH");
 
 /**
  * Checks a user's service by comparing the clients' proposals and responses with the calls to the

@@ -480,7 +480,7 @@ function call(subject: string, run: () => unknown, options?: { isBuiltIn: boolea
     // A scan found too many expired rows. The call can succeed once the leader has deleted them.
     if (isExpiryBacklog(cause)) throw cause;
     const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
-    throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
+    throw new StoreError("OCTOPII_HANDLER_FAILED", message, { cause });
   }
 }
 
@@ -494,10 +494,10 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INVALID_INPUT",
   "OCTOPII_STORE_INVALID_VALUE",
   "OCTOPII_STORE_INDEX_NOT_READY",
-  "OCTOPII_STORE_UNKNOWN_NAME",
+  "OCTOPII_UNKNOWN_NAME",
   "OCTOPII_STORE_LEASE_LOST",
   "OCTOPII_STORE_REVISION_UNAVAILABLE",
-  "OCTOPII_STORE_HANDLER_FAILED",
+  "OCTOPII_HANDLER_FAILED",
   "OCTOPII_PERMISSION_DENIED",
   "OCTOPII_NO_SPACE",
   "OCTOPII_TOO_LARGE",
@@ -505,6 +505,6 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
 
 export const createUnknownError = (kind: "command" | "query", name: string): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_UNKNOWN_NAME",
+    "OCTOPII_UNKNOWN_NAME",
     `This node has no ${kind} named "${shorten(String(name))}". Check the name, or finish deploying the code that defines it.`,
   );

@@ -226,7 +226,7 @@ export class ReadView implements ReadTransaction {
 /** The error for a context that has outlived its handler. */
 export const createClosedError = (): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_HANDLER_FAILED",
+    "OCTOPII_HANDLER_FAILED",
     "A context or table was used after its handler returned. Use it only synchronously, and do not keep it.",
   );
 

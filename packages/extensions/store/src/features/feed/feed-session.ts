@@ -247,4 +247,4 @@ const endsOnlyWatch = ({ isLive }: ServedWatch, error: unknown): boolean =>
     ? !["OCTOPII_UNAVAILABLE", "OCTOPII_CLOSED"].includes(String(getErrorCode(error))) ||
       isStoreRejection(error)
     : isStoreError(error, "OCTOPII_STORE_REVISION_UNAVAILABLE") ||
-      isStoreError(error, "OCTOPII_STORE_UNKNOWN_NAME");
+      isStoreError(error, "OCTOPII_UNKNOWN_NAME");

@@ -127,7 +127,7 @@ export class Feed {
     // A watch runs no handler, so old code can serve a new table.
     if (!(table in definition.tables) && !releaseGate.mayLackTables(release)) {
       const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
-      throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+      throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
     }
     // A node that has just started, or is rebuilding its rows, may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();

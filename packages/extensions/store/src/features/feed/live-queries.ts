@@ -346,7 +346,7 @@ export class LiveQueryRunner {
       });
     } catch (cause) {
       const message = `The live query did not return: ${describeCause(cause)}. Check it for an endless loop.`;
-      timeout = new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
+      timeout = new StoreError("OCTOPII_HANDLER_FAILED", message, { cause });
     }
     for (const [query, run] of runs) this.#finish(query, run ?? { error: timeout });
     for (const group of groups) group.endTurn();

@@ -130,7 +130,7 @@ export class JobAttempt {
       const cause = isStoreError(error, "OCTOPII_TIMEOUT") ? error.cause : error;
       if (isStoreError(error, "OCTOPII_NO_SPACE") || isIndexBuilding(cause)) outcome = "postponed";
       // A migration has made this worker's code obsolete, which is not the job's fault.
-      if (isStoreError(error, "OCTOPII_STORE_SCHEMA_MISMATCH")) outcome = "postponed";
+      if (isStoreError(error, "OCTOPII_SCHEMA_MISMATCH")) outcome = "postponed";
       this.#fail(outcome, error);
     }
   }

@@ -185,6 +185,6 @@ function isStorable(value: unknown): boolean {
 
 export const createUnknownJobError = (name: unknown): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_UNKNOWN_NAME",
+    "OCTOPII_UNKNOWN_NAME",
     `The leader's code has no job named ${formatValue(name)}. Add it to the store's jobs, or finish deploying it.`,
   );

@@ -214,7 +214,7 @@ export class JobScheduler {
 function failUndeclared(writer: JobWriter, id: string): JobRow {
   const job = writer.get(id) as JobRow;
   const message = `No member declares the job type ${job.name}. Deploy a definition that has it and retry the job, or delete the job.`;
-  job.error = { code: "OCTOPII_STORE_UNKNOWN_NAME", message };
+  job.error = { code: "OCTOPII_UNKNOWN_NAME", message };
   if (job.attempts === 0) job.dueAt = job.at;
   writer.finish(id, job, "failed");
   return job;

@@ -57,7 +57,7 @@ export function describeFailure(error: unknown): JobFailure {
 export function describeStack(error: unknown): string | undefined {
   try {
     // Use the stack of the cause, because HANDLER_FAILED does not show where the command threw.
-    const isWrapped = isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED");
+    const isWrapped = isStoreError(error, "OCTOPII_HANDLER_FAILED");
     const { stack, message } = objectOrEmpty((isWrapped && error.cause) || error);
     if (typeof stack !== "string") return undefined;
     const frames: string[] = [];

@@ -337,7 +337,7 @@ const countAttempt = ({ isSuspect, ...row }: TimerRow): TimerRow => ({
 
 const createInterruptedError = (): StoreError =>
   new StoreError(
-    "OCTOPII_STORE_HANDLER_FAILED",
+    "OCTOPII_HANDLER_FAILED",
     "Several leaders in a row stopped while they ran this timer, so it may end or block the process. Check their logs for the cause.",
     { outcome: "unknown" },
   );

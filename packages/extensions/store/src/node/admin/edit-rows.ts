@@ -79,7 +79,7 @@ export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowE
   createRowReader(tx, tables).validateTable(table);
   if (value === undefined) return;
   const message = `The leader's code does not define the table ${table}, so its rows can only be deleted.`;
-  throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+  throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
 }
 
 const invalid = (message: string): StoreError =>

@@ -161,7 +161,7 @@ export class RowReader {
       if (first !== undefined) return;
     }
     const message = `The store has no table named "${shorten(table)}". List its tables with "octopii data tables".`;
-    throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+    throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
   }
 
   #scanKeys(table: string, bounds: object, cursor: string | undefined) {
@@ -179,7 +179,7 @@ export class RowReader {
     if (found !== undefined) return found;
     const names = indexes.map((index) => index.name).join(", ") || "none";
     const message = `Table ${table} has no index named "${shorten(String(name))}". Its indexes are: ${names}.`;
-    throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+    throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
   }
 
   #toRow(table: string, key: Key, value: unknown): Row {

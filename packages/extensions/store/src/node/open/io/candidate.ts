@@ -397,7 +397,7 @@ function checkScript({ members, join, discovery }: StartOptions): void {
 function checkVersion(version: number, storedVersion: number): void {
   if (storedVersion === 0 || storedVersion >= version) return;
   const message = `This script has schema version ${version}, but the data has version ${storedVersion}. Start a server with version ${version}, or call startAlone({ migrations: true }).`;
-  throw new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details: { storedVersion } });
+  throw new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details: { storedVersion } });
 }
 
 /**
