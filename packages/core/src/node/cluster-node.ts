@@ -6,7 +6,6 @@ import {
   integer,
   PendingWork,
   Slab,
-  settlesWithin,
 } from "@octopii/common";
 import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import { createServiceClient, type Method, type RpcContext } from "@octopii/rpc";
@@ -57,6 +56,7 @@ import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { drainNode } from "./drain-node.js";
 import { instrumentNode } from "./instrument-node.js";
+import { limitCloseTime } from "./limit-close-time.js";
 import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
 import { createNodeContext, type NodeContext, type RunningNode } from "./node-context.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
@@ -313,6 +313,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return this.#expectRunning().group.readEntries(from, options);
   }
 
+  whileLeader: EmbeddedNode["whileLeader"] = (task) => this.#context.leaderTasks.add(task);
+
   serve: EmbeddedNode["serve"] = (...call) => this.#context.services.serve(...call);
 
   service: EmbeddedNode["service"] = (service, member, options) => {
@@ -381,7 +383,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= limitCloseTime(this.#context, this.#shutDown());
     return this.#closing;
   }
 
@@ -416,6 +418,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     serveSerialNumbers(running);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
+    this.#context.leaderTasks.start(running.group);
   }
 
   get #isStopped(): boolean {
@@ -432,8 +435,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const mismatch = this.#findAddresseeError(options);
     if (mismatch !== null) return Promise.reject(mismatch);
     const wasAccepted = this.#isAccepting;
+    const entry = context === undefined ? this.#context.leaderTasks.markIfInTask(data) : data;
     const attempt = (limits: AttemptLimits): Promise<Uint8Array> =>
-      proposeOnce(this.#context, this.#expectReady(wasAccepted), data, limits, context);
+      proposeOnce(this.#context, this.#expectReady(wasAccepted), entry, limits, context);
     return this.#createRetryContext(options).run(attempt, undefined, this.#pending);
   }
 
@@ -449,16 +453,6 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
   }
 
-  async #close(): Promise<void> {
-    const { config, dependencies } = this.#context;
-    if (await settlesWithin(this.#shutDown(), config.closeTimeoutMs, dependencies.scheduler))
-      return;
-    // Stops the timers. The files are closed later, if the disk recovers.
-    void dependencies.closeTasks();
-    const message = `Node ${config.id} did not close within ${config.closeTimeoutMs} ms: the disk or the state machine does not respond. ${config.directory} may still be locked. Check the disk and end the process; acknowledged writes are safe.`;
-    throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
-  }
-
   async #shutDown(): Promise<void> {
     const { config, lane, dependencies } = this.#context;
     // The last quarter is for closing the connections and the files.
@@ -467,6 +461,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     this.#closed.abort(closed());
     // Wake the watches, which end because the node is closing.
     this.#running?.group.stateMachine.changes.notify();
+    const tasksEnded = this.#context.leaderTasks.close();
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();
     else await drainNode(this.#context, this.#running, this.#pending, stopAccepting);
@@ -475,6 +470,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     this.#running?.forwarder.close(closed("unknown"));
     // Let a start in progress finish, or fail and clean up, before closing anything.
     await this.#starting?.catch(() => undefined);
+    await tasksEnded;
     await lane.close();
     await (this.#running?.close() ?? dependencies.closeTasks());
   }

@@ -13,6 +13,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   otherCluster: true,
   duplicateNode: true,
   rotationUnfinished: true,
+  leaderTaskStuck: true,
   logDiverged: true,
   stateDamaged: true,
   stateDiverged: true,

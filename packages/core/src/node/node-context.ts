@@ -8,6 +8,7 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { ServiceRegistry } from "../rpc/service-registry.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Components } from "./components.js";
+import { LeaderTasks } from "./leader-tasks.js";
 import type { EmbeddedNode } from "./node.js";
 import type { Features } from "./start-features.js";
 
@@ -17,6 +18,7 @@ export interface NodeContext extends Pick<Components, "permissions" | "events" |
   readonly dependencies: ResolvedDependencies;
   readonly services: ServiceRegistry;
   readonly lane: ShippingLane;
+  readonly leaderTasks: LeaderTasks;
   readonly recorders: Recorders;
   readonly commitTimer: CommitTimer;
 }
@@ -36,6 +38,7 @@ export function createNodeContext(
   lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
   lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
   const recorders = new Recorders(clock);
+  const events = new NodeEventEmitter(scheduler, logger);
   return {
     config,
     dependencies,
@@ -45,7 +48,8 @@ export function createNodeContext(
     retryTimers: new RetryTimers(scheduler),
     recorders,
     commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
-    events: new NodeEventEmitter(scheduler, logger),
+    events,
+    leaderTasks: new LeaderTasks({ config, dependencies }, events.emitter),
   };
 }
 

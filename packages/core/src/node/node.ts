@@ -82,6 +82,23 @@ export interface Node extends ClusterAdmin {
    */
   watch(request: Uint8Array, options?: WatchOptions): AsyncIterableIterator<Uint8Array>;
   /**
+   * Runs `task` whenever this node leads, once it has applied the entries of earlier terms. Call it
+   * before or after `start()`. The signal aborts when the leadership ends or the node closes.
+   *
+   * A run that returns starts again only with the next leadership. One that throws is logged, has
+   * its signal aborted, and is retried after 100 ms, doubling up to 30 seconds. A run waits for the
+   * task's previous run on this node, and raises the alarm `leaderTaskStuck` after 5 seconds. A
+   * handover does not wait for a run, and `close()` waits a quarter of `closeTimeoutMs` at most.
+   *
+   * **Runs on two nodes can overlap**, because a deposed leader learns of that late, and its
+   * commands are forwarded to the new one. A command must therefore check its own condition.
+   *
+   * A typed command that the task sends through this node fails with `HANDLER_FAILED` if its
+   * handler takes a second or calls `process.exit()`, so that it cannot stop each leader in turn.
+   * @throws {CoreError} `CLOSED` after `close()`.
+   */
+  whileLeader(task: (signal: AbortSignal) => unknown): void;
+  /**
    * Takes a snapshot now and compacts the log.
    * @returns The last index included in the snapshot.
    * @throws {CoreError} `SNAPSHOT_FAILED`.

@@ -15,6 +15,9 @@ import { parseSerialNumber } from "./serial-number.js";
  * - 5 revoke: the certificate's serial number, as ASCII text.
  * - 6 backup: `nonce u64, headNonce u64, ownerId u64`. The nonce 0 turns the backup off.
  * - 7 resent: like 2, after an attempt that may have run. The leader logs it as 2.
+ * - 8 guarded: like 0, from a leader's task. The leader logs it as a plain command.
+ *
+ * A typed machine runs 7 and 8 under its guard. A task's commands in a session are sent as 7.
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
@@ -66,6 +69,7 @@ const kinds = {
   revoke: 5,
   backup: 6,
   resent: 7,
+  guarded: 8,
 } as const;
 
 /** Encodes a command outside a session. Usually returns `command` itself. */
@@ -122,12 +126,25 @@ export function encodeSessionCommand(
 /** Whether `bytes` is meant to open a session. Cheaper than decoding it. */
 export const isOpen = (bytes: Uint8Array): boolean => hasMagic(bytes) && bytes[5] === kinds.open;
 
-/** Whether `bytes` is a session's command of which an earlier attempt may have run. */
-export const isResent = (bytes: Uint8Array): boolean =>
-  hasMagic(bytes) && bytes[5] === kinds.resent;
+/** Returns a copy of a command that the leader will guard, and any other envelope unchanged. */
+export function addGuardMark(bytes: Uint8Array): Uint8Array {
+  const decoded = decodeEnvelope(bytes);
+  if (decoded.kind === "command") return encodeSessionCommand(decoded, true);
+  if (decoded.kind !== "plain") return bytes;
+  const marked = envelope("guarded", headerBytes + decoded.command.length);
+  marked.set(decoded.command, headerBytes);
+  return marked;
+}
 
-/** Returns a copy of a resent command, as its first attempt was encoded. */
-export function removeResentMark(bytes: Uint8Array): Uint8Array {
+/** Whether `bytes` is a command that may have stopped another leader. */
+export const hasGuardMark = (bytes: Uint8Array): boolean =>
+  hasMagic(bytes) &&
+  bytes[4] === formatVersion &&
+  (bytes[5] === kinds.resent || bytes[5] === kinds.guarded);
+
+/** Returns a marked command as it is encoded without the mark. */
+export function removeGuardMark(bytes: Uint8Array): Uint8Array {
+  if (bytes[5] === kinds.guarded) return encodePlain(bytes.subarray(headerBytes));
   const copy = new Uint8Array(bytes);
   copy[5] = kinds.command;
   return copy;
@@ -144,6 +161,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   // A number beyond the safe integers loses precision, but then matches no session or sequence.
   switch (bytes[5]) {
     case kinds.plain:
+    case kinds.guarded:
       return { kind: "plain", command: bytes.subarray(headerBytes) };
     case kinds.open:
       if (bytes.length === headerBytes) return { kind: "open", base: 0 };

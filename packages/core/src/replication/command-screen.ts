@@ -170,7 +170,7 @@ export class CommandScreen {
   }
 
   /**
-   * Screens the resent calls at the head of the queue. They share a watchdog, because each one
+   * Screens the guarded calls at the head of the queue. They share a watchdog, because each one
    * starts a thread. No call starts after the slice has ended, so the last one to start has used
    * nearly all the time if the watchdog fires. Only that call is undone, and it then fails.
    */

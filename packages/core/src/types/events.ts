@@ -36,6 +36,7 @@ export type Alarm =
   | SpaceAlarm
   | MemoryAlarm
   | OverloadAlarm
+  | LeaderTaskAlarm
   | BackupAlarm
   | StoreAlarm
   | TimeAlarm;
@@ -176,6 +177,18 @@ export interface MemoryAlarm {
  */
 export interface OverloadAlarm {
   readonly type: "overloaded";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * The node keeps serving and stays ready. Clears when the run ends, or the node no longer leads.
+ * - `leaderTaskStuck`: The leader has been unable to start a task of `whileLeader` for 5 seconds,
+ *   because the run of an earlier leadership ignores its signal. Remedy: Restart the process, and
+ *   make the task return when its signal aborts.
+ */
+export interface LeaderTaskAlarm {
+  readonly type: "leaderTaskStuck";
   /** The cause and the remedy. */
   readonly message: string;
 }

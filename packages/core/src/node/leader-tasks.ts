@@ -1,0 +1,211 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import {
+  aFunction,
+  checkArgument,
+  onAbort,
+  orAborted,
+  settlesWithin,
+  sleep,
+} from "@octopii/common";
+import type { NodeEvents } from "../monitoring/node-event-emitter.js";
+import type { Settings } from "../options/settings.js";
+import { addGuardMark } from "../protocol/envelope.js";
+import { maxRetryDelayMs } from "../protocol/retry.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import { CoreError, isCoreError } from "../types/errors.js";
+
+const minBackoffMs = 100;
+const maxBackoffMs = 30_000;
+/** How long an aborted run may delay the next one without an alarm. */
+const maxBlockedMs = 5_000;
+
+type Context = Settings<"clock" | "scheduler" | "logger">;
+
+interface Task {
+  readonly run: (signal: AbortSignal) => unknown;
+  /** Identifies the task in logs and in the alarm. */
+  readonly name: string;
+  /** The run in progress, which may be from an earlier leadership. Never rejects. */
+  current: Promise<boolean> | null;
+  /** Outlasts a leadership, because the task's failure may be what ends each one. */
+  backoffMs: number;
+}
+
+interface Leadership {
+  readonly group: RaftGroup;
+  readonly term: number;
+  readonly ended: AbortController;
+}
+
+/**
+ * Runs the tasks of `Node.whileLeader`.
+ *
+ * Every leader runs the same task on the same state, so a command whose handler hangs would stop
+ * one leader after another. A node cannot know why the previous leadership ended, least of all
+ * after a restart. All typed commands of a task are therefore guarded. The mark is in the envelope,
+ * so it also reaches the next leader if a run sends a command after its own leadership has ended.
+ */
+export class LeaderTasks {
+  readonly #context: Context;
+  readonly #events: NodeEvents;
+  readonly #tasks: Task[] = [];
+  readonly #blocked = new Set<Task>();
+  /** Created for the first run on a typed machine, because it slows down every promise. */
+  #scope: AsyncLocalStorage<true> | null = null;
+  #group: RaftGroup | null = null;
+  #leadership: Leadership | null = null;
+  #isClosed = false;
+
+  constructor(context: Context, events: NodeEvents) {
+    this.#context = context;
+    this.#events = events;
+  }
+
+  add(run: Task["run"]): void {
+    checkArgument("whileLeader()", "task", run, aFunction);
+    if (this.#isClosed)
+      throw new CoreError("OCTOPII_CLOSED", "The node is closed. Add the task to a new node.");
+    if (this.#tasks.length === 0) {
+      // An application's listener that throws would skip the listeners after it.
+      this.#events.prependListener("role:changed", this.#update);
+      this.#events.prependListener("node:stopped", this.#update);
+    }
+    this.#update();
+    const name = run.name || `#${this.#tasks.length + 1}`;
+    const task = { run, name, current: null, backoffMs: minBackoffMs };
+    this.#tasks.push(task);
+    if (this.#leadership !== null) void this.#supervise(task, this.#leadership);
+  }
+
+  start(group: RaftGroup): void {
+    this.#group = group;
+    if (this.#tasks.length > 0) this.#update();
+  }
+
+  /** Returns an encoded envelope, marked for the guard if the caller is a task. */
+  markIfInTask(data: Uint8Array): Uint8Array {
+    return this.#scope?.getStore() ? addGuardMark(data) : data;
+  }
+
+  /** Aborts the runs, and waits for them for a quarter of `closeTimeoutMs`. Never rejects. */
+  async close(): Promise<void> {
+    const { config, dependencies } = this.#context;
+    this.#isClosed = true;
+    // An abort listener may call `node.close()`, which must have recorded its first call by then.
+    await Promise.resolve();
+    this.#update();
+    const runs = this.#tasks.map(({ current }) => current).filter((run) => run !== null);
+    const waitMs = Math.ceil(config.closeTimeoutMs / 4);
+    if (runs.length > 0) await settlesWithin(Promise.all(runs), waitMs, dependencies.scheduler);
+    for (const { name, current } of this.#tasks)
+      if (current !== null) dependencies.logger.warn({ task: name }, "Leader task did not stop");
+    this.#scope?.disable();
+  }
+
+  /** Returns the term in which this node leads, or null. */
+  #getLeaderTerm(): number | null {
+    const raft = this.#group?.raft;
+    if (this.#isClosed || raft === undefined || raft.stoppedBy !== null) return null;
+    const { role, currentTerm } = raft.status();
+    return role === "leader" ? currentTerm : null;
+  }
+
+  readonly #update = (): void => {
+    const term = this.#getLeaderTerm();
+    const previous = this.#leadership;
+    if (term === previous?.term) return;
+    const group = this.#group;
+    const next = group && term !== null ? { group, term, ended: new AbortController() } : null;
+    this.#leadership = next;
+    if (next !== null) for (const task of this.#tasks) void this.#supervise(task, next);
+    previous?.ended.abort();
+  };
+
+  /** Runs a task until it returns or the leadership ends. Never rejects. */
+  async #supervise(task: Task, leadership: Leadership): Promise<void> {
+    const { scheduler } = this.#context.dependencies;
+    const { signal } = leadership.ended;
+    await this.#waitForPreviousRun(task, leadership);
+    for (;;) {
+      await this.#catchUp(leadership);
+      // The signal aborts a turn after the role has changed, so check the role itself.
+      if (this.#getLeaderTerm() !== leadership.term) return;
+      task.current = this.#runOnce(task, leadership);
+      const mustRetry = await task.current;
+      task.current = null;
+      if (!mustRetry) return;
+      const delayMs = task.backoffMs;
+      task.backoffMs = Math.min(2 * delayMs, maxBackoffMs);
+      await sleep(scheduler, delayMs, signal);
+    }
+  }
+
+  /** Also returns when the leadership ends. */
+  async #waitForPreviousRun(task: Task, { group, ended }: Leadership): Promise<void> {
+    if (task.current === null) return;
+    const timer = this.#context.dependencies.scheduler.setTimer(maxBlockedMs, () => {
+      this.#blocked.add(task);
+      this.#updateAlarm(group);
+    });
+    await orAborted(task.current, ended.signal).catch(() => undefined);
+    timer.cancel();
+    if (this.#blocked.delete(task)) this.#updateAlarm(group);
+  }
+
+  #updateAlarm({ alarms }: RaftGroup): void {
+    if (this.#blocked.size === 0) return alarms.clear("leaderTaskStuck");
+    const names = [...this.#blocked].map(({ name }) => name).join(" and ");
+    const message = `Node ${this.#context.config.id} leads but cannot start the task ${names}, because the run of an earlier leadership ignores its signal. Restart the process, and make the task return when its signal aborts.`;
+    alarms.raise({ type: "leaderTaskStuck", message });
+  }
+
+  /** Waits until the entries of earlier terms are applied, or the leadership ends. */
+  async #catchUp({ group, ended: { signal } }: Leadership): Promise<void> {
+    const { config, dependencies } = this.#context;
+    while (!signal.aborted) {
+      try {
+        await group.raft.readIndex({ signal, timeoutMs: config.requestTimeoutMs });
+        return group.expectWorking();
+      } catch (error) {
+        dependencies.logger.debug({ error }, "Leader task waits for the state machine");
+        await sleep(dependencies.scheduler, maxRetryDelayMs, signal);
+      }
+    }
+  }
+
+  /** Returns whether the run must be retried. */
+  async #runOnce(task: Task, { group, ended }: Leadership): Promise<boolean> {
+    const { clock, logger } = this.#context.dependencies;
+    const { run, name } = task;
+    if (group.screen !== undefined) this.#scope ??= new AsyncLocalStorage();
+    const controller = new AbortController();
+    const { signal } = controller;
+    const abort = () => this.#runInScope(() => controller.abort());
+    const stopListening = onAbort(ended.signal, abort);
+    const startedAt = clock.now();
+    try {
+      await this.#runInScope(() => run(signal));
+      task.backoffMs = minBackoffMs;
+      return false;
+    } catch (error) {
+      if (!isCausedByAbort(error, signal))
+        logger.error({ error, task: name }, "Leader task failed");
+      if (clock.now() - startedAt >= maxBackoffMs) task.backoffMs = minBackoffMs;
+      // Stop the work that the failed run has left behind, which would overlap with the retry.
+      stopListening();
+      abort();
+      return !ended.signal.aborted;
+    }
+  }
+
+  #runInScope(work: () => unknown): unknown {
+    return this.#scope === null ? work() : this.#scope.run(true, work);
+  }
+}
+
+/** Node.js wraps a signal's reason in an error of its own, and a closing node refuses calls. */
+function isCausedByAbort(error: unknown, { aborted, reason }: AbortSignal): boolean {
+  if (!aborted) return false;
+  if (error === reason || isCoreError(error, "OCTOPII_CLOSED")) return true;
+  return error instanceof Error && error.cause === reason;
+}
