@@ -282,6 +282,16 @@ groups:
             An index of {{ $labels.cluster }} cannot be built.
           runbook: docs/operations/alerts-store.md#octopiiindexfailed
 
+      - alert: OctopiiLeaderTaskStuck
+        expr: max by (cluster) (octopii_alarm_active{type="leaderTaskStuck"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The leader of {{ $labels.cluster }} cannot start a task.
+          runbook: docs/operations/alerts-store.md#octopiileadertaskstuck
+
       - alert: OctopiiDeployStuck
         expr: max by (cluster) (octopii_alarm_active{type="deployStuck"}) == 1
         for: 1m

@@ -24,6 +24,7 @@ test.each<[string, () => unknown]>([
     "dependencies.logger must be a logger",
     () => createNode(options, { stateMachine: keyValueStore(), logger: wrong(String) }),
   ],
+  ["task must be a function", () => node().whileLeader(wrong(Promise.resolve()))],
   ["options.timeout is unknown", () => node().propose(bytes, wrong({ timeout: 5 }))],
   [
     "options.consistency must be one of",

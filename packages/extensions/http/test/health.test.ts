@@ -134,6 +134,7 @@ describe("/livez and /readyz", () => {
     "otherCluster",
     "duplicateNode",
     "rotationUnfinished",
+    "leaderTaskStuck",
   ] as const)("stay ready with %s, which the dashboard lists as a problem", async (type) => {
     const [{ node, get }] = await createHosts().start();
     const alarms = [{ type, message: "Why." }];

@@ -1,0 +1,210 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { once } from "node:events";
+import { runContained } from "@octopii/common";
+import {
+  createCluster,
+  startCluster,
+  type TestCluster,
+} from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { defineStateMachine, type Node } from "../../src/index.js";
+import { type Counter, counter, counterClient } from "../support/counter.js";
+
+const listAlarms = (node: Node) => node.status().alarms.map(({ type }) => type);
+const listTaskLogs = ({ logs }: TestCluster) => logs.filter((line) => line.includes("Leader task"));
+
+async function transferTo({ run, leader, world }: TestCluster, { id }: Node): Promise<void> {
+  await run(leader().transferLeadership(id));
+  await world.runFor(500);
+}
+
+it("runs a task that returns once per leadership, also if the node already leads", async () => {
+  const cluster = await startCluster(counter);
+  const [first, second] = [cluster.leader(), cluster.follower()];
+  const runs: [number, AbortSignal][] = [];
+  for (const node of cluster.nodes) node.whileLeader((signal) => runs.push([node.id, signal]));
+  await cluster.world.runFor(1_000);
+  await transferTo(cluster, second);
+  await transferTo(cluster, first);
+  expect(runs.map(([id]) => id)).toEqual([first.id, second.id, first.id]);
+  expect(runs.map(([, signal]) => signal.aborted)).toEqual([true, true, false]);
+});
+
+it.each([1, 3])("applies earlier terms first after a restart of %i nodes", async (size) => {
+  const { run, leader, nodes, create, machine, world } = await startCluster(counter, { size });
+  await run(counterClient(leader()).add(7));
+  const seen: number[] = [];
+  for (const id of nodes.map((node) => node.id))
+    create(id).whileLeader(() => seen.push((machine(id) as Counter).value));
+  await run(Promise.all(nodes.map((node) => node.start())));
+  await world.runUntil(() => seen.length > 0);
+  expect(seen).toEqual([7]);
+});
+
+it("logs and aborts a run that throws, and retries with a limited backoff", async () => {
+  const cluster = await startCluster(counter, { size: 1 });
+  const { clock } = cluster.leaderProcess();
+  const runs: { at: number; signal: AbortSignal }[] = [];
+  cluster.leader().whileLeader((signal) => {
+    if (runs.push({ at: clock.now(), signal }) <= 10) throw new Error("Broken.");
+  });
+  await cluster.world.runFor(90_000);
+  const delays = runs.slice(1).map(({ at }, i) => Math.round((at - (runs[i]?.at ?? 0)) / 100));
+  expect(delays).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 256, 300]);
+  expect(runs.findIndex(({ signal }) => !signal.aborted)).toBe(10);
+  expect(listTaskLogs(cluster)).toEqual(Array(10).fill("1 error Leader task failed"));
+});
+
+it("raises an alarm only while a run that ignores its signal blocks the next", async () => {
+  const cluster = await startCluster(counter);
+  const [first, second] = [cluster.leader(), cluster.follower()];
+  const finishers: (() => void)[] = [];
+  first.whileLeader(() => new Promise<void>((finish) => finishers.push(finish)));
+  await cluster.world.runFor(100);
+  for (let round = 0; round < 2; round++) {
+    await transferTo(cluster, second);
+    expect(listAlarms(first)).toEqual([]);
+    await transferTo(cluster, first);
+    await cluster.world.runFor(5_000);
+    expect(listAlarms(first)).toEqual(["leaderTaskStuck"]);
+  }
+  expect(finishers).toHaveLength(1);
+  finishers[0]?.();
+  await cluster.world.runFor(100);
+  expect(finishers).toHaveLength(2);
+  expect(listAlarms(first)).toEqual([]);
+  await cluster.run(first.close());
+  expect(listTaskLogs(cluster)).toEqual([`${first.id} warn Leader task did not stop`]);
+});
+
+it("waits at close() for a run's cleanup, and does not log its abort", async () => {
+  const cluster = await startCluster(counter);
+  const node = cluster.leader();
+  const cleanUp = vi.fn();
+  node.whileLeader(async (signal) => {
+    await once(signal, "abort");
+    await cluster.sleep(1_500);
+    cleanUp();
+    signal.throwIfAborted();
+  });
+  await cluster.world.runFor(100);
+  await cluster.run(node.close());
+  expect(cleanUp).toHaveBeenCalledOnce();
+  expect(listTaskLogs(cluster)).toEqual([]);
+  expect(() => node.whileLeader(cleanUp)).toThrow("The node is closed");
+});
+
+/** The item "bad" exits the process. */
+async function startTyped() {
+  const runs: string[] = [];
+  let isGuarded = false;
+  const guard = (work: () => unknown) => {
+    isGuarded = true;
+    runContained(work, 60_000);
+    isGuarded = false;
+  };
+  const list = defineStateMachine({
+    name: "list",
+    state: [] as string[],
+    commands: {
+      push(items, item: string): number {
+        runs.push(isGuarded ? `guarded ${item}` : item);
+        if (item === "bad") process.exit(1);
+        return items.push(item);
+      },
+    },
+    queries: {},
+  });
+  const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
+  return { cluster, list, runs };
+}
+
+describe.each(["node", "session"])("the typed commands of a task, through a %s", (kind) => {
+  it("are guarded long after the leader was lost, unlike other commands", async () => {
+    const { cluster, list, runs } = await startTyped();
+    cluster.crash(cluster.leader().id);
+    const node = await cluster.elect();
+    const client = list.client(kind === "node" ? node : await cluster.run(node.openSession()));
+    const results: unknown[] = [];
+    node.whileLeader(async () => {
+      await cluster.sleep(20_000);
+      results.push(await client.push("bad").catch((error) => error.code), await client.push("b"));
+    });
+    await cluster.world.runFor(500);
+    await cluster.run(client.push("a"));
+    await cluster.world.runFor(21_000);
+    expect(results).toEqual(["OCTOPII_HANDLER_FAILED", 2]);
+    expect(runs).toEqual(["a", "guarded bad", "guarded b"]);
+  });
+
+  it("are guarded by the next leader when they are forwarded", async () => {
+    const { cluster, list, runs } = await startTyped();
+    const node = cluster.leader();
+    const client = list.client(kind === "node" ? node : await cluster.run(node.openSession()));
+    node.whileLeader((signal) => signal.addEventListener("abort", () => void client.push("a")));
+    await cluster.world.runFor(100);
+    await transferTo(cluster, cluster.follower());
+    expect(runs).toEqual(["guarded a"]);
+  });
+});
+
+it("uses no AsyncLocalStorage until a task runs", async () => {
+  const enter = vi.spyOn(AsyncLocalStorage.prototype, "run");
+  onTestFinished(() => enter.mockRestore());
+  const { cluster, list } = await startTyped();
+  await cluster.run(list.client(cluster.leader()).push("a"));
+  expect(enter).not.toHaveBeenCalled();
+  cluster.leader().whileLeader(() => undefined);
+  await cluster.world.runFor(100);
+  expect(enter).toHaveBeenCalledOnce();
+});
+
+it.each([1, 2, 3, 4])("keeps its guarantees under random faults, with seed %i", async (seed) => {
+  const cluster = createCluster(counter, { seed });
+  const { world, run } = cluster;
+  const random = world.process("faults").random;
+  const pick = (count: number) => random.uint32() % count;
+  const active = new Set<Node>();
+  const violations: string[] = [];
+  let acknowledged = 0;
+  let mayThrow = true;
+  const start = (id: number) => {
+    const node = cluster.create(id);
+    const machine = cluster.machine(id) as Counter;
+    node.whileLeader(async (signal) => {
+      if (active.has(node)) violations.push(`Two runs overlap on node ${id}.`);
+      if (!node.isLeader) violations.push(`Node ${id} does not lead.`);
+      if (machine.value < acknowledged) violations.push(`Node ${id} lacks earlier entries.`);
+      active.add(node);
+      try {
+        for (;;) {
+          const value = await counterClient(node).add(1, { signal });
+          acknowledged = Math.max(acknowledged, value);
+          await cluster.sleep(pick(2_000));
+          if (mayThrow && pick(5) === 0) throw new Error("Broken.");
+        }
+      } finally {
+        active.delete(node);
+      }
+    });
+    return node.start();
+  };
+  await run(Promise.all([1, 2, 3].map(start)));
+  for (let round = 0; round < 30; round++) {
+    const leader = await cluster.agreeOnLeader();
+    const fault = pick(5);
+    if (fault === 0) cluster.isolateLeader();
+    else if (fault === 1) await run(start(leader.id));
+    else if (fault === 2) await run(leader.close()).then(() => run(start(leader.id)));
+    else await run(leader.transferLeadership(1 + pick(3)).catch(() => undefined));
+    await world.runFor(pick(800));
+    world.network.heal();
+  }
+  mayThrow = false;
+  const before = acknowledged;
+  await world.runFor(10_000);
+  expect(violations).toEqual([]);
+  expect(acknowledged).toBeGreaterThan(before);
+  const runningIds = cluster.nodes.filter((node) => active.has(node)).map(({ id }) => id);
+  expect(runningIds).toEqual([cluster.leader().id]);
+});
