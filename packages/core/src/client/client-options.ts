@@ -4,6 +4,7 @@ export interface ClientOptions {
    * The addresses of some or all members. The client dials no others. It starts with a random one
    * and switches to the leader if the leader's address is listed exactly as in the membership. A
    * name with several DNS records counts as several members, and the client finds their leader.
+   * As an exception, a transfer with a chosen member also dials its address in the membership.
    */
   readonly addresses: readonly string[];
   /** The default deadline of a call, including retries. Default: 10,000. */

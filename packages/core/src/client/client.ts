@@ -48,6 +48,7 @@ import { CoreError, configurationError, findCommandError, isCoreError } from "..
 import { isAddress } from "../types/node-options.js";
 import { isRejection } from "../types/state-machine.js";
 import type { NodeStatus } from "../types/status.js";
+import { type ClientLane, ClientTransfers } from "./client-lane.js";
 import type { ClientOptions } from "./client-options.js";
 import { LeaderTracker } from "./leader-tracker.js";
 import { clientOptionRules } from "./option-rules.js";
@@ -63,7 +64,7 @@ export interface ClientDependencies {
   readonly scheduler?: Scheduler;
   readonly random?: Random;
   readonly logger?: Logger;
-  /** Where `backup` writes a path. */
+  /** Holds the files of `backup` and `shippingLane`. */
   readonly fileSystem?: FileSystem;
 }
 
@@ -80,6 +81,8 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
   readonly addresses: readonly string[];
   /** The member to which a call without an `address` goes first. */
   readonly preferredAddress: string;
+  /** Sends files to a member, and fetches files from one. */
+  readonly shippingLane: ClientLane;
   /**
    * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
    * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in
@@ -152,6 +155,8 @@ export function createClient(options: ClientOptions, provided: ClientDependencie
 }
 
 class ClusterClient extends AdminBase implements Client {
+  readonly shippingLane: ClientLane;
+  readonly #transfers: ClientTransfers;
   readonly #clock: Clock;
   readonly #files: { readonly fileSystem: FileSystem; readonly random: Random };
   readonly #scheduler: Scheduler;
@@ -199,6 +204,10 @@ class ClusterClient extends AdminBase implements Client {
         ...(logger && { logger }),
       },
     );
+    const timeouts = { connectTimeoutMs, requestTimeoutMs: this.#requestTimeoutMs };
+    const system = { ...this.#files, transport, clock, scheduler, logger };
+    this.#transfers = new ClientTransfers({ ...system, ...timeouts, channel: this.#channel });
+    this.shippingLane = this.#transfers.methods;
     this.#tracker = new LeaderTracker(this.#channel, addresses, clock, connectTimeoutMs);
   }
 
@@ -283,7 +292,10 @@ class ClusterClient extends AdminBase implements Client {
 
   close(): Promise<void> {
     this.#retryTimers.close(createClosedError());
-    this.#closing ??= this.#channel.close({ timeoutMs: 0 });
+    this.#closing ??= Promise.all([
+      this.#transfers.close(createClosedError()),
+      this.#channel.close({ timeoutMs: 0 }),
+    ]).then(() => undefined);
     return this.#closing;
   }
 

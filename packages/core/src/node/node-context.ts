@@ -2,6 +2,7 @@ import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
 import { CommitTimer } from "../monitoring/commit-timer.js";
 import { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
 import { Recorders } from "../monitoring/recorders.js";
+import { shareLoadedLane } from "../network/load-lane.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 import { Permissions } from "../permissions/permissions.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
@@ -28,6 +29,7 @@ export function createNodeContext(
   dependencies: ResolvedDependencies,
 ): NodeContext {
   const { clock, scheduler, fileSystem, logger } = dependencies;
+  shareLoadedLane(createShippingLane);
   const lane = createShippingLane(
     { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
     config.shippingLane,

@@ -1,0 +1,233 @@
+import {
+  anAsyncIterable,
+  anObject,
+  aPath,
+  aSignal,
+  aString,
+  aUint8Array,
+  between,
+  checkArgument,
+  checkOptions,
+  defineErrorGuard,
+  integer,
+  noopLogger,
+  rule,
+  withStream,
+} from "@octopii/common";
+import type {
+  Clock,
+  CodedErrorGuard,
+  Connection,
+  FileSystem,
+  Logger,
+  NodeId,
+  Random,
+} from "@octopii/interfaces";
+import type {
+  FetchOptions,
+  LaneError,
+  SendDirectoryOptions,
+  SendOptions,
+  ShippingLane,
+  ShippingLaneStats,
+  TransferResult,
+} from "@octopii/shipping-lane";
+import { loadLane } from "../network/load-lane.js";
+import type { CoreError } from "../types/errors.js";
+import { LaneConnections, type LaneRouting } from "./lane-connections.js";
+
+/** The option that a client adds to those of the shipping lane. */
+interface ClientTransferOptions {
+  /** How long to wait for a connection to the member. Default: the client's `requestTimeoutMs`. */
+  readonly connectTimeoutMs?: number;
+}
+
+/** The result of a transfer, and the ID of the member on its other side. */
+type WithMember<Result> = Result & { readonly member: NodeId };
+
+/**
+ * Bulk transfer between a client and the members that set `allowLaneClients`.
+ *
+ * A transfer is with one member, and is neither replicated nor repeated on another. Pass the
+ * member's ID, or `"any"` for one that responds. The result has that ID as `member`, and a
+ * `LaneError` as `details.member`. To resume an interrupted transfer, repeat the call with it.
+ */
+export interface ClientLane {
+  /**
+   * Sends a file. Resolves once the member's `onOffer` has accepted it and it has been verified and
+   * saved there. Needs the role `read-write` or `admin`.
+   * @throws {LaneError} as `ShippingLane.sendFile`; `REJECTED` also if the client is not permitted.
+   * @throws {CoreError} `UNAVAILABLE`, `IDENTITY_REJECTED`, `TOO_MANY_CLIENTS` or `CLOSED`; nothing
+   *   was sent.
+   */
+  sendFile(
+    member: NodeId | "any",
+    path: string,
+    options?: SendOptions & ClientTransferOptions,
+  ): Promise<WithMember<TransferResult>>;
+  /** Like {@link ClientLane.sendFile}, for a directory; see `ShippingLane.sendDirectory`. */
+  sendDirectory(
+    member: NodeId | "any",
+    path: string,
+    options?: SendDirectoryOptions & ClientTransferOptions,
+  ): Promise<WithMember<Awaited<ReturnType<ShippingLane["sendDirectory"]>>>>;
+  /**
+   * Like {@link ClientLane.sendFile}, for bytes in memory. They are not copied: do not modify them
+   * until the promise settles.
+   */
+  sendBytes(
+    member: NodeId | "any",
+    bytes: Uint8Array,
+    options: SendOptions & ClientTransferOptions & { readonly name: string },
+  ): Promise<WithMember<TransferResult>>;
+  /** Like {@link ClientLane.sendFile}, for an async iterable; see `ShippingLane.sendStream`. */
+  sendStream(
+    member: NodeId | "any",
+    source: AsyncIterable<Uint8Array>,
+    options: SendOptions & ClientTransferOptions & { readonly name: string },
+  ): Promise<WithMember<TransferResult>>;
+  /**
+   * Requests the file `name` from the member's `onRequest`. Resolves once it is verified and
+   * durable at `path`, whose directory must exist. Every role may fetch. `"any"` does not search
+   * for a member that has the file.
+   * @throws {LaneError} as `ShippingLane.fetchFile`.
+   * @throws {CoreError} as {@link ClientLane.sendFile}.
+   */
+  fetchFile(
+    member: NodeId | "any",
+    name: string,
+    path: string,
+    options?: FetchOptions & ClientTransferOptions,
+  ): Promise<WithMember<TransferResult>>;
+  /** Removes the partial files of interrupted fetches; see `ShippingLane.cleanUp`. */
+  cleanUp(directory: string): Promise<number>;
+  stats(): ShippingLaneStats;
+}
+
+interface LaneHost extends LaneRouting {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly fileSystem: FileSystem;
+  readonly logger: Logger | undefined;
+  readonly requestTimeoutMs: number;
+}
+
+const aMember = rule('a node ID or "any"', (value) => value === "any" || integer(1).accepts(value));
+const connectRules = { connectTimeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };
+
+/** Importing the package's own guard would load the package. */
+const isLaneError: CodedErrorGuard<LaneError> = defineErrorGuard("LaneError");
+
+const unusedStats: ShippingLaneStats = Object.freeze({
+  sending: 0,
+  waiting: 0,
+  receiving: 0,
+  sent: 0,
+  sendFailures: 0,
+  rejectedStreams: 0,
+});
+
+/** Runs a client's transfers on a lane that it loads for the first of them. */
+export class ClientTransfers {
+  readonly #host: LaneHost;
+  readonly #connections: LaneConnections;
+  #lane: ShippingLane | null = null;
+  #closedError: CoreError | null = null;
+
+  readonly methods: ClientLane = {
+    sendFile: async (member, path, options = {}) => {
+      checkArgument("sendFile()", "path", path, aPath);
+      return this.#run("sendFile()", member, options, (lane, connection, laneOptions) =>
+        lane.sendFile(connection, path, laneOptions),
+      );
+    },
+    sendDirectory: async (member, path, options = {}) => {
+      checkArgument("sendDirectory()", "path", path, aPath);
+      return this.#run("sendDirectory()", member, options, (lane, connection, laneOptions) =>
+        lane.sendDirectory(connection, path, laneOptions),
+      );
+    },
+    sendBytes: async (member, bytes, options) => {
+      checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
+      return this.#run("sendBytes()", member, options, (lane, connection, laneOptions) =>
+        lane.sendBytes(connection, bytes, laneOptions),
+      );
+    },
+    sendStream: async (member, source, options) => {
+      checkArgument("sendStream()", "source", source, anAsyncIterable);
+      return withStream(source, () =>
+        this.#run("sendStream()", member, options, (lane, connection, laneOptions) =>
+          lane.sendStream(connection, source, laneOptions),
+        ),
+      );
+    },
+    fetchFile: async (member, name, path, options = {}) => {
+      checkArgument("fetchFile()", "name", name, aString);
+      checkArgument("fetchFile()", "path", path, aPath);
+      return this.#run("fetchFile()", member, options, (lane, connection, laneOptions) =>
+        lane.fetchFile(connection, name, path, laneOptions),
+      );
+    },
+    cleanUp: async (directory) => (await this.#getLane()).cleanUp(directory),
+    stats: () => this.#lane?.stats() ?? unusedStats,
+  };
+
+  constructor(host: LaneHost) {
+    this.#host = host;
+    this.#connections = new LaneConnections(host);
+  }
+
+  /** Aborts all transfers, and resolves once their files are closed. */
+  async close(error: CoreError): Promise<void> {
+    this.#closedError = error;
+    this.#connections.close(error);
+    await this.#lane?.close();
+  }
+
+  async #getLane(): Promise<ShippingLane> {
+    const createLane = await loadLane();
+    if (this.#closedError !== null) throw this.#closedError;
+    const { clock, scheduler, random, fileSystem, logger = noopLogger } = this.#host;
+    this.#lane ??= createLane({ clock, scheduler, random, fileSystem, logger });
+    return this.#lane;
+  }
+
+  async #run<Options extends ClientTransferOptions & Pick<SendOptions, "signal">, Result>(
+    caller: string,
+    member: NodeId | "any",
+    options: Options,
+    transfer: (
+      lane: ShippingLane,
+      connection: Connection,
+      laneOptions: Omit<Options, "connectTimeoutMs">,
+    ) => Promise<Result>,
+  ): Promise<WithMember<Result>> {
+    checkArgument(caller, "member", member, aMember);
+    checkArgument(caller, "options", options, anObject);
+    const { connectTimeoutMs = this.#host.requestTimeoutMs, ...laneOptions } = options;
+    const { signal } = options;
+    checkOptions(caller, { connectTimeoutMs, signal }, connectRules);
+    const lease = await this.#connections.acquire(member, connectTimeoutMs, signal);
+    const id = lease.connection.peer.nodeId as NodeId;
+    let isInterrupted = false;
+    try {
+      const result = await transfer(await this.#getLane(), lease.connection, laneOptions);
+      return { ...result, member: id };
+    } catch (error) {
+      if (!isLaneError(error) || error === signal?.reason) throw error;
+      isInterrupted = error.code === "OCTOPII_LANE_INTERRUPTED";
+      throw withMember(error, id);
+    } finally {
+      lease.release(isInterrupted);
+    }
+  }
+}
+
+/** Returns a copy, because a closing lane rejects all of its transfers with one error. */
+function withMember(error: LaneError, member: NodeId): Error {
+  const { message, cause, stack, details } = error;
+  const copy = new Error(message, { cause });
+  Object.assign(copy, error, { stack, details: { ...details, member } });
+  Object.setPrototypeOf(copy, Object.getPrototypeOf(error));
+  return copy;
+}

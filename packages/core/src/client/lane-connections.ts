@@ -1,0 +1,192 @@
+import { getErrorMessage, onAbort, orAborted } from "@octopii/common";
+import type { Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
+import type { Channel } from "@octopii/rpc/channel";
+import { statusMethod } from "../protocol/methods.js";
+import { maxCallTimeoutMs } from "../protocol/retry.js";
+import { RetryTimers } from "../protocol/retry-timers.js";
+import { CoreError, isCoreError } from "../types/errors.js";
+import type { NodeStatus } from "../types/status.js";
+
+/** How long an unused connection stays open, so that a series of transfers needs one handshake. */
+const idleMs = 1_000;
+const retryDelayMs = 100;
+
+/** The parts of a client that connect its transfers. */
+export interface LaneRouting {
+  readonly channel: Channel;
+  readonly transport: Transport;
+  readonly scheduler: Scheduler;
+  /** The timeout of one dial. */
+  readonly connectTimeoutMs: number;
+}
+
+/** A connection, which may still be opening, and the number of transfers that need it. */
+interface Link {
+  readonly opening: Promise<Connection>;
+  users: number;
+  idleTimer: Timer | null;
+}
+
+/** One transfer's use of a connection. */
+interface Lease {
+  readonly connection: Connection;
+  /** @param isSuspect - Whether the connection may be dead. Later transfers then dial again. */
+  release(isSuspect: boolean): void;
+}
+
+/**
+ * The connections of a client's transfers. They use the client's transport, but not the connections
+ * of its calls: on TCP a command would wait behind a file's data, and the channel closes its
+ * connection to a member that has lost the leader, which a transfer does not need.
+ */
+export class LaneConnections {
+  readonly #routing: LaneRouting;
+  readonly #retryTimers: RetryTimers;
+  /** By member ID, or by address if any member will do. */
+  readonly #links = new Map<NodeId | string, Link>();
+  readonly #closing = new AbortController();
+  #status: Promise<NodeStatus | null> | null = null;
+
+  constructor(routing: LaneRouting) {
+    this.#routing = routing;
+    this.#retryTimers = new RetryTimers(routing.scheduler);
+  }
+
+  /** Connects to `member`, and retries for `timeoutMs` while it is unreachable or unknown. */
+  async acquire(member: NodeId | "any", timeoutMs: number, signal?: AbortSignal): Promise<Lease> {
+    const signals = [signal, this.#closing.signal];
+    for (const one of signals) one?.throwIfAborted();
+    const waiting = new AbortController();
+    const unsubscribes = signals.map((one) => onAbort(one, (reason) => waiting.abort(reason)));
+    let cause: CoreError | undefined;
+    const deadline = this.#routing.scheduler.setTimer(Math.min(timeoutMs, maxCallTimeoutMs), () => {
+      const target = member === "any" ? "any member" : `node ${member}`;
+      const reason = cause?.message ?? "There was no response. Check that it is running.";
+      const message = `Cannot start a transfer with ${target} within ${timeoutMs} ms. ${reason}`;
+      waiting.abort(new CoreError("OCTOPII_UNAVAILABLE", message, { cause }));
+    });
+    try {
+      for (;;) {
+        try {
+          return await this.#attempt(member, waiting.signal);
+        } catch (error) {
+          waiting.signal.throwIfAborted();
+          if (!isCoreError(error)) throw error;
+          if (error.code !== "OCTOPII_UNAVAILABLE" && error.code !== "OCTOPII_TIMEOUT") throw error;
+          cause = error;
+        }
+        await this.#retryTimers.sleep(retryDelayMs, waiting.signal);
+      }
+    } finally {
+      deadline.cancel();
+      for (const unsubscribe of unsubscribes) unsubscribe();
+    }
+  }
+
+  /** Rejects current and later calls of `acquire`. The connections close with the transport. */
+  close(error: CoreError): void {
+    this.#closing.abort(error);
+    for (const [key, link] of this.#links) this.#forget(key, link);
+  }
+
+  async #attempt(member: NodeId | "any", signal: AbortSignal): Promise<Lease> {
+    this.#status ??= this.#requestStatus().finally(() => {
+      this.#status = null;
+    });
+    const status = await orAborted(this.#status, signal);
+    signal.throwIfAborted();
+    const key = member === "any" ? this.#routing.channel.preferredAddress : member;
+    const addresses = typeof key === "string" ? [key] : this.#listAddresses(key, status);
+    const link = this.#links.get(key) ?? this.#add(key, this.#dial(member, addresses));
+    link.users += 1;
+    link.idleTimer?.cancel();
+    const release = (isSuspect: boolean): void => this.#release(key, link, isSuspect);
+    try {
+      return { connection: await orAborted(link.opening, signal), release };
+    } catch (error) {
+      release(false);
+      throw error;
+    }
+  }
+
+  /**
+   * Besides returning the membership, the call moves the channel to a member that responds, and
+   * reports a rejected certificate. Returns null if `authorize` denies it, since the same function
+   * may still permit the transfer.
+   */
+  async #requestStatus(): Promise<NodeStatus | null> {
+    const { channel, connectTimeoutMs } = this.#routing;
+    // Longer than a dial, so that the error says why the dial failed.
+    const timeoutMs = Math.min(2 * connectTimeoutMs, maxCallTimeoutMs);
+    try {
+      return await channel.call(statusMethod, undefined, { idempotent: true, timeoutMs });
+    } catch (error) {
+      if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return null;
+      throw error;
+    }
+  }
+
+  /** Returns the addresses at which `member` may be. */
+  #listAddresses(member: NodeId, status: NodeStatus | null): readonly string[] {
+    const { addresses } = this.#routing.channel;
+    // A node that waits to be added knows no members.
+    if (status === null || status.members.length === 0) return addresses;
+    const address = status.members.find(({ id }) => id === member)?.address;
+    if (address === undefined) {
+      const ids = status.members.map(({ id }) => id).join(", ");
+      const message = `It is not a member, according to node ${status.id}. Use one of ${ids}.`;
+      throw new CoreError("OCTOPII_UNAVAILABLE", message);
+    }
+    if (address === null) return addresses;
+    // Behind NAT or a tunnel, the client reaches a member at another address than its peers do.
+    return addresses.includes(address) ? [address] : [address, ...addresses];
+  }
+
+  /** Dials all `addresses`, and keeps the first connection whose certificate is `member`'s. */
+  async #dial(member: NodeId | "any", addresses: readonly string[]): Promise<Connection> {
+    const { transport, connectTimeoutMs } = this.#routing;
+    let isFound = false;
+    const dials = addresses.map(async (address) => {
+      const connection = await transport.connect(address, { timeoutMs: connectTimeoutMs });
+      const { nodeId, name } = connection.peer;
+      if (isFound || nodeId === null || (member !== "any" && nodeId !== member)) {
+        connection.close(0, "not needed");
+        throw new Error(`${address} belongs to ${name}.`);
+      }
+      isFound = true;
+      return connection;
+    });
+    try {
+      return await Promise.any(dials);
+    } catch (cause) {
+      const reasons = (cause as AggregateError).errors.map((error) => getErrorMessage(error));
+      throw new CoreError("OCTOPII_UNAVAILABLE", reasons.join(" "), { cause });
+    }
+  }
+
+  #add(key: NodeId | string, opening: Promise<Connection>): Link {
+    const link: Link = { opening, users: 0, idleTimer: null };
+    this.#links.set(key, link);
+    const forget = (): void => this.#forget(key, link);
+    opening.then((connection) => connection.closed).then(forget, forget);
+    return link;
+  }
+
+  #forget(key: NodeId | string, link: Link): void {
+    link.idleTimer?.cancel();
+    if (this.#links.get(key) === link) this.#links.delete(key);
+  }
+
+  #release(key: NodeId | string, link: Link, isSuspect: boolean): void {
+    if (isSuspect) this.#forget(key, link);
+    link.users -= 1;
+    if (link.users > 0) return;
+    const close = (): void => {
+      this.#forget(key, link);
+      // A failed dial leaves nothing to close.
+      link.opening.then((connection) => connection.close(0, "idle")).catch(() => undefined);
+    };
+    if (this.#links.get(key) !== link) close();
+    else link.idleTimer = this.#routing.scheduler.setTimer(idleMs, close);
+  }
+}
