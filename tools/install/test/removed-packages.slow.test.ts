@@ -120,6 +120,22 @@ it("runs on TCP without the other transport, also in a bundle", limits, async ()
   expect(runNode(outDir, "bundle.mjs", `127.0.0.1:${port}`)).toEqual(expected);
 });
 
+it("loads the shipping lane only when a client uses it", limits, () => {
+  const source = `
+    import { connect } from "@octopii/core/client";
+    const client = await connect({ addresses: ["127.0.0.1:1"], dev: true, certificates: "tls" });
+    console.log(client.shippingLane.stats().sent);
+    console.log(await client.shippingLane.cleanUp("tls").then(() => "loaded", ({ code }) => code));
+    await client.close();`;
+  const runWithout = (...removed: string[]): string[] => {
+    const project = createProject(["@octopii/core"], removed);
+    writeFileSync(join(project, "main.mjs"), source);
+    return runNode(project, "main.mjs");
+  };
+  expect(runWithout("@octopii/shipping-lane")).toEqual(["0", "ERR_MODULE_NOT_FOUND"]);
+  expect(runWithout()).toEqual(["0", "loaded"]);
+});
+
 it("type-checks every entry point of core without the transports", limits, () => {
   const project = createProject(["@octopii/core", "@types/node"], [quic, tcp]);
   const source = `
