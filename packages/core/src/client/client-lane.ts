@@ -216,6 +216,8 @@ export class ClientTransfers {
     } catch (error) {
       if (!isLaneError(error) || error === signal?.reason) throw error;
       isInterrupted = error.code === "OCTOPII_LANE_INTERRUPTED";
+      if (isInterrupted && error.outcome === "failed")
+        await this.#connections.checkAdmitted(lease.connection);
       throw withMember(error, id);
     } finally {
       lease.release(isInterrupted);

@@ -1,6 +1,7 @@
 import { getErrorMessage, onAbort, orAborted } from "@octopii/common";
 import type { Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
+import { tooManyClientsCode } from "../network/transport/close-codes.js";
 import { statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
@@ -81,6 +82,18 @@ export class LaneConnections {
       deadline.cancel();
       for (const unsubscribe of unsubscribes) unsubscribe();
     }
+  }
+
+  /** @throws {CoreError} `TOO_MANY_CLIENTS` if the member closed `connection` for that reason. */
+  async checkAdmitted(connection: Connection): Promise<void> {
+    // A closing connection fails its streams one turn before it reports why.
+    const close = await Promise.race([
+      connection.closed,
+      new Promise<null>((resolve) => this.#routing.scheduler.nextTurn(() => resolve(null))),
+    ]);
+    if (close?.by !== "remote" || close.code !== tooManyClientsCode) return;
+    const message = `Node ${connection.peer.nodeId} has too many clients (${close.reason}), and a transfer needs its own connection. Close unused clients, or raise maxClients.`;
+    throw new CoreError("OCTOPII_TOO_MANY_CLIENTS", message);
   }
 
   /** Rejects current and later calls of `acquire`. The connections close with the transport. */

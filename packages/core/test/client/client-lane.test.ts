@@ -2,9 +2,10 @@ import { Readable } from "node:stream";
 import { isLaneError } from "@octopii/shipping-lane";
 import {
   asClient,
+  asNode,
+  createCluster,
   getSystem,
   members,
-  startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import {
@@ -41,11 +42,15 @@ async function start({ role, addresses, route, options, dependencies }: Settings
       await request.sendFile(`/${request.name}`);
     },
   };
-  const cluster = await startCluster(keyValueStore, {
+  const cluster = createCluster(keyValueStore, {
     options,
     dependencies: { ...handlers, ...dependencies },
   });
-  const app = cluster.world.process("app", { identity: { ...asClient(role), serialNumber: "ab" } });
+  for (const { id } of members)
+    cluster.world.process(`n${id}`, { identity: { ...asNode(id), serialNumber: `1${id}` } });
+  await cluster.start();
+  await cluster.agreeOnLeader();
+  const app = cluster.world.process("app", { identity: { ...asClient(role), serialNumber: "AB" } });
   const connections = { dialed: 0, open: 0 };
   const connect = app.transport.connect.bind(app.transport);
   app.transport.connect = async (address, limits) => {
@@ -183,7 +188,7 @@ describe("the permissions of a client's transfers", () => {
     const { run, fail, lane, world, leader, listHolders } = await start();
     const sending = captureError(lane.sendBytes(2, large, slowly));
     await world.runFor(500);
-    await run(leader().revokeCertificate("ab"));
+    await run(leader().revokeCertificate("AB"));
     expect(await run(sending)).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
     expect(await fail(lane.sendBytes(2, small, named))).toMatchObject({
       code: "OCTOPII_IDENTITY_REJECTED",
@@ -194,6 +199,7 @@ describe("the permissions of a client's transfers", () => {
   it("says so if maxClients leaves no room for its connection", async () => {
     const { fail, lane } = await start({ addresses: ["n1:7000"], options: { maxClients: 1 } });
     expect(await fail(lane.sendBytes(1, small, named))).toMatchObject({
+      code: "OCTOPII_TOO_MANY_CLIENTS",
       message: expect.stringContaining("maxClients"),
     });
   });
