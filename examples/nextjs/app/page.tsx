@@ -1,4 +1,4 @@
-import { isStoreRejection } from "@octopii/store";
+import { isRejection } from "@octopii/store";
 import { getSession } from "../lib/session";
 import { store } from "../lib/store";
 import { Notes } from "./notes";
@@ -10,7 +10,7 @@ export default async function Page() {
     const user = await store.queries.user(session);
     return <Notes user={user} initial={await store.queries.notes(session)} />;
   } catch (error) {
-    if (isStoreRejection(error) && error.code === "SIGNED_OUT") return <SignIn />;
+    if (isRejection(error) && error.code === "SIGNED_OUT") return <SignIn />;
     throw error;
   }
 }

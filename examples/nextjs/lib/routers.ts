@@ -1,5 +1,5 @@
 /** Everything that a browser can call. The rest of the store is private to the server. */
-import { isStoreRejection } from "@octopii/store";
+import { isRejection } from "@octopii/store";
 import { initTRPC } from "@trpc/server";
 import { z } from "zod";
 import { getSession, signIn, signOut } from "./session";
@@ -10,7 +10,7 @@ export const createContext = async () => ({ session: await getSession() });
 const t = initTRPC.context<typeof createContext>().create({
   // A browser sees only an error's code, because a message can name the server's hosts and paths.
   errorFormatter({ shape, error: { code, cause } }) {
-    if (!isStoreRejection(cause)) return { ...shape, message: code };
+    if (!isRejection(cause)) return { ...shape, message: code };
     return { ...shape, message: cause.code, data: { ...shape.data, httpStatus: 409 } };
   },
 });

@@ -54,7 +54,7 @@ it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
     "none",
     "remote",
     "async",
-    "OCTOPII_STORE_INVALID_DEFINITION",
+    "OCTOPII_HANDLER_FAILED",
     "delayed",
     "remote",
   ]);

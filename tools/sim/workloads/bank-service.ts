@@ -1,6 +1,6 @@
 import {
   defineStore,
-  isStoreRejection,
+  isRejection,
   type ReadonlyTable,
   type Store,
   type Table,
@@ -252,7 +252,7 @@ class Audit {
       return value === null ? { kind: "delete", existed: true } : { kind: "put" };
     } catch (error) {
       if (isDefiniteFailure(error)) this.#outcomes.set(number, false);
-      if (isStoreRejection(error)) return { kind: "delete", existed: false };
+      if (isRejection(error)) return { kind: "delete", existed: false };
       throw error;
     }
   }

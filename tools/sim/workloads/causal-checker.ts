@@ -1,7 +1,7 @@
 import {
   type CausalSession,
   defineModule,
-  isStoreRejection,
+  isRejection,
   type QueryContext,
   type Store,
   type StoreNode,
@@ -163,7 +163,7 @@ export class CausalChecker {
 
   /** Returns the view in a rejection, or null for an error that a fault explains. */
   #toView(error: unknown): View | null {
-    if (isStoreRejection(error)) return error.data as View;
+    if (isRejection(error)) return error.data as View;
     const converted = toCoreError(error);
     if (converted instanceof OracleViolation) this.#violation ??= converted;
     else if (converted === error) throw error;

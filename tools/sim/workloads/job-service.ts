@@ -6,7 +6,7 @@ import {
   type DeadLetter,
   defineStore,
   type EngineReader,
-  isStoreRejection,
+  isRejection,
   type JobGroup,
   type JobState,
   type ReadonlyJobTable,
@@ -300,7 +300,7 @@ async function consume(store: Store<Jobs>): Promise<void> {
       sometimes("message consumed");
     }
   } catch (error) {
-    if (!isStoreRejection(error) || error.code !== "OFFSET_CONFLICT") throw error;
+    if (!isRejection(error) || error.code !== "OFFSET_CONFLICT") throw error;
   }
 }
 

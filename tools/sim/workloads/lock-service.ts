@@ -8,7 +8,7 @@ import {
 } from "../../../packages/extensions/coordination/src/index.js";
 import {
   defineStore,
-  isStoreRejection,
+  isRejection,
   type Store,
   table,
 } from "../../../packages/extensions/store/src/index.js";
@@ -186,7 +186,7 @@ async function tryLockInTime(
   const before = await store.commands.now();
   checkTime(before);
   const token = await tryLock(store, attempt, received).catch((error: unknown) => {
-    if (!isStoreRejection(error)) throw error;
+    if (!isRejection(error)) throw error;
     sometimes("lease expired");
     return null;
   });

@@ -1,6 +1,6 @@
 import {
   defineStore,
-  isStoreRejection,
+  isRejection,
   type QueryContext,
   type Store,
   table,
@@ -82,7 +82,7 @@ const defineUsers = (build: number) =>
             db.users.set(toKey(id), user, { ttlMs: write.ttlMs });
             db.model.set(id, user);
           } catch (error) {
-            if (!isStoreRejection(error)) throw error;
+            if (!isRejection(error)) throw error;
             sometimes("duplicate rejected");
             const { index, key } = error.data as UniqueViolation<"users", "email" | "handle">;
             if (db.users.get(key as string)?.[index] === user[index]) throw error;

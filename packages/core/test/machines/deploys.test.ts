@@ -180,8 +180,8 @@ it("logs the stack of a command's error once a second, and reports no rejection"
   await run(fail());
   const stack = expect.stringContaining("deploys.test.ts");
   expect(logger.error.mock.calls.map(([fields]) => fields)).toMatchObject([
-    { command: "add", stack, suppressed: 0 },
-    { command: "add", stack, suppressed: 19 },
+    { handler: "add", stack, suppressed: 0 },
+    { handler: "add", stack, suppressed: 19 },
   ]);
 });
 

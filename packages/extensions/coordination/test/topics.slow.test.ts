@@ -1,4 +1,4 @@
-import { defineStore, isStoreRejection, type StandardSchema, table } from "@octopii/store";
+import { defineStore, isRejection, type StandardSchema, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
 import { type Topic, type TopicMessage, topic } from "../src/index.js";
@@ -252,7 +252,7 @@ it("applies each message once if two consumers share a name and the leader crash
         await apply(offset);
         applied++;
       } catch (error) {
-        if (!isStoreRejection<typeof app>(error) || error.code !== "OFFSET_CONFLICT") throw error;
+        if (!isRejection<typeof app>(error) || error.code !== "OFFSET_CONFLICT") throw error;
         expect(error.data.position).toBeGreaterThan(offset);
         conflicts++;
       }

@@ -2,7 +2,7 @@ import { objectOrEmpty } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
 import { toJsonValue } from "./to-json-value.js";
 
-/** Marks a `Rejection` of core. Importing `isRejection` would load all of core. */
+/** Marks a `Rejection`. Importing `isRejection` would load all of core. */
 const rejectionKey = Symbol.for("octopii.rejection");
 
 const errorStatuses: ReadonlyMap<unknown, number> = new Map([
@@ -62,7 +62,7 @@ function findResponse(
   const { name, code, data, outcome, message } = objectOrEmpty(error);
   const own = findOwnResponse(error);
   if (own !== undefined) return own;
-  if (name === "StoreRejection" || rejectionKey in objectOrEmpty(error)) {
+  if (rejectionKey in objectOrEmpty(error)) {
     const key = String(code);
     const status = (Object.hasOwn(rejectionStatuses, key) && rejectionStatuses[key]) || 409;
     const fields = objectOrEmpty(data);

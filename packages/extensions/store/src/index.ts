@@ -12,6 +12,7 @@ export {
   isRetryable,
   type Node,
   type NodeStatus,
+  Rejection,
   recoverCluster,
   verifyBackup,
 } from "@octopii/core";
@@ -68,7 +69,7 @@ export {
   type CallOptions,
   type CausalSession,
   type CommandOptions,
-  isStoreRejection,
+  isRejection,
   type JobClient,
   type JobContext,
   type LiveQueries,

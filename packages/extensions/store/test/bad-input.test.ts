@@ -16,7 +16,7 @@ const faults = {
   "INVALID_VALUE result": () => Symbol("result"),
   "INVALID_VALUE undefined": (rows) => rows.set("x", undefined),
   HANDLER_FAILED: () => JSON.parse("{"),
-  "INVALID_DEFINITION async": (rows) => Promise.resolve().then(() => rows.set("late", 1)),
+  "HANDLER_FAILED async": (rows) => Promise.resolve().then(() => rows.set("late", 1)),
   "HANDLER_FAILED closed context": () => leaked?.set("late", 1),
 } satisfies Record<string, (rows: Table<unknown>) => unknown>;
 

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { defineModule, defineStore, isStoreRejection, table } from "../src/index.js";
+import { defineModule, defineStore, isRejection, table } from "../src/index.js";
 
 const audit = defineModule({
   tables: { elections: table<number>() },
@@ -49,7 +49,7 @@ describe("commands", () => {
         .commands.reserve({ sku: "tea" })
         .catch((one: unknown) => one),
     );
-    if (!isStoreRejection<typeof shop>(error)) throw error;
+    if (!isRejection<typeof shop>(error)) throw error;
     expectTypeOf(error.code).toEqualTypeOf<"OUT_OF_STOCK" | "KEY_EXISTS">();
     if (error.code === "KEY_EXISTS") throw error;
     expectTypeOf(error.data).toEqualTypeOf<{ available: number }>();

@@ -136,7 +136,7 @@ it("fails exactly the calls in which a helper creates a promise, and says where"
   const watch = (user: string) => live.editors(user)[Symbol.asyncIterator]().next();
   for (const call of [commands.edit, commands.refuse, queries.editors, watch]) {
     await expect(run<unknown>(call("guest"))).rejects.toMatchObject({
-      code: "OCTOPII_STORE_INVALID_DEFINITION",
+      code: "OCTOPII_HANDLER_FAILED",
       message: expect.stringMatching(/at requireAdmin .*handler-mistakes.test.ts:\d+.*pino/),
     });
     await run(commands.edit("admin"));

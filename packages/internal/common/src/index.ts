@@ -25,6 +25,7 @@ export {
   checkArgument,
   checkDependencies,
   checkOptions,
+  createArgumentError,
   findOptionsError,
   systemRules,
   withMethods,

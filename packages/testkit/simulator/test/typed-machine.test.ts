@@ -20,7 +20,12 @@ const { create, client } = defineStateMachine({
       throw new TypeError("planted bug");
     },
   },
-  queries: { list: ({ tickets }) => ({ tickets, now: Date.now() }) },
+  queries: {
+    list: ({ tickets }) => ({ tickets, now: Date.now() }),
+    misread() {
+      throw new TypeError("planted bug");
+    },
+  },
 });
 
 type Write = (target: Replicated, number: number) => Promise<unknown>;
@@ -62,9 +67,9 @@ describe.each(Object.entries(runners))("%s of a typed machine", { timeout: 60_00
     expect(listGlobals()).toEqual(before);
   });
 
-  it("reports a failed command whose caller ignores the error", async () => {
+  it.each(["crash", "misread"] as const)("reports an ignored error of %s()", async (name) => {
     const write: Write = (target, number) =>
-      number % 2 === 0 ? client(target).issue(number) : client(target).crash().catch(String);
+      number % 2 === 0 ? client(target).issue(number) : client(target)[name]().catch(String);
     await expect(run(1, write)).rejects.toThrow("planted bug");
   });
 });

@@ -3,7 +3,7 @@ import { coordination } from "../../../../packages/extensions/coordination/src/i
 import {
   type CommandContext,
   defineStore,
-  isStoreRejection,
+  isRejection,
   type JobContext,
   type QueryContext,
   type StoreDefinition,
@@ -141,7 +141,7 @@ function write(context: Context, input: Write, build: Build): void {
     if (stored && style === "update") rows.update(key, getChanges(stored, value), options);
     else rows.set(key, value, options);
   } catch (error) {
-    if (isStoreRejection(error)) return;
+    if (isRejection(error)) return;
     if ((parsed.issues || needsTtl) && getErrorCode(error) === "OCTOPII_STORE_INVALID_VALUE")
       return;
     return db.violations.set("update", `${subject} cannot write ${key}: ${error}`);

@@ -1,9 +1,11 @@
-import { concatBytes, type Release } from "@octopii/common";
+import { concatBytes, createArgumentError, describeCause, type Release } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { CoreError, type CoreErrorCode } from "../../types/errors.js";
 import { Rejection } from "../../types/state-machine.js";
 
 const codec: Codec<unknown> = cborCodec();
+/** Also accepts the DTOs that a framework builds from a request. */
+const inputCodec: Codec<unknown> = cborCodec({ dataClasses: true });
 
 /** The code of a caller or a node. */
 export interface CallRelease extends Release {
@@ -25,11 +27,16 @@ export type HandlerNames = Record<"commands" | "queries", string[]>;
 /** The first byte of every call: CBOR's header of an array with four items. */
 export const callMark = 0x84;
 
+/** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if the input cannot be encoded. */
 export function encodeCall({ name, input, release }: Call): Uint8Array {
-  if (release === null) return codec.encode([name, input, null, null]);
-  const { version, minVersion, number } = release;
-  const versions = minVersion === version ? version : [minVersion, version];
-  return codec.encode([name, input, versions, number]);
+  try {
+    if (release === null) return inputCodec.encode([name, input, null, null]);
+    const { version, minVersion, number } = release;
+    const versions = minVersion === version ? version : [minVersion, version];
+    return inputCodec.encode([name, input, versions, number]);
+  } catch (cause) {
+    throw createArgumentError(`${name}()`, `the input cannot be encoded: ${describeCause(cause)}`);
+  }
 }
 
 /** @throws {Rejection} if `request` is not a call. */

@@ -16,17 +16,17 @@ export class HandlerLog {
     this.#host = host;
   }
 
-  reportError(command: string, error: unknown): void {
+  reportError(handler: string, error: unknown): void {
     const { clock, logger } = this.#host;
-    const last = this.#errors.get(command);
+    const last = this.#errors.get(handler);
     if (last !== undefined && clock.now() - last.at < errorIntervalMs) {
       last.suppressed++;
       return;
     }
-    this.#errors.set(command, { at: clock.now(), suppressed: 0 });
+    this.#errors.set(handler, { at: clock.now(), suppressed: 0 });
     // The default logger shows only the message of an error.
     const { stack } = objectOrEmpty(error);
-    logger.error({ error, stack, command, suppressed: last?.suppressed ?? 0 }, "Command failed");
+    logger.error({ error, stack, handler, suppressed: last?.suppressed ?? 0 }, "Handler failed");
   }
 
   /** Returns the result of `run`, and warns if it has blocked the event loop for long. */

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runDetached } from "@octopii/common";
-import { isStoreError, isStoreRejection, StoreError } from "@octopii/store";
+import { isRejection, isStoreError, StoreError } from "@octopii/store";
 import { type Batch, type Envelope, events } from "../events.js";
 import type { AdapterBackend } from "../types.js";
 
@@ -183,7 +183,7 @@ export class EventLog {
         }
       } catch (error) {
         if (signal.aborted || isStoreError(error, "OCTOPII_CLOSED")) return;
-        if (isStoreRejection(error)) this.#skipGap(error);
+        if (isRejection(error)) this.#skipGap(error);
         else {
           this.#onError(error);
           await sleep(retryDelayMs, undefined, { ref: false });

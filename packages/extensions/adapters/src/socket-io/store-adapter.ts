@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isStoreError, isStoreRejection } from "@octopii/store";
+import { isRejection, isStoreError } from "@octopii/store";
 import type { Socket, Namespace as SocketNamespace } from "socket.io";
 import {
   Adapter,
@@ -243,7 +243,7 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
       return (await this.#restore(pid, position)) as Session;
     } catch (error) {
       // A rejection means that the topic no longer has the client's position.
-      if (!isStoreRejection(error)) this.#owner.onError(error);
+      if (!isRejection(error)) this.#owner.onError(error);
       return null as never;
     }
   }

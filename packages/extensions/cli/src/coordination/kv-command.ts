@@ -1,5 +1,5 @@
 import { type Comparison, createCoordinator, type KeyValueEvent } from "@octopii/coordination";
-import { isStoreRejection } from "@octopii/store";
+import { isRejection } from "@octopii/store";
 import type { Command } from "commander";
 import { addClusterOptions, type StoreCall, withStore } from "../client/cluster-command.js";
 import { toBytes } from "../client/coordination-client.js";
@@ -145,7 +145,7 @@ async function put(
     const result = await client.commands.kvTransaction(transaction, limits);
     return result.succeeded ? result.revision : null;
   }).catch((cause: unknown) => {
-    if (!isStoreRejection(cause)) throw cause;
+    if (!isRejection(cause)) throw cause;
     const message = `The TTL of ${ttl} s passed before the cluster stored the key, so nothing was changed. Retry, or use a longer --ttl.`;
     throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
   });

@@ -1,6 +1,6 @@
 import { objectOrEmpty } from "@octopii/common";
 import type { DataReads, DataWrites, LockClaim } from "@octopii/dashboard";
-import { isStoreRejection, type Job } from "@octopii/store";
+import { isRejection, type Job } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import { describeRejection } from "../data/edit-row.js";
 import { fromJson, parseKey, parseValue, toJson } from "../data/json.js";
@@ -81,7 +81,7 @@ async function editRow(
     hasDefaultTtl: stored?.hasDefaultTtl,
   };
   await admin.edit([{ table, key, value, expected, ...expiry }]).catch((error: unknown) => {
-    if (!isStoreRejection(error)) throw error;
+    if (!isRejection(error)) throw error;
     if (error.code !== "CONDITION_FAILED")
       throw new Error(`${describeRejection(error)} Nothing was written.`);
     throw new Error(

@@ -1,6 +1,6 @@
 import { isRejection } from "@octopii/core";
 import { callByName, listHandlers } from "@octopii/core/embedding";
-import { isStoreError, isStoreRejection } from "@octopii/store";
+import { isStoreError, StoreRejection } from "@octopii/store";
 import { type Command, Option } from "commander";
 import {
   addClusterOptions,
@@ -148,12 +148,13 @@ async function callHandler(
     else if (result === undefined) io.stderr.write(`${name} returned nothing.\n`);
     else io.stdout.write(`${showValue(result, 2)}\n`);
   } catch (error) {
-    if (!isStoreRejection(error) && !isRejection(error)) throw error;
-    const { code, data } = error as { code: string; data: unknown };
+    if (!isRejection(error)) throw error;
+    const { code, data } = error;
     if (json)
       io.stdout.write(`${showValue({ rejection: code, ...(data !== undefined && { data }) })}\n`);
     const details = data === undefined ? "" : ` ${showValue(data)}`;
-    const reason = isRejection(error) ? ` (${error.message})` : "";
+    const isDefaultMessage = error.message === new StoreRejection(code, data).message;
+    const reason = isDefaultMessage ? "" : ` (${error.message})`;
     const message = `${name} rejected the call with ${code}${details}${reason}. Nothing was changed.`;
     throw new CliError("OCTOPII_CLI_FAILED", message);
   }

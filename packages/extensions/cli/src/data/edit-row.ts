@@ -1,6 +1,6 @@
 import {
+  isRejection,
   isStoreError,
-  isStoreRejection,
   type Key,
   StoreError,
   type UniqueViolation,
@@ -89,7 +89,7 @@ async function editRow(edit: RowEdit, { client, timeoutMs, json, io }: AdminCall
       const message = `${error.message.replace(/\.$/, "")}. To change only some fields, use --merge. Write a date as {"$date":"2030-01-31T12:00:00Z"}.`;
       throw new StoreError(error.code, message, { details: error.details, cause: error });
     }
-    if (!isStoreRejection(error)) throw error;
+    if (!isRejection(error)) throw error;
     throw new CliError("OCTOPII_CLI_FAILED", `${describeRejection(error)} Nothing was changed.`);
   }
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, type Stats, statSync } from "node:fs";
 import { getErrorMessage, isObject } from "@octopii/common";
-import { isStoreError, isStoreRejection } from "@octopii/store";
+import { isRejection, isStoreError } from "@octopii/store";
 import type { ImportRejectionCode, ImportRow, StoreDescription } from "@octopii/store/admin";
 import { rmSync, systemClock } from "@octopii/system";
 import { defaultTimeoutMs, runQuery } from "../client/requests.js";
@@ -320,7 +320,7 @@ class Import {
   }
 
   #describe(cause: unknown): string {
-    if (!isStoreRejection(cause)) return getErrorMessage(cause);
+    if (!isRejection(cause)) return getErrorMessage(cause);
     if (cause.code === "UNIQUE_VIOLATION") return describeRejection(cause);
     const isExport = this.#context.rules.source !== undefined;
     const remedy = getRemedy(cause.code as ImportRejectionCode, isExport);
@@ -383,7 +383,7 @@ class Import {
       this.#checkpoint = { target, revision, done: { number, digest } };
       this.#report.add(counts);
     } catch (error) {
-      if (isStoreRejection(error) || isInvalidBatch(error))
+      if (isRejection(error) || isInvalidBatch(error))
         this.#checkpoint = { ...this.#checkpoint, pending: undefined };
       throw error;
     }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { isStoreError, isStoreRejection, type Key } from "@octopii/store";
+import { isRejection, isStoreError, type Key } from "@octopii/store";
 import {
   type BackupReader,
   compareRows,
@@ -131,8 +131,8 @@ async function applyEdits(edits: readonly RowEdit[], run: Revert): Promise<void>
     const isInvalid =
       isStoreError(error, "OCTOPII_STORE_INVALID_VALUE") ||
       isStoreError(error, "OCTOPII_TOO_LARGE");
-    if (!isInvalid && !isStoreRejection(error)) throw error;
-    const reason = isStoreRejection(error) ? describeRejection(error) : (error as Error).message;
+    if (!isInvalid && !isRejection(error)) throw error;
+    const reason = isRejection(error) ? describeRejection(error) : (error as Error).message;
     if (edits.length === 1) return report("conflict", (edits[0] as RowEdit).key, run, reason);
     await applyEdits(edits.slice(0, edits.length >> 1), run);
     return applyEdits(edits.slice(edits.length >> 1), run);

@@ -2,7 +2,7 @@ import { checkArgument, checkOptions, integer, isObject, rule } from "@octopii/c
 import {
   type CommandContext,
   defineModule,
-  isStoreRejection,
+  isRejection,
   type ModuleDefinition,
   type QueryContext,
   StoreError,
@@ -99,7 +99,7 @@ export function etcd(options: EtcdOptions = {}): Etcd {
       // Mark the whole handler as rejected, so that the transaction's partial writes are rolled
       // back even if the application catches the error.
       const message = isObject(error) ? error.message : undefined;
-      context.reject(isStoreRejection(error) ? error.code : "REQUEST_TOO_LARGE", message);
+      context.reject(isRejection(error) ? error.code : "REQUEST_TOO_LARGE", message);
       throw error;
     }
   }

@@ -1,5 +1,5 @@
 import { getErrorMessage, objectOrEmpty } from "@octopii/common";
-import { isStoreRejection } from "@octopii/store";
+import { isRejection } from "@octopii/store";
 import type { EtcdRejectionCode } from "../module/types.js";
 import { Code, GrpcError } from "./service.js";
 
@@ -62,7 +62,7 @@ function getErrorName(error: unknown): string {
   const { code = "", outcome } = objectOrEmpty(error);
   // A timeout is the only error after which etcd's clients assume that a write may have committed.
   if (outcome === "unknown") return "TIMEOUT";
-  const stripped = isStoreRejection(error) ? error.code : String(code).replace("OCTOPII_", "");
+  const stripped = isRejection(error) ? error.code : String(code).replace("OCTOPII_", "");
   return aliases[stripped] ?? stripped;
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type StoreWorkloadContext, sometimes } from "@octopii/simulator";
-import { isStoreError, isStoreRejection } from "@octopii/store";
+import { isRejection, isStoreError } from "@octopii/store";
 import type { Backend } from "../../src/module/backend.js";
 import type { LeaseStatus, RequestOp } from "../../src/module/types.js";
 import { type Change, Model, toChange, toDeletion, toRow } from "./model.js";
@@ -75,7 +75,7 @@ export class Workload {
           }));
     const [success, failure] = [createBranch("success"), createBranch("failure")];
     const response = await backend.txn({ compare, success, failure }).catch((error: unknown) => {
-      if (isStoreRejection(error) || (isStoreError(error) && error.outcome === "failed"))
+      if (isRejection(error) || (isStoreError(error) && error.outcome === "failed"))
         for (const { requestPut } of [...success, ...failure])
           if (requestPut) this.refused.push(requestPut.value as string);
       throw error;
@@ -107,7 +107,7 @@ export class Workload {
         if (revision > 0 && revision < end.revision) sometimes("etcd: old range");
       }
     } catch (error) {
-      if (!isStoreRejection(error)) throw error;
+      if (!isRejection(error)) throw error;
       assert(error.code === "COMPACTED" && revision < model.compactRevision, error.message);
       sometimes("etcd: compacted range");
     }

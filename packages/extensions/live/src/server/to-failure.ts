@@ -3,6 +3,8 @@ import type { TRPCError } from "@trpc/server";
 import { getHTTPStatusCodeFromError } from "@trpc/server/http";
 import { encodeValue, type Failure, isTemporaryStatus } from "../protocol.js";
 
+/** Marks a `Rejection`. Importing `isRejection` would load all of core. */
+const rejectionKey = Symbol.for("octopii.rejection");
 /** A validator's message grows with the input, and no budget counts it. */
 const maxMessageLength = 2_048;
 const outageCodes: ReadonlySet<unknown> = new Set([
@@ -39,7 +41,7 @@ export function toFailure(
   const code = getErrorCode(error) as string;
   // Copy the text, because a slice keeps the whole string alive.
   const message = Buffer.from(String(full).slice(0, maxMessageLength)).toString();
-  if (name === "StoreRejection") {
+  if (rejectionKey in objectOrEmpty(error)) {
     // The store adds the key of the other row, which may belong to another user.
     const shown = code === "UNIQUE_VIOLATION" ? undefined : data;
     const { retryAfterMs } = objectOrEmpty(data);

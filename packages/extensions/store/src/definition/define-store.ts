@@ -19,7 +19,7 @@ import type {
   ModuleTypes,
   StoreDefinition,
 } from "./definition.js";
-import { StoreError } from "./errors.js";
+import { StoreError, type StoreErrorCode } from "./errors.js";
 import { isStandardSchema } from "./is-standard-schema.js";
 import { jobRules } from "./job-settings.js";
 import type { DeadLetter, JobSettings } from "./jobs.js";
@@ -445,13 +445,13 @@ function check(path: string, value: unknown, { expected, accepts }: Rule): void 
 function checkSynchronous(path: string, value: unknown): void {
   check(path, value, aFunction);
   if (isObject(value) && value[Symbol.toStringTag] === "AsyncFunction")
-    throw createAsyncError(path);
+    throw createAsyncError("OCTOPII_STORE_INVALID_DEFINITION", path);
 }
 
 /** The error for a handler that is `async` or returned a promise. */
-export function createAsyncError(subject: string): StoreError {
+export function createAsyncError(code: StoreErrorCode, subject: string): StoreError {
   return new StoreError(
-    "OCTOPII_STORE_INVALID_DEFINITION",
+    code,
     `${subject} must be synchronous, but it returns a promise. Do asynchronous work before the call, or afterwards in a job.`,
   );
 }

@@ -5,14 +5,14 @@ import {
   isObject,
   objectOrEmpty,
 } from "@octopii/common";
-import { type CallErrorCode, isCallErrorCode } from "@octopii/core/client";
+import { type CallErrorCode, isCallErrorCode, Rejection } from "@octopii/core/client";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 import type { Key } from "./table.js";
 
 /**
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
- * - `OCTOPII_STORE_INVALID_DEFINITION`: A store or module is invalid, or a handler or schema
- *   created a promise. Remedy: Correct the definition. Move asynchronous work to a job.
+ * - `OCTOPII_STORE_INVALID_DEFINITION`: A store or module is invalid, or has an `async` handler.
+ *   Remedy: Correct the definition. Move asynchronous work to a job.
  * - `OCTOPII_STORE_INVALID_INPUT`: The input fails its schema, or has a field that the schema
  *   strips. Remedy: Correct each of `details.issues`.
  * - `OCTOPII_STORE_INVALID_VALUE`: A key or value cannot be encoded, a row does not fit its schema
@@ -124,18 +124,15 @@ export interface UniqueViolation<Table = string, Index = string> {
 export type KeyExists<Table> = StoreRejection<"KEY_EXISTS", { readonly table: Table }>;
 
 /**
- * A refusal by a handler's `reject(code, data)`, by `insert` or by a unique index. The command
- * changed nothing.
+ * A `Rejection` whose code and data have types. A store's caller receives it for every refusal: by
+ * a handler, by `insert` or by a unique index. The command changed nothing.
  */
-export class StoreRejection<Code extends string = string, Data = unknown> extends Error {
+export class StoreRejection<Code extends string = string, Data = unknown> extends Rejection {
   override readonly name = "StoreRejection" as const;
-  readonly outcome = "failed" as const;
-  readonly code: Code;
-  readonly data: Data;
+  declare readonly code: Code;
+  declare readonly data: Data;
 
   constructor(code: Code, data: Data, message = `The handler rejected the request with ${code}.`) {
-    super(message);
-    this.code = code;
-    this.data = data;
+    super(message, { code, data });
   }
 }

@@ -1,4 +1,5 @@
 import type { Consistency } from "@octopii/core";
+import { isRejection as isAnyRejection, type Rejection } from "@octopii/core/client";
 import type { StandardSchema } from "@octopii/rpc";
 import type { TableDefinition } from "./define-table.js";
 import type { ModuleDefinition } from "./definition.js";
@@ -77,14 +78,14 @@ export type InputOf<H> = H extends { input: StandardSchema<infer Input, unknown>
 export type Callers<Handlers, Options> = {
   readonly [Name in keyof Handlers]: (
     ...args: [...InputOf<Handlers[Name]>, options?: Options]
-  ) => Promise<Exclude<ReturnOf<Handlers[Name]>, StoreRejection>>;
+  ) => Promise<Exclude<ReturnOf<Handlers[Name]>, Rejection>>;
 };
 
 /** For each query, a function that subscribes to it. */
 export type LiveQueries<Handlers> = {
   readonly [Name in keyof Handlers]: (
     ...args: [...InputOf<Handlers[Name]>, options?: LiveOptions]
-  ) => AsyncGenerator<LiveResult<Exclude<ReturnOf<Handlers[Name]>, StoreRejection>>, void, void>;
+  ) => AsyncGenerator<LiveResult<Exclude<ReturnOf<Handlers[Name]>, Rejection>>, void, void>;
 };
 
 type ViolationsIn<T> = {
@@ -98,7 +99,7 @@ type ViolationsIn<T> = {
 }[keyof T];
 
 type RejectionsIn<Handlers> = {
-  [Name in keyof Handlers]: Extract<ReturnOf<Handlers[Name]>, StoreRejection>;
+  [Name in keyof Handlers]: Extract<ReturnOf<Handlers[Name]>, Rejection>;
 }[keyof Handlers];
 
 /** The union of the rejections of a definition's handlers, tables and unique indexes. */
@@ -267,13 +268,8 @@ export interface Store<D extends ModuleDefinition = ModuleDefinition> {
 }
 
 /**
- * Tests for a {@link StoreRejection}. With a definition's type, as in
- * `isStoreRejection<typeof shop>(error)`, checking `error.code` then gives `error.data` its type.
+ * The `isRejection(error, code?)` of `@octopii/core`. With a definition's type, as in
+ * `isRejection<typeof shop>(error)`, checking `error.code` then gives `error.data` its type.
  */
-export function isStoreRejection(error: unknown): error is StoreRejection;
-export function isStoreRejection<D extends ModuleDefinition>(
-  error: unknown,
-): error is RejectionOf<D>;
-export function isStoreRejection(error: unknown): boolean {
-  return error instanceof Error && error.name === "StoreRejection";
-}
+export const isRejection = isAnyRejection as typeof isAnyRejection &
+  (<D extends ModuleDefinition>(error: unknown) => error is RejectionOf<D>);

@@ -11,13 +11,13 @@ const maxIssues = 10;
 const unknownFieldMessage = "Unknown field. Remove it, or deploy a schema that has it";
 const maxIssueChars = 200;
 
-/** @throws {StoreError} `INVALID_DEFINITION` if `result` is a promise. */
+/** @throws {StoreError} `HANDLER_FAILED` if `result` is a promise. */
 export function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
   if (!isThenable(result)) return result as T;
   // The async handler keeps running, and throws when it next uses its closed context. Catch that,
   // because an unhandled rejection would end the process.
   Promise.resolve(result).catch(() => undefined);
-  throw createAsyncError(subject);
+  throw createAsyncError("OCTOPII_HANDLER_FAILED", subject);
 }
 
 /** The keys and indexes that lead to a part of a value. */

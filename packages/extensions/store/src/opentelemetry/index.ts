@@ -16,7 +16,7 @@ import {
   SpanStatusCode,
   trace,
 } from "@opentelemetry/api";
-import { isStoreRejection } from "../definition/store.js";
+import { isRejection } from "../definition/store.js";
 import type { Tracing } from "../definition/tracing.js";
 import { aTraceContext } from "../definition/tracing-rules.js";
 
@@ -54,7 +54,7 @@ function endWithError(span: Span, error: unknown): void {
   const { code, name, message } = (error instanceof Error ? error : {}) as Record<string, unknown>;
   span.setAttribute("error.type", String(code ?? name ?? "_OTHER"));
   // A rejection is a result that the application intends, like HTTP's status 409.
-  if (!isStoreRejection(error))
+  if (!isRejection(error))
     span.setStatus({ code: SpanStatusCode.ERROR, message: String(message ?? "") });
   span.end();
 }

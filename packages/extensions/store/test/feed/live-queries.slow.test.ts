@@ -192,7 +192,7 @@ describe("a live query", () => {
     await set("b", -4);
     await world.runFor(5_000);
     expect(looping?.error).toMatchObject({ message: expect.stringContaining("did not return") });
-    expect(late?.error).toMatchObject({ code: "OCTOPII_STORE_INVALID_DEFINITION" });
+    expect(late?.error).toMatchObject({ code: "OCTOPII_HANDLER_FAILED" });
   });
 
   it("leaves half of the time to other work", () => {

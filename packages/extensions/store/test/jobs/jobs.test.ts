@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { RetryAfterError, UnrecoverableError } from "../../src/index.js";
+import { toErrorCode } from "../support/error-code.js";
 import { hang, startShop } from "./shop.js";
 
 describe("a job", () => {
@@ -26,7 +27,7 @@ describe("a job", () => {
       [() => client.commands.order(["a", { group: "" }]), "INVALID_INPUT"],
     ] as const;
     for (const [call, code] of calls)
-      await expect(run(call())).rejects.toMatchObject({ code: `OCTOPII_STORE_${code}` });
+      await expect(run(call())).rejects.toMatchObject({ code: toErrorCode(code) });
     expect(await run(client.queries.payments("ordered"))).toBeUndefined();
     await expect(startShop({ attempts: 3 } as never)).rejects.toThrow(/work\.attempts is unknown/);
   });

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineStore, isStoreRejection, table } from "../../src/index.js";
+import { defineStore, isRejection, table } from "../../src/index.js";
 
 /** With `hasAdditions`, a release has a unique index, a longer TTL, a job type and a command. */
 function define(release: number, hasAdditions = false) {
@@ -55,7 +55,7 @@ describe.each([1, 3])("a member of %i whose node passes to older code", (size) =
       const { commands, queries } = await elect();
       await run(commands.logIn());
       await world.runFor(11_000);
-      const isUnique = await run(commands.signUp("twin").then(() => false, isStoreRejection));
+      const isUnique = await run(commands.signUp("twin").then(() => false, isRejection));
       return { isUnique, ...(await run(queries.describe())) };
     };
     await replace(define(3, true), false);

@@ -7,7 +7,7 @@ import {
   type Database,
   type defineModule,
   defineStore,
-  isStoreRejection,
+  isRejection,
   missing,
   type QueryContext,
   type ReadonlyDatabase,
@@ -174,7 +174,7 @@ describe("the types", () => {
       },
     });
     const error: unknown = null;
-    if (isStoreRejection<typeof store>(error) && error.code === "UNIQUE_VIOLATION")
+    if (isRejection<typeof store>(error) && error.code === "UNIQUE_VIOLATION")
       expectTypeOf(error.data.index).toEqualTypeOf<"email">();
   });
 

@@ -5,7 +5,7 @@ import {
   type QueryOptions,
   type Replicated,
 } from "@octopii/core";
-import { isStoreError, isStoreRejection } from "@octopii/store";
+import { isStoreError } from "@octopii/store";
 import type { World } from "@octopii/testing";
 import { chainHash } from "../oracles/entry-hash.js";
 
@@ -55,7 +55,7 @@ export class Calls {
       this.mayHaveHappened = true;
       return result;
     } catch (error) {
-      if (!isRejection(error) && !isDefiniteFailure(error)) this.mayHaveHappened = true;
+      if (!isDefiniteFailure(error)) this.mayHaveHappened = true;
       throw error;
     }
   }
@@ -91,5 +91,4 @@ export class Calls {
 
 /** Whether the error guarantees that the call had no effect and never will. */
 export const isDefiniteFailure = (error: unknown): boolean =>
-  (isCoreError(error) || isStoreError(error) || isStoreRejection(error)) &&
-  error.outcome === "failed";
+  (isCoreError(error) || isStoreError(error) || isRejection(error)) && error.outcome === "failed";

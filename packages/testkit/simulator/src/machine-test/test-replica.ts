@@ -65,7 +65,7 @@ export class TestReplica {
     else await this.machine.reset?.();
     const hooks = getScreenHooks(this.machine);
     if (hooks === undefined) return;
-    const logger = createFailureLogger((_command, error) => this.failures.push(error));
+    const logger = createFailureLogger((_handler, error) => this.failures.push(error));
     // A query gets native data while a collection is small, and a view later. The replica that
     // records gets views, and all others must then read the same from native data.
     const alwaysUsesViews = this.#recording.states.length === 0;

@@ -10,14 +10,14 @@ import { withApply } from "./guarded-machine.js";
 export type GetEnvironment = () => HandlerEnvironment & { readonly term: number };
 
 /**
- * Returns a logger for `ScreenHooks.attach` that reports each failed command. Only the log has the
+ * Returns a logger for `ScreenHooks.attach` that reports each failed handler. Only the log has the
  * original error, and the caller may ignore its own or never receive it.
  */
-export const createFailureLogger = (report: (command: string, error: unknown) => void): Logger => ({
+export const createFailureLogger = (report: (handler: string, error: unknown) => void): Logger => ({
   ...noopLogger,
   error(fields: unknown) {
-    const { command, error } = objectOrEmpty(fields);
-    report(`${String(command)}()`, error);
+    const { handler, error } = objectOrEmpty(fields);
+    report(`${String(handler)}()`, error);
   },
 });
 

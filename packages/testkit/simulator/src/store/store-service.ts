@@ -1,4 +1,4 @@
-import { CoreError, Rejection, type StateMachine } from "@octopii/core";
+import { CoreError, type StateMachine } from "@octopii/core";
 import type { Clock, FileSystem, Scheduler } from "@octopii/interfaces";
 import {
   type CallOptions,
@@ -7,7 +7,6 @@ import {
   createStoreNode,
   type EngineReader,
   isStoreError,
-  isStoreRejection,
   memoryEngine,
   type ReadonlyDatabase,
   type Store,
@@ -285,7 +284,6 @@ function createEndpoint<D extends StoreDefinition>(
 
 /** Converts the expected errors of a store to those that `Operations` understands. */
 export function toCoreError(error: unknown): unknown {
-  if (isStoreRejection(error)) return new Rejection(error.message);
   if (!isStoreError(error)) return error;
   if (bugCodes.includes(error.code))
     return new OracleViolation("store error", `${error.code}: ${getStack(error.cause ?? error)}`);

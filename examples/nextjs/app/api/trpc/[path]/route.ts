@@ -1,4 +1,4 @@
-import { isStoreRejection } from "@octopii/store";
+import { isRejection } from "@octopii/store";
 import { fetchRequestHandler } from "@trpc/server/adapters/fetch";
 import { limitBody } from "../../../../lib/limit-body";
 import { apiRouter, createContext } from "../../../../lib/routers";
@@ -16,7 +16,7 @@ export async function POST(request: Request): Promise<Response> {
     createContext,
     allowBatching: false,
     onError({ error }) {
-      if (!isStoreRejection(error.cause)) console.error(error);
+      if (!isRejection(error.cause)) console.error(error);
     },
   });
 }

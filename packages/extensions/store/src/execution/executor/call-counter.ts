@@ -1,5 +1,5 @@
 import type { HandlerTotals } from "../../definition/operations.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 
 /** The upper bounds of the duration histogram's buckets. Most calls fall into the first. */
 export const boundsMs: readonly number[] = [0.05, 0.25, 1, 5, 25, 100, 500];
@@ -27,7 +27,7 @@ export class CallCounter {
   }
 
   recordFailure(error: unknown): void {
-    if (isStoreRejection(error)) this.#rejections++;
+    if (isRejection(error)) this.#rejections++;
     else this.#errors++;
   }
 

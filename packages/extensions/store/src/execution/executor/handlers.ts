@@ -21,7 +21,7 @@ import {
   StoreRejection,
 } from "../../definition/errors.js";
 import type { HandlerTotals } from "../../definition/operations.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, shorten, validate } from "../../definition/validate.js";
 import { CallCounter } from "./call-counter.js";
@@ -469,14 +469,16 @@ function observeReads<T>(context: T, names: readonly (keyof T)[], onRead: () => 
 /** Runs a handler, and converts its errors. Only a built-in may create promises. */
 function call(subject: string, run: () => unknown, options?: { isBuiltIn: boolean }): unknown {
   const createError = (problem: string, cause: Error): StoreError =>
-    new StoreError("OCTOPII_STORE_INVALID_DEFINITION", `${subject} ${problem}`, { cause });
+    new StoreError("OCTOPII_HANDLER_FAILED", `${subject} ${problem}`, { cause });
   try {
     const result = options?.isBuiltIn ? run() : forbidPromises(run, createError);
-    if (isStoreRejection(result)) throw result;
+    if (isRejection(result)) throw result;
     return expectSynchronous(subject, result);
   } catch (cause) {
-    if (isStoreRejection(cause) || (isStoreError(cause) && contextCodes.has(cause.code)))
-      throw cause;
+    if (cause instanceof StoreRejection) throw cause;
+    // Convert it, so that a local caller receives the same class as a remote one.
+    if (isRejection(cause)) throw new StoreRejection(cause.code, cause.data, cause.message);
+    if (isStoreError(cause) && contextCodes.has(cause.code)) throw cause;
     // A scan found too many expired rows. The call can succeed once the leader has deleted them.
     if (isExpiryBacklog(cause)) throw cause;
     const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;

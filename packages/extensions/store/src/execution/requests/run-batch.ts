@@ -1,6 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
 import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import type { Table } from "../../definition/table.js";
 import type { Handlers, RunAll } from "../executor/handlers.js";
 import { repeatKeptWrites, repeatKeptWritesThatFit } from "../executor/kept-writes.js";
@@ -244,7 +244,7 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
     try {
       return tx.attemptIfSpace(execute);
     } catch (error) {
-      if (!isStoreRejection(error)) throw error;
+      if (!isRejection(error)) throw error;
       repeatKeptWrites(tx);
       return [encodeError(error)];
     }

@@ -8,7 +8,7 @@ import {
   type StoreErrorCode,
   StoreRejection,
 } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import { isFailure, type Result } from "./batch.js";
 
 /** An error as data. Stack traces stay on the node. */
@@ -35,8 +35,9 @@ const builtInErrors: Readonly<Record<string, ErrorConstructor>> = {
 /** Encodes any thrown value. A rejection with unencodable data becomes `INVALID_VALUE`. */
 export function encodeError(error: unknown): Uint8Array {
   try {
-    if (!isStoreRejection(error)) return encodeValue(toWireError(error, maxCauses));
-    const { name, message, code, data } = error;
+    if (!isRejection(error)) return encodeValue(toWireError(error, maxCauses));
+    const { message, code, data } = error;
+    const name = "StoreRejection";
     return encodeValue({ name, message: toText(message), code, data }, "The data of the rejection");
   } catch (failure) {
     return encodeValue(toWireError(failure, 0));

@@ -10,7 +10,7 @@ import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { decodeValue } from "../../data/encoding/values.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import { decodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
 import type { Position, RawChange } from "./history.js";
@@ -265,7 +265,7 @@ export class FeedClient implements LiveQuerySource {
     if (watch === undefined) return;
     if (message.type === "error") {
       const { error } = message;
-      return this.#end(watch, isStoreRejection(error) ? error : toStoreError(error, "failed"));
+      return this.#end(watch, isRejection(error) ? error : toStoreError(error, "failed"));
     }
     if (message.type === "result") {
       watch.after = { revision: message.revision };

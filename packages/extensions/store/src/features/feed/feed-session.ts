@@ -1,7 +1,7 @@
 import { getErrorCode, type LiveBudget, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import { copyError, encodeError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import type { Feed } from "./feed.js";
@@ -245,6 +245,6 @@ export class FeedSession {
 const endsOnlyWatch = ({ isLive }: ServedWatch, error: unknown): boolean =>
   isLive
     ? !["OCTOPII_UNAVAILABLE", "OCTOPII_CLOSED"].includes(String(getErrorCode(error))) ||
-      isStoreRejection(error)
+      isRejection(error)
     : isStoreError(error, "OCTOPII_STORE_REVISION_UNAVAILABLE") ||
       isStoreError(error, "OCTOPII_UNKNOWN_NAME");

@@ -1,7 +1,7 @@
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { Catalog } from "../../data/machine/catalog.js";
 import { StoreError } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
@@ -56,8 +56,7 @@ export function runLiveQuery(
     const getStructures = (table: string) => machine.getStructures(table);
     return reads.read(run, { rows, catalog: rows.observe(machine.catalog), getStructures });
   } catch (error) {
-    if (!isStoreRejection(error) || encodeError(error).length <= maxRejectionBytes)
-      return { error };
+    if (!isRejection(error) || encodeError(error).length <= maxRejectionBytes) return { error };
     const message = `The rejection ${error.code} of the live query ${name} exceeds ${maxRejectionBytes} bytes. Return its data as a result.`;
     return { error: new StoreError("OCTOPII_TOO_LARGE", message) };
   }

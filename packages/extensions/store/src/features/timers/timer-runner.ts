@@ -1,7 +1,7 @@
 import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.js";
 import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
 import { repeatKeptWritesThatFit } from "../../execution/executor/kept-writes.js";
@@ -287,7 +287,7 @@ export class TimerRunner {
       return undefined;
     }
     const { maxAttempts, retryDelayMs } = this.#options;
-    const isFinal = attempts >= maxAttempts || isStoreRejection(error) || !isAccepted;
+    const isFinal = attempts >= maxAttempts || isRejection(error) || !isAccepted;
     if (isFinal) this.#makeDeadLetter(tx, timer, error);
     else moveTimer(tx, timer, { dueAt: tx.now + getBackoffMs(retryDelayMs, attempts, random) });
     return { attempts, error, isFinal };

@@ -15,7 +15,7 @@ import {
   StoreError,
   toStoreError,
 } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
+import { isRejection } from "../../definition/store.js";
 import {
   type Batch,
   type BatchResponse,
@@ -540,7 +540,7 @@ function settle(
     if (isFailure(result)) {
       const error = decodeError(result[0]);
       if (mustWait(error) || (retriesRefusals(kind) && isOverloadRefusal(error))) return error;
-      reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
+      reject(isRejection(error) ? error : toStoreError(error, "failed"));
     } else resolve(unpack(result));
   } catch (error) {
     // The call ran, but its result cannot be decoded.

@@ -18,7 +18,7 @@ import { StoreError, toStoreError } from "../../definition/errors.js";
 import {
   type CallOptions,
   type CommandOptions,
-  isStoreRejection,
+  isRejection,
   type QueryOptions,
 } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
@@ -255,7 +255,7 @@ export class Caller {
     try {
       return reader.query(name, own);
     } catch (error) {
-      throw isStoreRejection(error) ? error : toStoreError(error, "failed");
+      throw isRejection(error) ? error : toStoreError(error, "failed");
     }
   }
 

@@ -1,8 +1,8 @@
 import { markAllocating } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
-import { toRpcError } from "@octopii/core/client";
+import { isRejection, toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { isStoreError, StoreError, type StoreErrorCode } from "../../definition/errors.js";
 import type { HandlerStats } from "../../definition/operations.js";
 import { aTraceContext } from "../../definition/tracing-rules.js";
 import {
@@ -77,13 +77,23 @@ export function checkStoreName(expected: string | undefined, name: string): void
 }
 
 /**
+ * An RPC error loses its causes and most details, and makes a client try another member. That
+ * cannot help with these codes: even with `BUSY`, every member forwards to the same leader.
+ */
+const replyCodes: ReadonlySet<StoreErrorCode> = new Set([
+  "OCTOPII_BUSY",
+  "OCTOPII_HANDLER_FAILED",
+  "OCTOPII_UNKNOWN_NAME",
+  "OCTOPII_SCHEMA_MISMATCH",
+]);
+
+/**
  * Encodes one of the store's own errors for a remote caller, with its details and causes.
- * @throws {RpcError} for an error that the store shares with core, so that a client can fail over.
+ * @throws {RpcError} for the other codes that it shares with core, so that a client can fail over.
  */
 export function toErrorReply(error: unknown): Uint8Array {
-  // An RPC error makes a client try another member. That cannot help with the store's `BUSY`,
-  // because every member forwards to the same overloaded leader, so it is sent as a reply.
-  const converted = isStoreError(error, "OCTOPII_BUSY") ? error : toRpcError(error);
+  const isReply = isRejection(error) || (isStoreError(error) && replyCodes.has(error.code));
+  const converted = isReply ? error : toRpcError(error);
   if (converted !== error) throw converted;
   return encodeError(error);
 }
