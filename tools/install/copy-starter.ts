@@ -38,10 +38,7 @@ export type Template = keyof typeof templates;
  * Copies a template to an empty or missing directory.
  * @returns the packages to vendor, which its `package.json` does not list yet.
  */
-export function copyStarter(
-  { directory, manager }: Project,
-  name: Template = "starter",
-): Selection {
+export function copyStarter({ directory, manager }: Project, name: Template): Selection {
   const template = join(repositoryRoot, "examples", name);
   const { files, starterFiles, installScripts } = templates[name];
   const existing = existsSync(directory) ? readdirSync(directory) : [];

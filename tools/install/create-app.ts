@@ -9,11 +9,11 @@ const { values, positionals } = parseCommandLine(
 
 Creates a project and installs its dependencies. DIR must be empty or missing.
 
-  --template starter   a store, an HTTP API, a simulation test and three nodes (the default)
-  --template core      a licence server with its own state machine, in place of the store
+  --template core      a licence server with its own state machine (the default)
+  --template starter   a store, an HTTP API, a simulation test and three nodes
   --template nextjs    a Next.js application with a sign-in, a live list, a job and unit tests
   --pnpm               install with pnpm instead of npm`,
-  { template: { type: "string", default: "starter" }, pnpm: { type: "boolean" } },
+  { template: { type: "string", default: "core" }, pnpm: { type: "boolean" } },
   true,
 );
 

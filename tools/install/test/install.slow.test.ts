@@ -130,7 +130,7 @@ describe("install-into", () => {
 describe("create-app", () => {
   it("does not overwrite a project", () => {
     const directory = createDirectory({ "package.json": "{}" });
-    expect(() => copyStarter({ directory, manager: "npm" })).toThrow("is not empty");
+    expect(() => copyStarter({ directory, manager: "npm" }, "starter")).toThrow("is not empty");
   });
 
   it.for(["starter", "core", "nextjs"] as const)("keeps secrets of %s out of git", (name, test) => {
@@ -160,7 +160,7 @@ describe("create-app", () => {
       OCTOPII_LISTEN_ADDRESS: `127.0.0.1:${raftPort}`,
     };
     const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" });
+    copyStarter({ directory: cwd, manager: "npm" }, "starter");
     symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
     const server = spawn(process.execPath, ["--import", "tsx", "src/server.ts"], { cwd, env });
     onTestFinished(() => void server.kill("SIGKILL"));
@@ -195,7 +195,7 @@ describe("create-app", () => {
 
   it("creates three nodes that survive killing one", { timeout: 120_000 }, async () => {
     const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" });
+    copyStarter({ directory: cwd, manager: "npm" }, "starter");
     const manifest = readFileSync(join(cwd, "package.json"), "utf8");
     expect(manifest).not.toMatch(/catalog:|workspace:/);
     symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
@@ -236,7 +236,7 @@ describe("create-app", () => {
 
   it("reloads on save, also after a syntax error and an undo", { timeout: 240_000 }, async () => {
     const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" });
+    copyStarter({ directory: cwd, manager: "npm" }, "starter");
     symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
     const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
     const args = [...scripts.dev.split(" ").slice(1), "--port=auto", "--http=0", "--nodes=1"];
@@ -267,7 +267,7 @@ describe("create-app", () => {
 
   it("runs one node under a debugger", { timeout: 120_000 }, async () => {
     const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" });
+    copyStarter({ directory: cwd, manager: "npm" }, "starter");
     symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
     const args = ["--inspect=0", cli, "dev", "--app=src/server.ts", "--port=auto", "--once"];
     const { stderr } = await promisify(execFile)(process.execPath, args, { cwd });
@@ -279,7 +279,7 @@ describe("create-app", () => {
 
   it("checks a change before it deploys it", { timeout: 180_000 }, async () => {
     const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" });
+    copyStarter({ directory: cwd, manager: "npm" }, "starter");
     symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
     const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
     const runScript = (name: string, ...args: string[]) =>
