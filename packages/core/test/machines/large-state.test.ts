@@ -135,10 +135,10 @@ it.each<Case>([
   ["structuredClone", ({ map }) => structuredClone(map)],
   ["v8.serialize", ({ tags }) => serialize(tags)],
 ])("fails a query with %s in testClient(), as on a large state", async (_, query) => {
-  const queries = { query: (state: object) => query(state as State) };
+  const queries = { read: (state: object) => query(state as State) };
   const small = defineStateMachine({ name: "a", state: createState(1), commands: {}, queries });
   const error = await new ScriptedReplica(createState(100)).read(query).catch((thrown) => thrown);
-  await expect(small.testClient().query()).rejects.toThrow((error as Error).message);
+  await expect(small.testClient().read()).rejects.toThrow((error as Error).message);
 });
 
 it("writes a snapshot in small chunks, and refuses a truncated one", async () => {
