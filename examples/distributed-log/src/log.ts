@@ -13,7 +13,7 @@ export function createLog(node: Node): ServiceHandlers<typeof logService> {
       commit({ key: `${partition}/${consumer}`, position }, { signal }),
     async *read({ partition, consumer }, { signal }) {
       let { segment, index } = await getPosition(`${partition}/${consumer}`, { signal });
-      for await (const count of metadata.watch(node, "countSegments", partition, { signal })) {
+      for await (const count of metadata.live(node, "countSegments", partition, { signal })) {
         for (; segment < count; segment++) {
           yield* readSegment(node, { partition, number: segment }, index, signal);
           index = 0;

@@ -78,7 +78,7 @@ export class Segments {
     try {
       await retry(() => this.#metadata.register(this.#disk), isLogOpen);
       console.log(`Node ${this.#node.id} is ready`);
-      for await (const segments of metadata.watch(this.#node, "listSingleCopies", this.#disk)) {
+      for await (const segments of metadata.live(this.#node, "listSingleCopies", this.#disk)) {
         for (const { id } of segments) await this.seal(id);
         // Consumers wait for seals, so copy only one segment. The new copy starts the next round.
         const [first] = segments;

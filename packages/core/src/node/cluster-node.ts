@@ -41,7 +41,7 @@ import type {
   CallOptions,
   Consistency,
   QueryOptions,
-  WatchOptions,
+  LiveOptions,
 } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import {
@@ -61,8 +61,8 @@ import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
 import { createNodeContext, type NodeContext, type RunningNode } from "./node-context.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
 import { openNode } from "./open-node.js";
-import { watchQuery } from "./watch-query.js";
-import { WatchQueue } from "./watch-queue.js";
+import { followQuery } from "./follow-query.js";
+import { LiveQueue } from "./live-queue.js";
 
 type StartedNode = RunningNode & { readonly forwarder: Forwarder };
 
@@ -74,7 +74,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly shippingLane: NodeLane;
   readonly #context: NodeContext;
   readonly #retryTimers: RetryTimers;
-  readonly #watchQueue: WatchQueue;
+  readonly #liveQueue: LiveQueue;
   readonly #queries: QueryRunner;
   /** The proposals and queries that `close()` waits for. */
   readonly #pending = new PendingWork();
@@ -95,7 +95,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const dependencies = resolveDependencies(provided, config, () => this.close());
     this.#context = createNodeContext(config, dependencies);
     this.#retryTimers = this.#context.retryTimers;
-    this.#watchQueue = new WatchQueue(this.#retryTimers);
+    this.#liveQueue = new LiveQueue(this.#retryTimers);
     this.#queries = new QueryRunner(dependencies.clock, dependencies.scheduler);
     this.shippingLane = createNodeLane(this.#context.lane, (member, find, options) =>
       this.#createRetryContext(options).run(async () => {
@@ -189,13 +189,13 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return this.#query(request, options);
   }
 
-  watch(request: Uint8Array, options: WatchOptions = {}): AsyncIterableIterator<Uint8Array> {
-    // With `true`, a closed node does not throw here. Its watch ends without a result.
+  live(request: Uint8Array, options: LiveOptions = {}): AsyncIterableIterator<Uint8Array> {
+    // With `true`, a closed node does not throw here. Its live query ends without a result.
     const { changes } = this.#expectRunning(true).group.stateMachine;
     const isStopped = (): boolean => this.#closing !== null || this.#isStopped;
     const query = this.query.bind(this);
-    const node = { context: this.#context, changes, queue: this.#watchQueue, query, isStopped };
-    return watchQuery(node, request, options);
+    const node = { context: this.#context, changes, queue: this.#liveQueue, query, isStopped };
+    return followQuery(node, request, options);
   }
 
   canReadNow(consistency: Consistency): boolean {
@@ -459,7 +459,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const uploadDeadline = dependencies.clock.now() + 0.75 * config.closeTimeoutMs;
     this.#leaderPolls.close();
     this.#closed.abort(closed());
-    // Wake the watches, which end because the node is closing.
+    // Wake the live queries, which end because the node is closing.
     this.#running?.group.stateMachine.changes.notify();
     const tasksEnded = this.#context.leaderTasks.close();
     const stopAccepting = (): boolean => (this.#isAccepting = false);

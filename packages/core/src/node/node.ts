@@ -28,7 +28,7 @@ import type {
   CallOptions,
   Consistency,
   QueryOptions,
-  WatchOptions,
+  LiveOptions,
 } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import type { NodeOperation } from "../types/operation.js";
@@ -80,7 +80,7 @@ export interface Node extends ClusterAdmin {
    * stops, or at `return()`. It rejects with the signal's reason, or with the error of the query.
    * @throws {CoreError} `CLOSED` if the node has not been started.
    */
-  watch(request: Uint8Array, options?: WatchOptions): AsyncIterableIterator<Uint8Array>;
+  live(request: Uint8Array, options?: LiveOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Runs `task` whenever this node leads, once it has applied the entries of earlier terms. Call it
    * before or after `start()`. The signal aborts when the leadership ends or the node closes.

@@ -68,7 +68,7 @@ async function forwardRefusedQuery(
   context?.reserveMemory(response.length);
   // The leader's response is a view of a transport buffer.
   const result = copyBytes(response);
-  // The caller's next query may read this replica, as a watch does, and must not go backwards.
+  // The caller's next query may read this replica, as a live query does, and must not go backwards.
   if (context === undefined) await group.raft.readIndex(limits);
   return result;
 }

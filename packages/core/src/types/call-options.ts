@@ -10,7 +10,7 @@ export interface CallOptions {
   /** Set it to false to make a single attempt, in a retry loop of your own. Default: true. */
   readonly retry?: boolean;
   /**
-   * For `propose`, `query`, `watch` and `openSession`: the name of the state machine that the call
+   * For `propose`, `query`, `live` and `openSession`: the name of the state machine that the call
    * is meant for. If the node runs another one, or one without a name, the call fails with
    * `STATE_MACHINE_MISMATCH` and nothing enters the log. Default: any state machine.
    */
@@ -33,8 +33,8 @@ export interface QueryOptions extends CallOptions {
   readonly consistency?: Consistency;
 }
 
-/** Options of a watch, which has no deadline. */
-export interface WatchOptions extends Pick<CallOptions, "signal" | "stateMachine"> {
+/** Options of a live query, which has no deadline. */
+export interface LiveOptions extends Pick<CallOptions, "signal" | "stateMachine"> {
   /**
    * The consistency of the first result. `stale` needs no quorum, but after a restart it may yield
    * states older than those seen before the restart. Default: `linearizable`.

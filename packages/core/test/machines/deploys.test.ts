@@ -86,7 +86,7 @@ it("migrates nothing for a minority, whose calls wait", async () => {
 it("migrates for a majority, and then refuses older callers and leaders", async () => {
   const cluster = await startBank();
   const { run, node, restart, world, powerCycle } = cluster;
-  const watch = first.watch(node(1), "read");
+  const watch = first.live(node(1), "read");
   await run(watch.next());
   const waiting = migrated.client(await restart(2, migrated.create)).deposit(1);
   await restart(3, migrated.create);

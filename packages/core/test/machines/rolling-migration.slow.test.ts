@@ -108,8 +108,8 @@ describe("minCallerVersion", () => {
   it("continues the watches of old and new nodes across the migration", async () => {
     const { run, node, restart, world, leader } = await startCounter();
     const watches = [
-      before.watch(node(1), "read"),
-      after.watch(await restart(2, after.create), "read"),
+      before.live(node(1), "read"),
+      after.live(await restart(2, after.create), "read"),
     ];
     const expectNext = async (count: number) => {
       const results = Promise.all(watches.map((watch) => watch.next()));

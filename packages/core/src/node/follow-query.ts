@@ -1,26 +1,26 @@
 import { aSignal, aString, checkOptions, copyBytes, onAbort, oneOf } from "@octopii/common";
 import { isRetryable } from "../protocol/error-mapping.js";
 import type { StateChanges } from "../replication/state-changes.js";
-import type { Replicated, WatchOptions } from "../types/call-options.js";
+import type { Replicated, LiveOptions } from "../types/call-options.js";
 import { findBytesError, isCoreError } from "../types/errors.js";
 import type { NodeContext } from "./node-context.js";
-import type { WatchQueue } from "./watch-queue.js";
+import type { LiveQueue } from "./live-queue.js";
 
-interface WatchedNode extends Pick<Replicated, "query"> {
+interface LiveNode extends Pick<Replicated, "query"> {
   readonly context: NodeContext;
   /** Also notified when the node stops. */
   readonly changes: StateChanges;
-  readonly queue: WatchQueue;
+  readonly queue: LiveQueue;
   isStopped(): boolean;
 }
 
-/** Implements `Node.watch`. */
-export function watchQuery(
-  node: WatchedNode,
+/** Implements `Node.live`. */
+export function followQuery(
+  node: LiveNode,
   request: Uint8Array,
-  options: WatchOptions,
+  options: LiveOptions,
 ): AsyncIterableIterator<Uint8Array> {
-  checkOptions("watch()", options, {
+  checkOptions("live()", options, {
     signal: aSignal,
     stateMachine: aString,
     consistency: oneOf("linearizable", "lease", "stale"),
@@ -34,9 +34,9 @@ export function watchQuery(
 }
 
 /**
- * A generator queues `return()` behind a pending `next()`, so a watch whose result never changes
+ * A generator queues `return()` behind a pending `next()`, so a live query whose result never changes
  * would outlive its consumer. The returned iterator therefore aborts the generator first.
- * @param signal - Has a listener only during `next()`, so it does not retain an abandoned watch.
+ * @param signal - Has a listener only during `next()`, so it does not retain an abandoned live query.
  */
 function abortOnReturn(
   signal: AbortSignal | undefined,
@@ -79,11 +79,11 @@ function abortOnReturn(
  * the start of a rollback until the end of its replay.
  */
 async function* generateResults(
-  node: WatchedNode,
+  node: LiveNode,
   request: Uint8Array,
-  options: WatchOptions,
+  options: LiveOptions,
 ): AsyncGenerator<Uint8Array, void> {
-  const local: WatchOptions = { ...options, consistency: "stale" };
+  const local: LiveOptions = { ...options, consistency: "stale" };
   let previous: Uint8Array | null = null;
   for (;;) {
     const isFirst: boolean = previous === null;
@@ -99,13 +99,13 @@ async function* generateResults(
 
 /**
  * Retries the query without a deadline, and warns once after `requestTimeoutMs`.
- * @param isFirst - The first query is an ordinary read, and does not queue behind other watches.
+ * @param isFirst - The first query is an ordinary read, and does not queue behind other live queries.
  * @returns The result and the count of changes before it; null if the node has stopped.
  */
 async function readWhenAvailable(
-  node: WatchedNode,
+  node: LiveNode,
   request: Uint8Array,
-  options: WatchOptions,
+  options: LiveOptions,
   isFirst: boolean,
 ): Promise<{ readonly result: Uint8Array; readonly seen: number } | null> {
   const { config, dependencies, retryTimers } = node.context;
@@ -127,15 +127,15 @@ async function readWhenAvailable(
       if (!isTemporary(error)) throw error;
       if (clock.now() < warnAt) continue;
       warnAt = Infinity;
-      logger.warn({ error }, "Watch cannot read the state; retrying");
+      logger.warn({ error }, "Live query cannot read the state; retrying");
     }
   }
   return null;
 }
 
 /**
- * A halt affects every replica at once. If their watches threw, the processes could all exit before
- * an operator has skipped the entry. A watch therefore outlasts a halt, as it does an outage. A
+ * A halt affects every replica at once. If their live queries threw, the processes could all exit before
+ * an operator has skipped the entry. A live query therefore outlasts a halt, as it does an outage. A
  * joining node is not a member until it has applied its own addition.
  */
 const isTemporary = (error: unknown): boolean =>

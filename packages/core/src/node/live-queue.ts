@@ -6,11 +6,11 @@ const maxBatchReads = 8;
 const pauseMs = 1;
 
 /**
- * Every change wakes all of a node's watches. If they ran their queries in one turn, the next
+ * Every change wakes all of a node's live queries. If they ran their queries in one turn, the next
  * command would wait for all of them. This queue releases them in small batches, oldest first. It
  * has one timer, so batches that are overdue after a stall do not run together.
  */
-export class WatchQueue {
+export class LiveQueue {
   readonly #timers: RetryTimers;
   readonly #waiting = new Set<() => void>();
   #isDraining = false;
@@ -19,7 +19,7 @@ export class WatchQueue {
     this.#timers = timers;
   }
 
-  /** Resolves when the watch may run its query, `signal` aborts, or the node closes. */
+  /** Resolves when the live query may run its query, `signal` aborts, or the node closes. */
   wait(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
       const release = (): void => {
@@ -36,7 +36,7 @@ export class WatchQueue {
   async #drain(): Promise<void> {
     this.#isDraining = true;
     for (let delayMs = 0; this.#waiting.size > 0; delayMs = pauseMs) {
-      // A sleep rejects only once the node has closed. The released watches then end.
+      // A sleep rejects only once the node has closed. The released live queries then end.
       await this.#timers.sleep(delayMs, undefined).catch(() => undefined);
       const waiting = this.#waiting.values();
       for (let count = 0; count < maxBatchReads; count++) waiting.next().value?.();

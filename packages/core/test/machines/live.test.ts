@@ -39,7 +39,7 @@ function collect<Value>(watch: AsyncIterable<Value>) {
 it("yields only changed results, runs no query while idle, and ends at close()", async () => {
   const { run, world, leader, follower } = await startCluster(lists.create);
   const node = follower();
-  const { values, ended } = collect(lists.watch(node, "get", "a"));
+  const { values, ended } = collect(lists.live(node, "get", "a"));
   expectTypeOf(values).toEqualTypeOf<(readonly number[])[]>();
   await world.runUntil(() => values.length === 1);
   const { push } = lists.client(leader());
@@ -52,14 +52,14 @@ it("yields only changed results, runs no query while idle, and ends at close()",
   expect(queryCount).toBe(0);
   await run(Promise.all([node.close(), ended]));
   expect(values).toEqual([[], [1]]);
-  expect((await run(lists.watch(node, "size").next())).done).toBe(true);
+  expect((await run(lists.live(node, "size").next())).done).toBe(true);
 });
 
 it("gives a slow consumer a copy of the latest result, and runs no query meanwhile", async () => {
   const { run, leader } = await startCluster(lists.create, { size: 1 });
   const { push } = lists.client(leader());
   await run(push(["a", 1]));
-  const watch = lists.watch(leader(), "get", "a");
+  const watch = lists.live(leader(), "get", "a");
   (await run(watch.next())).value.push(99);
   queryCount = 0;
   for (const item of [2, 3]) await run(push(["a", item]));
@@ -71,7 +71,7 @@ it("continues across the restore of a snapshot", async () => {
   const cluster = await startCluster(lists.create, { options: { trailingEntries: 0 } });
   const { run, world, leader } = cluster;
   const node = cluster.follower();
-  const { values } = collect(lists.watch(node, "get", "a"));
+  const { values } = collect(lists.live(node, "get", "a"));
   await world.runUntil(() => values.length === 1);
   world.network.isolate(`n${node.id}`);
   await world.runFor(2_000);
@@ -86,9 +86,9 @@ it("continues across the restore of a snapshot", async () => {
 it("needs a started node, and waits for the bootstrap beyond the request timeout", async () => {
   const cluster = createCluster(lists.create, { options: { requestTimeoutMs: 200 } });
   const node = cluster.create(1);
-  expect(() => lists.watch(node, "size")).toThrow("Await start() first");
+  expect(() => lists.live(node, "size")).toThrow("Await start() first");
   await cluster.run(node.start());
-  const { values } = collect(lists.watch(node, "size"));
+  const { values } = collect(lists.live(node, "size"));
   await cluster.world.runFor(500);
   expect(values).toEqual([]);
   await cluster.start(2, 3);
@@ -118,7 +118,7 @@ it("never yields a half-applied command, and outlasts a halt", async () => {
   const node = cluster.leader();
   const proposal = node.propose(Uint8Array.of(1));
   await world.runFor(20);
-  const { values } = collect(node.watch(new Uint8Array()));
+  const { values } = collect(node.live(new Uint8Array()));
   await run(proposal);
   await expect(run(node.propose(Uint8Array.of(13)))).rejects.toThrow("halted");
   await world.runFor(100);
@@ -130,7 +130,7 @@ it("never yields a half-applied command, and outlasts a halt", async () => {
 
 it("ends when the node stops after a disk error", async () => {
   const { run, world, leader, leaderProcess } = await startCluster(lists.create, { size: 1 });
-  const { values, ended } = collect(lists.watch(leader(), "size"));
+  const { values, ended } = collect(lists.live(leader(), "size"));
   await world.runFor(100);
   leaderProcess().disk.faults.hook = () => "EIO";
   await expect(run(lists.client(leader()).push(["a", 1]))).rejects.toThrow();
@@ -141,7 +141,7 @@ it("ends when the node stops after a disk error", async () => {
 it("rejects with the reason of its signal, and leaves no listener on it", async () => {
   const { run, world, leader } = await startCluster(lists.create, { size: 1 });
   const controller = new AbortController();
-  const { ended } = collect(lists.watch(leader(), "get", "a", { signal: controller.signal }));
+  const { ended } = collect(lists.live(leader(), "get", "a", { signal: controller.signal }));
   await run(lists.client(leader()).push(["a", 1]));
   await world.runFor(100);
   controller.abort(new Error("Cancelled."));
@@ -151,18 +151,18 @@ it("rejects with the reason of its signal, and leaves no listener on it", async 
 
 it("reports a failing query, another state machine and invalid arguments", async () => {
   const { run, leader } = await startCluster(lists.create, { size: 1 });
-  await expect(run(lists.watch(leader(), "get", "").next())).rejects.toThrow("The key is empty.");
+  await expect(run(lists.live(leader(), "get", "").next())).rejects.toThrow("The key is empty.");
   const other = defineStateMachine({
     name: "b",
     state: {},
     commands: {},
     queries: { size: () => 0 },
   });
-  await expect(run(other.watch(leader(), "size").next())).rejects.toMatchObject({
+  await expect(run(other.live(leader(), "size").next())).rejects.toMatchObject({
     code: expect.stringContaining("STATE_MACHINE_MISMATCH"),
   });
-  expect(() => lists.watch(leader(), "push" as "size")).toThrow("the name of a query");
-  expect(() => lists.watch({} as never, "size")).toThrow("a node");
+  expect(() => lists.live(leader(), "push" as "size")).toThrow("the name of a query");
+  expect(() => lists.live({} as never, "size")).toThrow("a node");
 });
 
 it("yields no old state after a restart without a quorum, unless it is stale", async () => {
@@ -175,11 +175,11 @@ it("yields no old state after a restart without a quorum, unless it is stale", a
   await run(lists.client(leader()).push(["a", 2]));
   world.network.isolate(`n${id}`);
   const node = await cluster.startNode(id);
-  const current = collect(lists.watch(node, "get", "a"));
+  const current = collect(lists.live(node, "get", "a"));
   await world.runFor(1_000);
   expect(current.values).toEqual([]);
-  expect(cluster.logs.filter((line) => line.includes("Watch cannot read"))).toHaveLength(1);
-  const stale = collect(lists.watch(node, "get", "a", { consistency: "stale" }));
+  expect(cluster.logs.filter((line) => line.includes("Live query cannot read"))).toHaveLength(1);
+  const stale = collect(lists.live(node, "get", "a", { consistency: "stale" }));
   await world.runFor(100);
   world.network.heal();
   await world.runFor(3_000);
@@ -192,7 +192,7 @@ it("waits until a joining node has been added and has caught up", async () => {
   const { run, world, leader } = cluster;
   await run(lists.client(leader()).push(["a", 1]));
   const node = await cluster.startNode(4, { options: { join: true, members: listForJoin(4) } });
-  const { values } = collect(lists.watch(node, "get", "a"));
+  const { values } = collect(lists.live(node, "get", "a"));
   await world.runFor(500);
   await run(leader().addLearner(4, getAddress(4)));
   await world.runFor(2_000);
@@ -220,7 +220,7 @@ async function startSlowCounter() {
 it("yields none of the states of a slow replay", async () => {
   const { run, world, increment, startNode } = await startSlowCounter();
   for (let i = 0; i < 3; i++) await run(increment());
-  const { values } = collect((await startNode(1)).watch(new Uint8Array()));
+  const { values } = collect((await startNode(1)).live(new Uint8Array()));
   await world.runFor(3_000);
   expect(values.map(String)).toEqual(["3"]);
 });
@@ -229,7 +229,7 @@ it("outlasts a command that takes longer than the request timeout", async () => 
   const { run, world, increment, leader } = await startSlowCounter();
   const proposal = increment();
   await world.runFor(50);
-  const [first] = await run(Promise.all([leader().watch(new Uint8Array()).next(), proposal]));
+  const [first] = await run(Promise.all([leader().live(new Uint8Array()).next(), proposal]));
   expect(String(first.value)).toBe("1");
 });
 
@@ -238,8 +238,8 @@ it("ends at close(), and rejects at an abort, while it waits for a quorum", asyn
   const node = follower();
   world.network.isolate(`n${node.id}`);
   const controller = new AbortController();
-  const aborted = lists.watch(node, "get", "a", { signal: controller.signal }).next();
-  const closed = lists.watch(node, "size").next();
+  const aborted = lists.live(node, "get", "a", { signal: controller.signal }).next();
+  const closed = lists.live(node, "size").next();
   await world.runFor(50);
   controller.abort(new Error("Cancelled."));
   await expect(run(aborted)).rejects.toThrow("Cancelled.");
@@ -265,7 +265,7 @@ function createRegister(onQuery: () => void): StateMachine {
 it("ends at return() while it waits for a change", async () => {
   const { run, world, leader } = await startCluster(() => createRegister(() => queryCount++));
   const { signal } = new AbortController();
-  const watch = leader().watch(new Uint8Array(), { signal });
+  const watch = leader().live(new Uint8Array(), { signal });
   await run(watch.next());
   const pending = watch.next();
   await world.runFor(100);
@@ -281,7 +281,7 @@ it("runs commands between the queries of many watches, which all reach the last 
   const create = () => createRegister(() => queryCount++);
   const { run, world, leader } = await startCluster(create, { size: 1 });
   const node = leader();
-  const watches = Array.from({ length: 500 }, () => collect(node.watch(new Uint8Array())));
+  const watches = Array.from({ length: 500 }, () => collect(node.live(new Uint8Array())));
   const reach = (state: number) =>
     world.runUntil(() => watches.every(({ values }) => values.at(-1)?.[0] === state));
   await reach(0);
@@ -295,7 +295,7 @@ it("runs commands between the queries of many watches, which all reach the last 
 
 it("ends a typed watch at return() while it waits for a change", async () => {
   const { run, world, leader } = await startCluster(lists.create, { size: 1 });
-  const watch = lists.watch(leader(), "get", "a");
+  const watch = lists.live(leader(), "get", "a");
   await run(watch.next());
   const pending = watch.next();
   await world.runFor(100);
