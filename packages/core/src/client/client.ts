@@ -39,11 +39,18 @@ import {
   staleQueryMethod,
   statusMethod,
 } from "../protocol/methods.js";
+import { openLiveQuery } from "../protocol/open-live-query.js";
+import {
+  createUnansweredError,
+  guarded,
+  isUnansweredError,
+  unanswered,
+} from "../protocol/query-metadata.js";
 import { deadlineError, findCallOptionsError, maxCallTimeoutMs } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
-import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CallOptions, LiveOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError, configurationError, findCommandError, isCoreError } from "../types/errors.js";
 import { isAddress } from "../types/node-options.js";
 import { isRejection } from "../types/state-machine.js";
@@ -51,6 +58,7 @@ import type { NodeStatus } from "../types/status.js";
 import { type ClientLane, ClientTransfers } from "./client-lane.js";
 import type { ClientOptions } from "./client-options.js";
 import { LeaderTracker } from "./leader-tracker.js";
+import { LiveQueries } from "./live-queries.js";
 import { clientOptionRules } from "./option-rules.js";
 import { writeBackup } from "./write-backup.js";
 
@@ -96,10 +104,17 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
    */
   openSession(options?: CallOptions): Promise<Session>;
   /**
-   * Like `Node.query`, served by any reachable member. A query that has run for `connectTimeoutMs`
-   * is not repeated on another member, which it might stall too.
+   * Like `Node.query`, served by any reachable member. If that member goes silent, a typed query is
+   * repeated on another, with a limit of one second. Any other fails with `TIMEOUT`, because it
+   * might stall that member too.
    */
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
+  /**
+   * Like `Node.live`, but continues on another member after a failure, and ends when the client
+   * closes. Each result after the first is linearizable. A typed query has a limit of one second.
+   * The iteration waits through an outage, and otherwise rejects as {@link Client.query} does.
+   */
+  live(request: Uint8Array, options?: LiveOptions): AsyncIterableIterator<Uint8Array>;
   /** Returns the status of the member at `address`. */
   status(address: string, options?: CallOptions): Promise<NodeStatus>;
   /**
@@ -163,6 +178,7 @@ class ClusterClient extends AdminBase implements Client {
   readonly #retryTimers: RetryTimers;
   readonly #channel: Channel;
   readonly #tracker: LeaderTracker;
+  readonly #live: LiveQueries;
   readonly #maxEntryBytes: number;
   readonly #requestTimeoutMs: number;
   #closing: Promise<void> | null = null;
@@ -209,6 +225,8 @@ class ClusterClient extends AdminBase implements Client {
     this.#transfers = new ClientTransfers({ ...system, ...timeouts, channel: this.#channel });
     this.shippingLane = this.#transfers.methods;
     this.#tracker = new LeaderTracker(this.#channel, addresses, clock, connectTimeoutMs);
+    const timeouts = { connectTimeoutMs, requestTimeoutMs: this.#requestTimeoutMs };
+    this.#live = new LiveQueries(this.#channel, this.#retryTimers, { clock, logger, ...timeouts });
   }
 
   get addresses(): readonly string[] {
@@ -243,6 +261,12 @@ class ClusterClient extends AdminBase implements Client {
     if (invalid !== null) return Promise.reject(invalid);
     const method = options?.consistency === "stale" ? staleQueryMethod : queryMethod;
     return this.#call(method, request, options, { idempotent: true });
+  }
+
+  live(request: Uint8Array, options: LiveOptions = {}): AsyncIterableIterator<Uint8Array> {
+    const invalid = findCommandError(request, this.#maxEntryBytes, "The query");
+    if (invalid !== null) throw invalid;
+    return openLiveQuery(request, options, (...copies) => this.#live.follow(...copies));
   }
 
   status(address: string, options: CallOptions = {}): Promise<NodeStatus> {
@@ -324,7 +348,7 @@ class ClusterClient extends AdminBase implements Client {
   #createPolicy(): ChannelPolicy {
     return {
       classify: (attempt) => {
-        const failure = classifyAttempt(attempt);
+        const failure = classifyAttempt(attempt, this.#tracker.wasLeftSilent(attempt.address));
         // The tracker now polls the members, except the one passed to it. A closing member has
         // stopped listening, so a dial to it would only wait for a retransmission.
         if (failure.kind === "unavailable" && !attempt.isPinned)
@@ -337,20 +361,15 @@ class ClusterClient extends AdminBase implements Client {
         if (method !== staleQueryMethod.name) this.#tracker.onResponse(address);
       },
       onSlow: (address, requestBytes) => this.#tracker.onSlow(address, requestBytes),
-      waitsForSilentServer,
-      // Once sent, these calls keep waiting for a silent member. The member behind an idle
-      // connection may have died unnoticed, so request its status first.
-      getProbe: (method) => (waitsForSilentServer(method) ? statusMethod.name : undefined),
+      // An abandoned admin operation would leave the operator with an unknown outcome.
+      waitsForSilentServer: (method) => method === adminMethod.name,
+      // Once sent, these calls may be unable to move. The member behind an idle connection may
+      // have died unnoticed, so request its status first.
+      getProbe: (method) =>
+        isQuery(method) || method === adminMethod.name ? statusMethod.name : undefined,
     };
   }
 }
-
-/**
- * Whether a call waits for a silent member. A repeated query would stall the next member too, and
- * an abandoned admin operation would leave the operator with an unknown outcome.
- */
-const waitsForSilentServer = (method: string): boolean =>
-  isQuery(method) || method === adminMethod.name;
 
 /** A missing address must fail the channel's check instead of selecting any member. */
 const pinTo = (address: string): ChannelCallOptions => ({ address: address ?? null });
@@ -366,24 +385,19 @@ const createClosedError = (outcome: CoreError["outcome"] = "failed"): CoreError 
  * later calls to the next member. `unavailable` retries it there, if that is safe. So does
  * `refused`, but only until every member has refused.
  */
-function classifyAttempt(attempt: FailedAttempt): Failure {
+function classifyAttempt(attempt: FailedAttempt, wasLeftSilent: boolean): Failure {
   const { error, method } = attempt;
   const refusal = findRefusal(attempt);
   if (refusal !== null) return { kind: "refused", error: refusal };
   if (isApplicationError(error, method)) return { kind: "request" };
   const own = toCallerError(error);
   if (isRejection(own) || getErrorKind(own) === "request") return { kind: "request" };
-  const wasQueryRunning = isQuery(method) && attempt.isSlow;
-  if (
-    wasQueryRunning &&
-    isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") &&
-    error.outcome !== "failed"
-  ) {
-    const message = `The query was not repeated on another member, because it may be expensive. Cause: ${error.message}`;
-    return {
-      kind: "server",
-      error: new CoreError("OCTOPII_TIMEOUT", message, { cause: error }),
-    };
+  if (isUnansweredError(own)) return { kind: "request" };
+  const isInterrupted = isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") && error.outcome !== "failed";
+  if (isQuery(method) && isInterrupted) {
+    // The query itself may have stopped the member. Only the next one knows if it can guard it.
+    if (!attempt.isSlow && !wasLeftSilent) return { kind: "unavailable", metadata: guarded };
+    return { kind: "unavailable", error: createUnansweredError(error), metadata: unanswered };
   }
   return { kind: getErrorKind(own) === "unavailable" ? "unavailable" : "server" };
 }

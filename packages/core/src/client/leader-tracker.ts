@@ -38,6 +38,8 @@ class Member {
    * attributed to the member.
    */
   silentMs = 0;
+  /** Whether the member was silent when it was abandoned, and has answered no ping since. */
+  wasLeftSilent = false;
   /** When the channel last reported a slow call to this member. */
   slowAt: number = never;
   requestBytes = 0;
@@ -134,6 +136,11 @@ export class LeaderTracker {
     this.#abandonIfLost(slow);
   }
 
+  /** Whether the member was abandoned for its silence. One that is only cut off still responds. */
+  wasLeftSilent(address: string): boolean {
+    return this.#find(address)?.wasLeftSilent ?? false;
+  }
+
   #find(address: string | null): Member | undefined {
     return this.#members.find((member) => member.address === address);
   }
@@ -147,6 +154,7 @@ export class LeaderTracker {
     member.isPinging = false;
     if (view !== "silent") member.silentMs = 0;
     if (typeof view === "string") return;
+    member.wasLeftSilent = false;
     member.lastPingMs = this.#clock.now() - member.pingedAt;
     member.roundTripMs = Math.min(member.roundTripMs, member.lastPingMs);
     member.expectedTerm = term;
@@ -241,6 +249,7 @@ export class LeaderTracker {
     const now = this.#clock.now();
     if (now - this.#abandonedAt < memoryMs) return;
     this.#abandonedAt = now;
+    member.wasLeftSilent = member.silentMs > 0;
     member.silentMs = 0;
     member.expectedTerm = 0;
     member.slowAt = never;

@@ -32,17 +32,13 @@ import { createMemberTarget } from "../rpc/member-target.js";
 import { type ServedNode, serveNode } from "../rpc/node-service.js";
 import { proposeOnce, validateRemoteEntry } from "../rpc/propose-once.js";
 import { canReadNow, catchUpForQuery, expectRecovered, QueryRunner } from "../rpc/query-runner.js";
+import { servePosition } from "../rpc/serve-position.js";
 import { createBackedUpNode, prepareBackup } from "../storage/backup/backed-up-node.js";
 import { NodeBackups } from "../storage/backup/node-backups.js";
 import { purgeLogOnRequest } from "../storage/space/purge-log.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { RunningBackup } from "../types/backup-extension.js";
-import type {
-  CallOptions,
-  Consistency,
-  QueryOptions,
-  LiveOptions,
-} from "../types/call-options.js";
+import type { CallOptions, Consistency, LiveOptions, QueryOptions } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import {
   CoreError,
@@ -55,14 +51,14 @@ import type { NodeOperation } from "../types/operation.js";
 import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { drainNode } from "./drain-node.js";
+import { followQuery } from "./follow-query.js";
 import { instrumentNode } from "./instrument-node.js";
 import { limitCloseTime } from "./limit-close-time.js";
+import { LiveQueue } from "./live-queue.js";
 import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
 import { createNodeContext, type NodeContext, type RunningNode } from "./node-context.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
 import { openNode } from "./open-node.js";
-import { followQuery } from "./follow-query.js";
-import { LiveQueue } from "./live-queue.js";
 
 type StartedNode = RunningNode & { readonly forwarder: Forwarder };
 
@@ -416,6 +412,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     serveNode(running.rpc.router, served, maxEntryBytes);
     this.#backups.start(running.rpc.router);
     serveSerialNumbers(running);
+    servePosition(running.rpc.router, this.#running, this.#context, this.#closed.signal);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
     this.#context.leaderTasks.start(running.group);

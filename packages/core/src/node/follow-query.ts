@@ -1,10 +1,9 @@
-import { aSignal, aString, checkOptions, copyBytes, onAbort, oneOf } from "@octopii/common";
-import { isRetryable } from "../protocol/error-mapping.js";
+import { copyBytes } from "@octopii/common";
+import { isTemporary, openLiveQuery } from "../protocol/open-live-query.js";
 import type { StateChanges } from "../replication/state-changes.js";
-import type { Replicated, LiveOptions } from "../types/call-options.js";
-import { findBytesError, isCoreError } from "../types/errors.js";
-import type { NodeContext } from "./node-context.js";
+import type { LiveOptions, Replicated } from "../types/call-options.js";
 import type { LiveQueue } from "./live-queue.js";
+import type { NodeContext } from "./node-context.js";
 
 interface LiveNode extends Pick<Replicated, "query"> {
   readonly context: NodeContext;
@@ -20,53 +19,7 @@ export function followQuery(
   request: Uint8Array,
   options: LiveOptions,
 ): AsyncIterableIterator<Uint8Array> {
-  checkOptions("live()", options, {
-    signal: aSignal,
-    stateMachine: aString,
-    consistency: oneOf("linearizable", "lease", "stale"),
-  });
-  const invalid = findBytesError("The query", request);
-  if (invalid !== null) throw invalid;
-  // The generator starts at its first `next()`, when the caller may have reused the arguments.
-  return abortOnReturn(options.signal, (signal) =>
-    generateResults(node, copyBytes(request), { ...options, signal }),
-  );
-}
-
-/**
- * A generator queues `return()` behind a pending `next()`, so a live query whose result never changes
- * would outlive its consumer. The returned iterator therefore aborts the generator first.
- * @param signal - Has a listener only during `next()`, so it does not retain an abandoned live query.
- */
-function abortOnReturn(
-  signal: AbortSignal | undefined,
-  generate: (signal: AbortSignal) => AsyncGenerator<Uint8Array, void>,
-): AsyncIterableIterator<Uint8Array> {
-  const controller = new AbortController();
-  const results = generate(controller.signal);
-  let hasReturned = false;
-  return {
-    async next() {
-      if (signal?.aborted) controller.abort(signal.reason);
-      const stopListening = onAbort(signal, (reason) => controller.abort(reason));
-      try {
-        return await results.next();
-      } catch (error) {
-        if (hasReturned) return { done: true, value: undefined };
-        throw error;
-      } finally {
-        stopListening();
-      }
-    },
-    return() {
-      hasReturned = true;
-      controller.abort();
-      return results.return();
-    },
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-  };
+  return openLiveQuery(request, options, (...copies) => generateResults(node, ...copies));
 }
 
 /**
@@ -99,7 +52,7 @@ async function* generateResults(
 
 /**
  * Retries the query without a deadline, and warns once after `requestTimeoutMs`.
- * @param isFirst - The first query is an ordinary read, and does not queue behind other live queries.
+ * @param isFirst - The first query is an ordinary read, and does not queue behind the others.
  * @returns The result and the count of changes before it; null if the node has stopped.
  */
 async function readWhenAvailable(
@@ -132,13 +85,3 @@ async function readWhenAvailable(
   }
   return null;
 }
-
-/**
- * A halt affects every replica at once. If their live queries threw, the processes could all exit before
- * an operator has skipped the entry. A live query therefore outlasts a halt, as it does an outage. A
- * joining node is not a member until it has applied its own addition.
- */
-const isTemporary = (error: unknown): boolean =>
-  isRetryable(error, true) ||
-  isCoreError(error, "OCTOPII_HALTED") ||
-  isCoreError(error, "OCTOPII_NOT_MEMBER");

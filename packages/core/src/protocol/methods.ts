@@ -36,6 +36,31 @@ export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod(
   },
 );
 
+/** A member's response to {@link positionMethod}. */
+export interface PositionReport {
+  /** Changes whenever the member's state may have changed. Positions have no order. */
+  readonly position: string;
+  /** Whether the state machine's queries can run under the guard. */
+  readonly canGuard: boolean;
+}
+
+interface PositionPoll {
+  readonly known: string | null;
+  readonly waitMs: number;
+}
+
+/** The longest time that a member waits for a change in a call of {@link positionMethod}. */
+export const maxPositionPollMs = 1_000;
+
+/**
+ * Returns the position of the receiving node's state, and runs no handler. Given a known position,
+ * it first catches up with the leader, and waits up to `waitMs` for another one (a long poll).
+ */
+export const positionMethod: Method<PositionPoll, PositionReport> = defineMethod(
+  "octopii.position",
+  { request: cborCodec<PositionPoll>(), response: cborCodec<PositionReport>() },
+);
+
 /** Ignores its padding. The response shows that the connection's earlier calls have started. */
 export const barrierMethod: Method<Uint8Array, void> = defineMethod("octopii.barrier", {
   request: bytesCodec,

@@ -12,6 +12,7 @@ import {
   staleQueryMethod,
   statusMethod,
 } from "../protocol/methods.js";
+import { encodeIfChanged, type QueryMetadata } from "../protocol/query-metadata.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
@@ -46,18 +47,15 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
       checked(node.propose(command.slice(), options, context), "unknown"),
     ),
   );
-  router.handle(
-    queryMethod,
-    wrapHandler((request: Uint8Array, options, context) =>
-      checked(node.query(request, options, context), "failed"),
-    ),
-  );
-  router.handle(
-    staleQueryMethod,
-    wrapHandler((request: Uint8Array, options, context) =>
-      checked(node.query(request, { ...options, consistency: "stale" }, context), "failed"),
-    ),
-  );
+  const serveQuery = (overrides: QueryOptions) =>
+    wrapHandler(async (request: Uint8Array, options, context) => {
+      const response = node.query(request, { ...options, ...overrides }, context);
+      const result = await checked(response, "failed");
+      const { knownHash }: QueryMetadata = context.metadata;
+      return knownHash === undefined ? result : encodeIfChanged(result, knownHash);
+    });
+  router.handle(queryMethod, serveQuery({}));
+  router.handle(staleQueryMethod, serveQuery({ consistency: "stale" }));
   router.handle(adminMethod, wrapHandler(node.operate));
   router.handle(
     snapshotMethod,
@@ -80,7 +78,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
  * `RpcError`. The handler makes one attempt, because the caller retries. Request bytes are views of
  * transport buffers, so handlers copy them before the log retains them.
  */
-function wrapHandler<Request, Response>(
+export function wrapHandler<Request, Response>(
   handler: (request: Request, options: CallOptions, context: RpcContext) => Promise<Response>,
 ) {
   return async (request: Request, context: RpcContext): Promise<Response> => {

@@ -12,8 +12,9 @@ import type { ReplicatedStateMachine } from "../replication/replicated-state-mac
 import type { Consistency } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import type { Forwarder } from "./forwarder.js";
+import { expectRepeatable, guardQuery } from "./guard-query.js";
 
-interface Parts {
+export interface Parts {
   readonly group: RaftGroup;
   readonly bootstrap: RaftMember["bootstrap"];
   readonly timekeeper: Timekeeper;
@@ -32,6 +33,7 @@ export async function catchUpForQuery(
 ): Promise<void> {
   const { group, forwarder, timekeeper } = node;
   const { raft } = group;
+  expectRepeatable(group.stateMachine.hooks, remote);
   expectRecovered(node);
   group.expectConsistentLog();
   if (consistency === "stale") return;
@@ -151,7 +153,7 @@ export class QueryRunner {
       // A query may time out while it waits for a later turn, which releases its lock. It must not
       // start after that, because it could see a half-applied command.
       if (isAbandoned) throw controller.signal.reason;
-      return machine.query(request, controller);
+      return guardQuery(machine.hooks, remote, () => machine.query(request, controller));
     };
     const read = (task: () => Response): Response => {
       const response = lock.read(task);

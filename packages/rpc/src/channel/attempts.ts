@@ -38,7 +38,7 @@ export class Attempts {
   isRequestError = false;
   protected readonly channel: ChannelState;
   protected readonly method: string;
-  protected readonly options: ChannelCallOptions;
+  protected options: ChannelCallOptions;
   /** Ends a wait for a connection or a retry. */
   protected signal: AbortSignal | undefined;
   #deadline: number;
@@ -118,6 +118,10 @@ export class Attempts {
     // A server that refuses every call is skipped like one that cannot be dialed.
     if (retry === false && failure.kind !== "refused") throw reported;
     this.#mayHaveRun ||= mayHaveRun;
+    if (failure.metadata !== undefined) {
+      const metadata = { ...this.options.metadata, ...failure.metadata };
+      this.options = { ...this.options, metadata };
+    }
     // A backoff gives a failed server time to recover. The next server does not need that, so the
     // call fails over without a delay until it has made one attempt per address.
     if (this.#failovers++ < pool.addresses.length - 1 && this.getRemainingMs() > minBackoffMs)

@@ -28,6 +28,8 @@ export interface Failure {
    * but an earlier attempt may have run, the caller gets a copy with the outcome `unknown`.
    */
   readonly error?: CodedError;
+  /** Is added to the metadata of the call's later attempts, for example to mark them as retries. */
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 /** Adapts a channel to a protocol with its own errors or routing. No hook may throw. */
