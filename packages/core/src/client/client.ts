@@ -396,7 +396,8 @@ function classifyAttempt(attempt: FailedAttempt, wasLeftSilent: boolean): Failur
   const isInterrupted = isRpcError(error, "OCTOPII_RPC_UNAVAILABLE") && error.outcome !== "failed";
   if (isQuery(method) && isInterrupted) {
     // The query itself may have stopped the member. Only the next one knows if it can guard it.
-    if (!attempt.isSlow && !wasLeftSilent) return { kind: "unavailable", metadata: guarded };
+    const wasSilent = wasLeftSilent || attempt.isSlow || attempt.close?.by === "timeout";
+    if (!wasSilent) return { kind: "unavailable", metadata: guarded };
     return { kind: "unavailable", error: createUnansweredError(error), metadata: unanswered };
   }
   return { kind: getErrorKind(own) === "unavailable" ? "unavailable" : "server" };

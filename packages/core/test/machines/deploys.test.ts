@@ -86,8 +86,8 @@ it("migrates nothing for a minority, whose calls wait", async () => {
 it("migrates for a majority, and then refuses older callers and leaders", async () => {
   const cluster = await startBank();
   const { run, node, restart, world, powerCycle } = cluster;
-  const watch = first.live(node(1), "read");
-  await run(watch.next());
+  const results = first.live(node(1), "read");
+  await run(results.next());
   const waiting = migrated.client(await restart(2, migrated.create)).deposit(1);
   await restart(3, migrated.create);
   await run(waiting);
@@ -96,7 +96,7 @@ it("migrates for a majority, and then refuses older callers and leaders", async 
     await expect(run(first.client(node(id)).deposit(1))).rejects.toMatchObject(refusal);
     await expect(run(first.client(node(id)).read())).rejects.toMatchObject(refusal);
   }
-  await expect(run(watch.next())).rejects.toMatchObject(refusal);
+  await expect(run(results.next())).rejects.toMatchObject(refusal);
   await run(node(1).transferLeadership(1));
   await run(migrated.client(node(2)).deposit(1));
   await powerCycle([2, 3]);

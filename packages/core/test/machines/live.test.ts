@@ -28,10 +28,10 @@ const lists = defineStateMachine({
   },
 });
 
-function collect<Value>(watch: AsyncIterable<Value>) {
+function collect<Value>(results: AsyncIterable<Value>) {
   const values: Value[] = [];
   const consume = async (): Promise<void> => {
-    for await (const value of watch) values.push(value);
+    for await (const value of results) values.push(value);
   };
   return { values, ended: consume() };
 }
@@ -59,12 +59,12 @@ it("gives a slow consumer a copy of the latest result, and runs no query meanwhi
   const { run, leader } = await startCluster(lists.create, { size: 1 });
   const { push } = lists.client(leader());
   await run(push(["a", 1]));
-  const watch = lists.live(leader(), "get", "a");
-  (await run(watch.next())).value.push(99);
+  const results = lists.live(leader(), "get", "a");
+  (await run(results.next())).value.push(99);
   queryCount = 0;
   for (const item of [2, 3]) await run(push(["a", item]));
   expect(queryCount).toBe(0);
-  expect((await run(watch.next())).value).toEqual([1, 2, 3]);
+  expect((await run(results.next())).value).toEqual([1, 2, 3]);
 });
 
 it("continues across the restore of a snapshot", async () => {
@@ -265,41 +265,41 @@ function createRegister(onQuery: () => void): StateMachine {
 it("ends at return() while it waits for a change", async () => {
   const { run, world, leader } = await startCluster(() => createRegister(() => queryCount++));
   const { signal } = new AbortController();
-  const watch = leader().live(new Uint8Array(), { signal });
-  await run(watch.next());
-  const pending = watch.next();
+  const results = leader().live(new Uint8Array(), { signal });
+  await run(results.next());
+  const pending = results.next();
   await world.runFor(100);
   queryCount = 0;
-  void watch.return?.();
+  void results.return?.();
   await run(leader().propose(Uint8Array.of(1)));
   expect(await run(pending)).toEqual({ done: true, value: undefined });
   expect(queryCount).toBe(0);
   expect(getEventListeners(signal, "abort")).toEqual([]);
 });
 
-it("runs commands between the queries of many watches, which all reach the last state", async () => {
+it("runs commands between the queries of many consumers, which all reach the last state", async () => {
   const create = () => createRegister(() => queryCount++);
   const { run, world, leader } = await startCluster(create, { size: 1 });
   const node = leader();
-  const watches = Array.from({ length: 500 }, () => collect(node.live(new Uint8Array())));
+  const consumers = Array.from({ length: 500 }, () => collect(node.live(new Uint8Array())));
   const reach = (state: number) =>
-    world.runUntil(() => watches.every(({ values }) => values.at(-1)?.[0] === state));
+    world.runUntil(() => consumers.every(({ values }) => values.at(-1)?.[0] === state));
   await reach(0);
   queryCount = 0;
   for (const state of [1, 2, 3]) await run(node.propose(Uint8Array.of(state)));
-  expect(queryCount).toBeLessThan(watches.length / 2);
+  expect(queryCount).toBeLessThan(consumers.length / 2);
   await reach(3);
   await run(node.propose(Uint8Array.of(4)));
-  await run(Promise.all([node.close(), ...watches.map(({ ended }) => ended)]));
+  await run(Promise.all([node.close(), ...consumers.map(({ ended }) => ended)]));
 });
 
-it("ends a typed watch at return() while it waits for a change", async () => {
+it("ends a typed live query at return() while it waits for a change", async () => {
   const { run, world, leader } = await startCluster(lists.create, { size: 1 });
-  const watch = lists.live(leader(), "get", "a");
-  await run(watch.next());
-  const pending = watch.next();
+  const results = lists.live(leader(), "get", "a");
+  await run(results.next());
+  const pending = results.next();
   await world.runFor(100);
-  void watch.return?.();
+  void results.return?.();
   await run(lists.client(leader()).push(["a", 1]));
   expect((await run(pending)).done).toBe(true);
 });

@@ -1,0 +1,250 @@
+import { runContained } from "@octopii/common";
+import { asClient, asNode, createCluster, type ClusterSettings, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it } from "vitest";
+import { createClient, defineStateMachine, Rejection, recoverCluster, type StateMachine } from "../../src/index.js";
+
+const request = new Uint8Array(1);
+let onQuery = (): void => undefined;
+
+const define = (release: number) =>
+  defineStateMachine({
+    name: "counter",
+    release,
+    state: { count: 0 },
+    commands: { add: (state) => ++state.count },
+    queries: {
+      read(state) {
+        onQuery();
+        return state.count;
+      },
+      release: () => release,
+    },
+  });
+const counter = define(1);
+
+/** Its result has one byte for each command, so the first is empty. */
+function createHandWritten(): StateMachine {
+  let count = 0;
+  return {
+    apply: () => new Uint8Array(++count),
+    query() {
+      onQuery();
+      return new Uint8Array(count);
+    },
+  };
+}
+
+/** The client is on the leader, and its transport does not notice a dead connection in time. */
+async function start(create: () => StateMachine = counter.create, settings: ClusterSettings = {}) {
+  onQuery = () => undefined;
+  const simulation = { transport: { idleTimeoutMs: 30_000 } };
+  const cluster = createCluster(create, { simulation, ...settings });
+  const { world, run, leader } = cluster;
+  for (const { id } of members)
+    world.process(`n${id}`, { identity: { ...asNode(id), serialNumber: `0${id}` } });
+  await cluster.start();
+  await cluster.agreeOnLeader();
+  const host = world.process("client", { identity: { ...asClient(), serialNumber: "0ADA" } });
+  const client = createClient({ addresses: members.map(({ address }) => address) }, getSystem(host));
+  await run(client.openSession());
+  await world.runFor(200);
+  return { ...cluster, client, add: () => run(counter.client(leader()).add()) };
+}
+
+function collect<Value>(results: AsyncIterable<Value>) {
+  const values: Value[] = [];
+  const consume = async () => {
+    for await (const value of results) values.push(value);
+  };
+  return { values, ended: consume().catch((error: unknown) => error) };
+}
+
+describe("a client's live query", () => {
+  it("yields only changed results, does not run while idle, and ends at close()", async () => {
+    const { client, world, run, add } = await start();
+    const { values, ended } = collect(counter.live(client, "read"));
+    const constant = collect(counter.live(client, "release", undefined, { consistency: "stale" }));
+    await world.runFor(200);
+    await add();
+    await world.runFor(200);
+    expect([values, constant.values]).toEqual([[0, 1], [1]]);
+    let runs = 0;
+    onQuery = () => void runs++;
+    await world.runFor(15_000);
+    expect(runs).toBe(0);
+    await run(client.close());
+    expect(await run(ended)).toBeUndefined();
+  });
+
+  it("does not run for a slow consumer, and ends at return(), an abort or an error", async () => {
+    const { client, run, add } = await start();
+    let runs = 0;
+    onQuery = () => void runs++;
+    const results = counter.live(client, "read");
+    await run(results.next());
+    for (let count = 0; count < 5; count++) await add();
+    expect([(await run(results.next())).value, runs]).toEqual([5, 2]);
+    const pending = results.next();
+    void results.return?.();
+    expect((await run(pending)).done).toBe(true);
+    const signal = AbortSignal.abort(new Error("Cancelled."));
+    await expect(run(client.live(request, { signal }).next())).rejects.toThrow("Cancelled.");
+    onQuery = () => {
+      throw new Rejection("Refused.");
+    };
+    await expect(run(counter.live(client, "read").next())).rejects.toThrow("Refused.");
+  });
+
+  it.each(["killed", "frozen", "cut off"])("leaves a member that is %s", async (fault) => {
+    const { client, world, run, leader, nodes, leaderProcess } = await start(createHandWritten);
+    const { values } = collect(client.live(request));
+    await world.runFor(200);
+    const others = nodes.filter((node) => node !== leader());
+    if (fault === "killed") leaderProcess().kill();
+    else if (fault === "frozen") leaderProcess().pause();
+    else world.network.partition([leaderProcess().name], others.map(({ id }) => `n${id}`));
+    await world.runUntil(() => others.some((node) => node.isLeader));
+    for (const node of others) if (node.isLeader) await run(node.propose(request));
+    await world.runFor(1_000);
+    expect(values.map(({ length }) => length)).toEqual([0, 1]);
+  });
+
+  it("continues through a deploy, with the result of the new code", async () => {
+    const { client, world, restart, agreeOnLeader } = await start();
+    const { values } = collect(counter.live(client, "release"));
+    await world.runFor(200);
+    for (const { id } of members) {
+      await restart(id, define(2).create);
+      await agreeOnLeader();
+    }
+    await world.runFor(3_000);
+    expect([values[0], values.at(-1)]).toEqual([1, 2]);
+  });
+
+  it("starts again after a forced recovery that has lost entries", async () => {
+    const { client, world, run, add, crash, ...cluster } = await start(counter.create, { simulation: {} });
+    await add();
+    await world.runFor(500);
+    const { id } = cluster.follower();
+    crash(id);
+    for (let count = 0; count < 9; count++) await add();
+    const { values } = collect(counter.live(client, "read"));
+    await world.runFor(500);
+    crash(...cluster.nodes.map((node) => node.id));
+    await run(recoverCluster(cluster.getOptions(id), cluster.getProcess(id).restart()));
+    await cluster.start(id);
+    await world.runFor(20_000);
+    expect(values).toEqual([10, 1]);
+  });
+
+  it.each(["PERMISSION_DENIED", "IDENTITY_REJECTED"])("fails with %s if revoked", async (code) => {
+    let isAllowed = true;
+    const { client, world, run, leader } = await start(counter.create, {
+      dependencies: { authorize: (_peer, operation) => isAllowed || operation !== "query" },
+    });
+    const { values, ended } = collect(counter.live(client, "read"));
+    await world.runUntil(() => values.length === 1);
+    if (code === "PERMISSION_DENIED") isAllowed = false;
+    else await run(leader().revokeCertificate("0ADA"));
+    expect(await run(ended)).toMatchObject({ code: `OCTOPII_${code}` });
+  });
+
+  it("leaves room for a command among more live queries than a connection has calls", async () => {
+    const { client, world, run } = await start(createHandWritten);
+    let runs = 0;
+    onQuery = () => void runs++;
+    const all = Array.from({ length: 4_200 }, () => collect(client.live(request)));
+    await world.runUntil(() => runs > 0);
+    await run(client.propose(request));
+    expect(runs).toBeLessThan(500);
+    await world.runUntil(() => all.every(({ values }) => values.at(-1)?.length === 1));
+  });
+
+  it.each([1, 2, 3, 4])("never goes backwards under random faults (seed %i)", async (seed) => {
+    const cluster = await start(counter.create, { seed, simulation: {} });
+    const { client, world, run } = cluster;
+    const { random } = world.process("faults");
+    const { values } = collect(counter.live(client, "read"));
+    for (let round = 0; round < 12; round++) {
+      const id = 1 + (random.uint32() % 3);
+      const others = members.filter((one) => one.id !== id).map((one) => `n${one.id}`);
+      const fault = random.uint32() % 3;
+      if (fault === 0) cluster.crash(id);
+      else world.network.partition([`n${id}`], fault === 1 ? others : ["client"]);
+      for (let count = 0; count < 4; count++) {
+        void counter.client(cluster.node((id % 3) + 1)).add().catch(() => undefined);
+        await world.runFor(random.uint32() % 500);
+      }
+      world.network.heal();
+      if (fault === 0) await cluster.start(id);
+    }
+    await world.runFor(10_000);
+    expect(values.length).toBeGreaterThan(10);
+    expect(values).toEqual([...new Set(values)].sort((a, b) => a - b));
+    expect(values.at(-1)).toBe(await run(counter.client(client).read()));
+  });
+});
+
+describe.each(["query", "live"])("%s() on a member that goes silent", (method) => {
+  /** The first run silences the leader. Later ones call `repeat`. */
+  async function read(create: () => StateMachine, repeat = (): void => undefined) {
+    const guards: boolean[] = [];
+    let isGuarded = false;
+    const guard = (work: () => unknown, timeoutMs: number) => {
+      isGuarded = true;
+      try {
+        return runContained(work, timeoutMs);
+      } finally {
+        isGuarded = false;
+      }
+    };
+    const cluster = await start(create, { dependencies: { runContained: guard } });
+    const { client, world, run } = cluster;
+    onQuery = () => {
+      guards.push(isGuarded);
+      if (guards.length === 1) cluster.isolateLeader();
+      else if (isGuarded) repeat();
+    };
+    const call = async (): Promise<unknown> => {
+      const isTyped = create === counter.create;
+      if (method === "query") return isTyped ? counter.client(client).read() : client.query(request);
+      return (await (isTyped ? counter.live(client, "read") : client.live(request)).next()).value;
+    };
+    const startedAt = world.now();
+    const result = await run(call().catch((error) => error.code));
+    expect(world.now() - startedAt).toBeLessThan(1_500);
+    return { result, repeats: guards.slice(1) };
+  }
+
+  it("repeats a typed query under the guard", async () => {
+    expect(await read(counter.create)).toEqual({ result: 0, repeats: [true] });
+  });
+
+  it("stops a typed query that hangs the next member", async () => {
+    const outcome = await read(counter.create, () => {
+      for (;;);
+    });
+    expect(outcome).toEqual({ result: "OCTOPII_HANDLER_FAILED", repeats: [true] });
+  });
+
+  it("fails a hand-written query without running it again", async () => {
+    expect(await read(createHandWritten)).toEqual({ result: "OCTOPII_TIMEOUT", repeats: [] });
+  });
+});
+
+it("guards a query that a member forwards to the leader, but not an ordinary one", async () => {
+  let guards = 0;
+  const guard = (work: () => unknown) => {
+    guards++;
+    return work();
+  };
+  const newer = define(2);
+  const cluster = await start(newer.create, { dependencies: { runContained: guard } });
+  const { id } = await cluster.restart(cluster.follower().id, counter.create);
+  await cluster.agreeOnLeader();
+  const host = cluster.world.process("pinned");
+  const client = createClient({ addresses: [`n${id}:7000`] }, getSystem(host));
+  guards = 0;
+  expect([await cluster.run(counter.client(client).release()), guards]).toEqual([1, 0]);
+  expect([await cluster.run(newer.client(client).release()), guards]).toEqual([2, 1]);
+});
