@@ -105,8 +105,8 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
   openSession(options?: CallOptions): Promise<Session>;
   /**
    * Like `Node.query`, served by any reachable member. If that member goes silent, a typed query is
-   * repeated on another, with a limit of one second. Any other fails with `TIMEOUT`, because it
-   * might stall that member too.
+   * repeated on another, with a limit of one second. A hand-written one fails with `TIMEOUT`,
+   * because it might stall that member too.
    */
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
   /**

@@ -59,7 +59,7 @@ export class LiveQueries {
   #runningCount = 0;
   /** Null until a member has responded, and again after an unanswered query. */
   #position: string | null = null;
-  #canGuard = false;
+  #canRepeat = false;
   #polling: Promise<void> | null = null;
   #nextPollAt = Number.NEGATIVE_INFINITY;
 
@@ -115,7 +115,7 @@ export class LiveQueries {
         if (isDue && isCoreError(error, "OCTOPII_TIMEOUT")) {
           this.#position = null;
           unansweredRuns++;
-          if (!this.#canGuard || unansweredRuns === maxUnansweredRuns)
+          if (!this.#canRepeat || unansweredRuns === maxUnansweredRuns)
             throw createUnansweredError(error);
         }
         warnAt ??= clock.now() + requestTimeoutMs;
@@ -138,7 +138,7 @@ export class LiveQueries {
     const poll = { known: this.#position, waitMs };
     const report = await this.#channel.call(positionMethod, poll, this.#getLimits(0));
     this.#position = report.position;
-    this.#canGuard = report.canGuard;
+    this.#canRepeat = report.canRepeat;
   }
 
   /** Returns null if the result still has `knownHash`. */

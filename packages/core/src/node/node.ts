@@ -24,12 +24,7 @@ import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { NodeServiceOptions } from "../rpc/service-options.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
-import type {
-  CallOptions,
-  Consistency,
-  QueryOptions,
-  LiveOptions,
-} from "../types/call-options.js";
+import type { CallOptions, Consistency, LiveOptions, QueryOptions } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import type { NodeOperation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";

@@ -40,8 +40,8 @@ export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod(
 export interface PositionReport {
   /** Changes whenever the member's state may have changed. Positions have no order. */
   readonly position: string;
-  /** Whether the state machine's queries can run under the guard. */
-  readonly canGuard: boolean;
+  /** Whether an unanswered query may move on, because it is guarded or cannot hang. */
+  readonly canRepeat: boolean;
 }
 
 interface PositionPoll {

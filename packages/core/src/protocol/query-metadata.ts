@@ -6,7 +6,7 @@ import { CoreError, isCoreError } from "../types/errors.js";
 export interface QueryMetadata {
   /** If present, a typed query runs under the guard. */
   readonly guarded?: string;
-  /** Present if a member went silent during an earlier attempt. Only a typed query then runs. */
+  /** Present if a member went silent during an earlier attempt. */
   readonly unanswered?: string;
   /** The hash of the caller's last result. The response is then that of {@link encodeIfChanged}. */
   readonly knownHash?: string;

@@ -2,6 +2,7 @@ import { andThen, ChunkReader, copyBytes } from "@octopii/common";
 import type { Entry, Index, StateMachine as RaftStateMachine, SnapshotSource } from "@octopii/raft";
 import { AddressBook } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
+import { boundedQueries } from "../types/bounded-queries.js";
 import { CoreError, findBytesError } from "../types/errors.js";
 import { getScreenHooks, type ScreenHooks } from "../types/screened.js";
 import {
@@ -67,6 +68,8 @@ export class ReplicatedStateMachine {
   readonly sessions: SessionTable;
   /** Undefined for a hand-written state machine. */
   readonly hooks: ScreenHooks | undefined;
+  /** Whether a query that a silent member has left unanswered is safe to run here. */
+  readonly canRepeatQuery: boolean;
   /** The total time that `CommandScreen` has spent running commands. */
   screenMs = 0;
   readonly changes: StateChanges = new StateChanges();
@@ -105,6 +108,7 @@ export class ReplicatedStateMachine {
     this.lock = this.#applier.lock;
     this.sessions = this.#applier.sessions;
     this.hooks = getScreenHooks(machine);
+    this.canRepeatQuery = this.hooks !== undefined || boundedQueries.has(machine.query);
     machine.integrity?.onDamage((description) => this.damage.report(description));
   }
 

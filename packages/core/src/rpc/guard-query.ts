@@ -5,8 +5,8 @@ import type { ScreenHooks } from "../types/screened.js";
 import { isForwarded } from "./forwarder.js";
 
 /** @throws {CoreError} `TIMEOUT` if the query may have hung a member, and cannot be guarded. */
-export function expectRepeatable(hooks: ScreenHooks | undefined, remote?: RpcContext): void {
-  if (hooks !== undefined || remote === undefined) return;
+export function expectRepeatable(canRepeat: boolean, remote?: RpcContext): void {
+  if (canRepeat || remote === undefined) return;
   const { unanswered }: QueryMetadata = remote.metadata;
   if (unanswered !== undefined) throw createUnansweredError();
 }

@@ -33,7 +33,7 @@ export async function catchUpForQuery(
 ): Promise<void> {
   const { group, forwarder, timekeeper } = node;
   const { raft } = group;
-  expectRepeatable(group.stateMachine.hooks, remote);
+  expectRepeatable(group.stateMachine.canRepeatQuery, remote);
   expectRecovered(node);
   group.expectConsistentLog();
   if (consistency === "stale") return;

@@ -45,7 +45,7 @@ export function servePosition(
       if (mayWait && known === getPosition())
         await waitForChange(Math.min(Math.ceil(waitMs), maxPositionPollMs));
       closed.throwIfAborted();
-      return { position: getPosition(), canGuard: hooks !== undefined };
+      return { position: getPosition(), canRepeat: stateMachine.canRepeatQuery };
     }),
   );
 }

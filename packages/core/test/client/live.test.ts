@@ -1,7 +1,20 @@
 import { runContained } from "@octopii/common";
-import { asClient, asNode, createCluster, type ClusterSettings, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
+import {
+  asClient,
+  asNode,
+  type ClusterSettings,
+  createCluster,
+  getSystem,
+  members,
+} from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, defineStateMachine, Rejection, recoverCluster, type StateMachine } from "../../src/index.js";
+import {
+  createClient,
+  defineStateMachine,
+  Rejection,
+  recoverCluster,
+  type StateMachine,
+} from "../../src/index.js";
 
 const request = new Uint8Array(1);
 let onQuery = (): void => undefined;
@@ -45,7 +58,10 @@ async function start(create: () => StateMachine = counter.create, settings: Clus
   await cluster.start();
   await cluster.agreeOnLeader();
   const host = world.process("client", { identity: { ...asClient(), serialNumber: "0ADA" } });
-  const client = createClient({ addresses: members.map(({ address }) => address) }, getSystem(host));
+  const client = createClient(
+    { addresses: members.map(({ address }) => address) },
+    getSystem(host),
+  );
   await run(client.openSession());
   await world.runFor(200);
   return { ...cluster, client, add: () => run(counter.client(leader()).add()) };
@@ -102,7 +118,11 @@ describe("a client's live query", () => {
     const others = nodes.filter((node) => node !== leader());
     if (fault === "killed") leaderProcess().kill();
     else if (fault === "frozen") leaderProcess().pause();
-    else world.network.partition([leaderProcess().name], others.map(({ id }) => `n${id}`));
+    else
+      world.network.partition(
+        [leaderProcess().name],
+        others.map(({ id }) => `n${id}`),
+      );
     await world.runUntil(() => others.some((node) => node.isLeader));
     for (const node of others) if (node.isLeader) await run(node.propose(request));
     await world.runFor(1_000);
@@ -122,7 +142,9 @@ describe("a client's live query", () => {
   });
 
   it("starts again after a forced recovery that has lost entries", async () => {
-    const { client, world, run, add, crash, ...cluster } = await start(counter.create, { simulation: {} });
+    const { client, world, run, add, crash, ...cluster } = await start(counter.create, {
+      simulation: {},
+    });
     await add();
     await world.runFor(500);
     const { id } = cluster.follower();
@@ -172,7 +194,10 @@ describe("a client's live query", () => {
       if (fault === 0) cluster.crash(id);
       else world.network.partition([`n${id}`], fault === 1 ? others : ["client"]);
       for (let count = 0; count < 4; count++) {
-        void counter.client(cluster.node((id % 3) + 1)).add().catch(() => undefined);
+        void counter
+          .client(cluster.node((id % 3) + 1))
+          .add()
+          .catch(() => undefined);
         await world.runFor(random.uint32() % 500);
       }
       world.network.heal();
@@ -207,7 +232,8 @@ describe.each(["query", "live"])("%s() on a member that goes silent", (method) =
     };
     const call = async (): Promise<unknown> => {
       const isTyped = create === counter.create;
-      if (method === "query") return isTyped ? counter.client(client).read() : client.query(request);
+      if (method === "query")
+        return isTyped ? counter.client(client).read() : client.query(request);
       return (await (isTyped ? counter.live(client, "read") : client.live(request)).next()).value;
     };
     const startedAt = world.now();

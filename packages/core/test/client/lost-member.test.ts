@@ -68,6 +68,13 @@ describe.each(["killed", "frozen", "partitioned"])("a client whose leader is %s"
     expect(lagMs).toBeLessThan(maxLagMs);
   });
 
+  it("completes a read right after the election", async () => {
+    const { client, measure } = await setUpFault(1);
+    const { result, lagMs } = await measure(keyValueClient(client).get("k"));
+    expect(result).toBe("ok");
+    expect(lagMs).toBeLessThan(maxLagMs);
+  });
+
   it("fails a plain command as unknown at the election, and completes the next", async () => {
     const { client, measure } = await setUpFault(2);
     const { result, lagMs } = await measure(put(client));

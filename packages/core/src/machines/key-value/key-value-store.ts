@@ -1,6 +1,7 @@
 import { ChunkReader, concatBytes, hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
 // The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
+import { boundedQueries } from "../../types/bounded-queries.js";
 import {
   type ApplyContext,
   Rejection,
@@ -54,7 +55,7 @@ export function keyValueStore(): KeyValueStore {
     dataBytes += measurePair(key, value) - measurePair(key, old);
     return old !== undefined;
   };
-  return {
+  const store: KeyValueStore = {
     name: keyValueStoreName,
     digest: () => String(checksum),
     getDataBytes: () => dataBytes,
@@ -96,6 +97,8 @@ export function keyValueStore(): KeyValueStore {
       for await (const [key, value] of readSnapshot(chunks)) update(key, value);
     },
   };
+  boundedQueries.add(store.query);
+  return store;
 }
 
 const measurePair = (key: string, value: Uint8Array | undefined): number =>
