@@ -225,7 +225,6 @@ class ClusterClient extends AdminBase implements Client {
     this.#transfers = new ClientTransfers({ ...system, ...timeouts, channel: this.#channel });
     this.shippingLane = this.#transfers.methods;
     this.#tracker = new LeaderTracker(this.#channel, addresses, clock, connectTimeoutMs);
-    const timeouts = { connectTimeoutMs, requestTimeoutMs: this.#requestTimeoutMs };
     this.#live = new LiveQueries(this.#channel, this.#retryTimers, { clock, logger, ...timeouts });
   }
 
