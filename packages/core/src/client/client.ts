@@ -113,6 +113,7 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
    * Like `Node.live`, but continues on another member after a failure, and ends when the client
    * closes. Each result after the first is linearizable. A typed query has a limit of one second.
    * The iteration waits through an outage, and otherwise rejects as {@link Client.query} does.
+   * With a hand-written machine, a member's crash can thus end it with `TIMEOUT`. Start it again.
    */
   live(request: Uint8Array, options?: LiveOptions): AsyncIterableIterator<Uint8Array>;
   /** Returns the status of the member at `address`. */

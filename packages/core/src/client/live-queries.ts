@@ -22,7 +22,7 @@ import { isCoreError } from "../types/errors.js";
 const maxRunningQueries = 16;
 /** The minimum time between polls, and so between the runs of one query. */
 const intervalMs = 50;
-/** Even a guarded query blocks each member for a second, so it must not move on for ever. */
+/** Even a guarded query blocks each member for a second, so it must not move on forever. */
 const maxUnansweredRuns = 3;
 
 interface Read {

@@ -214,7 +214,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
       const running = this.#expectRunning(wasAccepted);
       await catchUpForQuery(running, options?.consistency, limits, remote);
-      return this.#queries.query(running, copy, retry, remote);
+      return this.#queries.query(running, copy, retry, remote, this.#context.leaderTasks.isInTask);
     };
     return retry.run(attempt, undefined, this.#pending);
   }

@@ -42,7 +42,7 @@ interface Leadership {
  *
  * Every leader runs the same task on the same state, so a command whose handler hangs would stop
  * one leader after another. A node cannot know why the previous leadership ended, least of all
- * after a restart. All typed commands of a task are therefore guarded. The mark is in the envelope,
+ * after a restart. All typed calls of a task are therefore guarded. The mark is in the envelope,
  * so it also reaches the next leader if a run sends a command after its own leadership has ended.
  */
 export class LeaderTasks {
@@ -82,9 +82,14 @@ export class LeaderTasks {
     if (this.#tasks.length > 0) this.#update();
   }
 
+  /** Whether the caller is a task of a typed machine. */
+  get isInTask(): boolean {
+    return this.#scope?.getStore() === true;
+  }
+
   /** Returns an encoded envelope, marked for the guard if the caller is a task. */
   markIfInTask(data: Uint8Array): Uint8Array {
-    return this.#scope?.getStore() ? addGuardMark(data) : data;
+    return this.isInTask ? addGuardMark(data) : data;
   }
 
   /** Aborts the runs, and waits for them for a quarter of `closeTimeoutMs`. Never rejects. */

@@ -88,7 +88,7 @@ export interface Node extends ClusterAdmin {
    * **Runs on two nodes can overlap**, because a deposed leader learns of that late, and its
    * commands are forwarded to the new one. A command must therefore check its own condition.
    *
-   * A typed command that the task sends through this node fails with `HANDLER_FAILED` if its
+   * A typed call that the task sends through this node fails with `HANDLER_FAILED` if its
    * handler takes a second or calls `process.exit()`, so that it cannot stop each leader in turn.
    * @throws {CoreError} `CLOSED` after `close()`.
    */

@@ -12,7 +12,7 @@ import type { ReplicatedStateMachine } from "../replication/replicated-state-mac
 import type { Consistency } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import type { Forwarder } from "./forwarder.js";
-import { expectRepeatable, guardQuery } from "./guard-query.js";
+import { expectRepeatable, needsGuard, QueryGuard } from "./query-guard.js";
 
 export interface Parts {
   readonly group: RaftGroup;
@@ -103,16 +103,19 @@ export class QueryRunner {
   readonly #scheduler: Scheduler;
   /** Bounded by the RPC server's limit on running handlers. */
   readonly #waiting: (() => void)[] = [];
+  readonly #guard: QueryGuard;
   #spentMs = 0;
 
   constructor(clock: Clock, scheduler: Scheduler) {
     this.#clock = clock;
+    this.#guard = new QueryGuard(clock);
     this.#scheduler = scheduler;
   }
 
   /**
    * Runs a query between two batches of commands.
    * @param remote - The call, if the query came from another process.
+   * @param isInTask - Whether a local caller is a leader's task, which every leader would repeat.
    * @throws {CoreError} `TIMEOUT` if an asynchronous state machine exceeds the call's deadline.
    */
   query(
@@ -120,6 +123,7 @@ export class QueryRunner {
     request: Uint8Array,
     call: { readonly limits: AttemptLimits },
     remote: RpcContext | undefined,
+    isInTask: boolean,
   ): Response {
     const { stateMachine } = node.group;
     const { hooks } = stateMachine;
@@ -127,8 +131,8 @@ export class QueryRunner {
       hooks === undefined ||
       (remote === undefined && hooks.stateVersion === hooks.release.version)
     )
-      return this.#queryHere(stateMachine, request, call, remote);
-    const queryHere = async () => this.#queryHere(stateMachine, request, call, remote);
+      return this.#queryHere(stateMachine, request, call, remote, isInTask);
+    const queryHere = async () => this.#queryHere(stateMachine, request, call, remote, isInTask);
     return queryHere().catch((error: unknown) =>
       forwardRefusedQuery(node, error, request, call.limits, remote),
     );
@@ -139,8 +143,9 @@ export class QueryRunner {
     request: Uint8Array,
     call: { readonly limits: AttemptLimits },
     remote: RpcContext | undefined,
+    isInTask: boolean,
   ): Response {
-    const { lock } = machine;
+    const { lock, hooks } = machine;
     if (lock.isCongested)
       throw new CoreError(
         "OCTOPII_BUSY",
@@ -153,7 +158,9 @@ export class QueryRunner {
       // A query may time out while it waits for a later turn, which releases its lock. It must not
       // start after that, because it could see a half-applied command.
       if (isAbandoned) throw controller.signal.reason;
-      return guardQuery(machine.hooks, remote, () => machine.query(request, controller));
+      const run = () => machine.query(request, controller);
+      const isGuarded = hooks !== undefined && (remote ? needsGuard(remote) : isInTask);
+      return isGuarded ? this.#guard.run(hooks, request, run) : run();
     };
     const read = (task: () => Response): Response => {
       const response = lock.read(task);

@@ -274,3 +274,26 @@ it("guards a query that a member forwards to the leader, but not an ordinary one
   expect([await cluster.run(counter.client(client).release()), guards]).toEqual([1, 0]);
   expect([await cluster.run(newer.client(client).release()), guards]).toEqual([2, 1]);
 });
+
+it("runs a hanging query once on a member, and again after 10 seconds", async () => {
+  let stops = 0;
+  const guard = () => {
+    stops++;
+    throw new Error("Script execution timed out");
+  };
+  const { client, run, world } = await start(counter.create, {
+    dependencies: { runContained: guard },
+  });
+  const follow = () =>
+    counter
+      .live(client, "read")
+      .next()
+      .catch((error) => error.code);
+  const codes = await run(Promise.all(Array.from({ length: 20 }, follow)));
+  expect(new Set(codes)).toEqual(new Set(["OCTOPII_HANDLER_FAILED"]));
+  expect(stops).toBeLessThanOrEqual(3);
+  stops = 0;
+  await world.runFor(10_000);
+  await run(follow());
+  expect(stops).toBe(1);
+});

@@ -113,7 +113,7 @@ async function startTyped() {
         return items.push(item);
       },
     },
-    queries: {},
+    queries: { isGuarded: () => isGuarded },
   });
   const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
   return { cluster, list, runs };
@@ -146,6 +146,15 @@ describe.each(["node", "session"])("the typed commands of a task, through a %s",
     await transferTo(cluster, cluster.follower());
     expect(runs).toEqual(["guarded a"]);
   });
+});
+
+it("guards the typed queries of a task, and no others", async () => {
+  const { cluster, list } = await startTyped();
+  const client = list.client(cluster.leader());
+  const results: boolean[] = [];
+  cluster.leader().whileLeader(async () => results.push(await client.isGuarded()));
+  await cluster.world.runFor(500);
+  expect([...results, await cluster.run(client.isGuarded())]).toEqual([true, false]);
 });
 
 it("uses no AsyncLocalStorage until a task runs", async () => {
