@@ -16,7 +16,7 @@ interface ShopCluster {
   readonly directory: string;
   readonly voters: readonly ShopNode[];
   /** Has not started yet. */
-  readonly newcomer: ShopNode;
+  readonly joining: ShopNode;
   readonly client: Client;
 }
 
@@ -57,11 +57,8 @@ export async function measureOperations(
       addresses: members.map(({ address }) => address),
       credentials: { ...issued, authorities: authority.certificate },
     });
-    const newcomer = nodes[3] as ShopNode;
-    return [
-      heap,
-      ...(await runUnderLoad({ directory, voters, newcomer, client }, count, progress)),
-    ];
+    const joining = nodes[3] as ShopNode;
+    return [heap, ...(await runUnderLoad({ directory, voters, joining, client }, count, progress))];
   } finally {
     await client?.close();
     await Promise.all(nodes.map((node) => node.stop("SIGTERM")));
@@ -96,7 +93,7 @@ async function start(node: ShopNode): Promise<void> {
 }
 
 function listOperations(
-  { directory, voters, newcomer, client }: ShopCluster,
+  { directory, voters, joining, client }: ShopCluster,
   leader: ShopNode,
   count: number,
 ): Record<string, () => Promise<unknown>> {
@@ -113,10 +110,10 @@ function listOperations(
       const slow = { timeoutMs: 120_000 };
       // The leader's short log is still complete, so it would otherwise send no snapshot.
       await client.purgeLogAt((await leader.call("status")).address, slow);
-      await start(newcomer);
-      const { id, address } = await newcomer.call("status");
+      await start(joining);
+      const { id, address } = await joining.call("status");
       await client.addVoter(id, address, slow);
-      await waitForCatchUp(newcomer, leader, count);
+      await waitForCatchUp(joining, leader, count);
     },
   };
 }
@@ -127,7 +124,7 @@ async function runUnderLoad(
   progress: Progress,
 ): Promise<Row[]> {
   const findMax = async (read: (node: ShopNode) => Promise<number>): Promise<number> => {
-    const running = [...cluster.voters, cluster.newcomer].filter((node) => node.isRunning);
+    const running = [...cluster.voters, cluster.joining].filter((node) => node.isRunning);
     return Math.max(...(await Promise.all(running.map(read))));
   };
   const readTerm = () => findMax(async (node) => (await node.call("status")).term);
