@@ -62,6 +62,7 @@ jobs:
           - backup-1
           - backup-2
           - tutorial
+          - large-map
           - without-quic
           - frameworks
           - model
