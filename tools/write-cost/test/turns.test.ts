@@ -57,7 +57,7 @@ describe("a busy follower", () => {
     const cluster = await startCore(counter.create, { options: defaultTiming });
     const client = counter.client(cluster.node((cluster.leader().id % 3) + 1));
     // The write ends with a read index, so that the follower has applied it.
-    expect.soft(await countTurns(cluster, () => client.write())).toBe(10);
+    expect.soft(await countTurns(cluster, () => client.write())).toBe(9);
     expect.soft(await countTurns(cluster, () => client.read())).toBe(4);
   });
 });
