@@ -1,4 +1,3 @@
-import type { DeadlineQueue } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import type { RpcConfig } from "../options.js";
 import type { RpcCounters } from "../stats.js";
@@ -10,8 +9,17 @@ export interface Endpoint {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly counters: RpcCounters;
-  readonly deadlines: DeadlineQueue;
+  readonly deadlines: Deadlines;
   /** Small requests to these methods bypass `maxHandlers`, and responses `maxMemoryBytes`. */
   readonly priorityMethods: readonly string[];
   readonly protocol: string;
+}
+
+type DeadlineEntry = { readonly deadline: number; heapIndex: number; expire(): void };
+
+/** A `DeadlineQueue`. That class is in a private package, which published types cannot import. */
+interface Deadlines {
+  add(entry: DeadlineEntry): void;
+  remove(entry: DeadlineEntry): void;
+  release(): void;
 }

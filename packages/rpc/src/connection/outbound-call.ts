@@ -1,4 +1,3 @@
-import type { DeadlineEntry } from "@octopii/common";
 import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { Duplex } from "../streaming/duplex.js";
@@ -24,7 +23,7 @@ export interface OutboundCallFields {
 /**
  * A call awaiting its response. It also serves as its request frame and its deadline queue entry.
  */
-export class OutboundCall implements OutgoingFrame, DeadlineEntry {
+export class OutboundCall implements OutgoingFrame {
   readonly frameType: number = frameTypes.request;
   readonly flags: number;
   readonly extra = 0;
