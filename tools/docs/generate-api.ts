@@ -53,7 +53,8 @@ app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
 // when any property of that name is added. Other pages need a stable target, so each top-level
 // declaration also gets its exact name as an anchor.
 app.renderer.on(Renderer.EVENT_END_PAGE, (page) => {
-  const contents = page.contents ?? "";
+  // A subclass links to the constructor that it overrides, but constructors have no anchors.
+  const contents = (page.contents ?? "").replace(/\[(`constructor`)\]\([^)]*\)/g, "$1");
   page.contents = contents.replace(/^### (\w+).* \{#api-/gm, '<div id="$1"></div>\n\n$&');
 });
 const project = await app.convert();
