@@ -105,10 +105,12 @@ it("frees a buffer that another copy has marked", async () => {
 /** The module variables that each copy has for itself, and why that is harmless. */
 const separateState = {
   "common: closedPort": "Any closed port detaches a buffer.",
+  "common: context": "Each copy runs its guard in its own context.",
   "common: created": "Each copy installs and removes its own promise hook.",
   "common: empty": "It is constant.",
   "common: listenersBySignal": "Each copy adds and removes its own event listener.",
   "common: running": "Only the promise hook of the same copy reads it.",
+  "common: script": "It is constant.",
   "dashboard: pages": "The build replaces this cache with its content.",
   "dashboard: root": "It is constant.",
   "system: highest": "Only a worker thread runs that code.",
