@@ -1,4 +1,5 @@
 import { runContained } from "@octopii/common";
+import { Encoder } from "cbor-x/encode";
 import { expect, it } from "vitest";
 import { cborCodec } from "../src/index.js";
 
@@ -24,6 +25,9 @@ function terminateIn(prototype: object, method: string, work: () => unknown): vo
 }
 
 it("encodes correctly after a termination while its buffer grew", () => {
+  // All encoders of a process share one buffer, which another test file may have enlarged already.
+  const encoder = new Encoder() as Encoder & { useBuffer(buffer: Buffer): void };
+  encoder.useBuffer(Buffer.alloc(8_192));
   terminateIn(Buffer.prototype, "copy", () => codec.encode("a".repeat(1_000_000)));
   expect(codec.decode(codec.encode(value))).toEqual(value);
 });
