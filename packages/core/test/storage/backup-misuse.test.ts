@@ -36,6 +36,17 @@ it.each([
   await cluster.expectAllWrites(1);
 });
 
+it.each([
+  [{ id: 1, members, join: true }, "remove the join option"],
+  [{ discovery: { name: "db:7000", size: 3, hostname: "db-3" } }, "with an empty directory"],
+])("says how to restore a cluster with a node that joined it (%#)", async (identity, remedy) => {
+  const { world, run } = createCluster(keyValueStore);
+  const options = { cluster: "test", directory: "/new", ...identity };
+  await expect(run(restoreBackup("/a.backup", options, world.process("n1")))).rejects.toThrow(
+    remedy,
+  );
+});
+
 it("does not start after a failed restore, until another one succeeds", async () => {
   const { cluster, world, run } = await start();
   await run(cluster.node(1).backup("/a.backup"));

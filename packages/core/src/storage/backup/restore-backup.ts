@@ -119,11 +119,15 @@ export async function beginRestore(
 
 function resolveInitialMember(options: Partial<NodeOptions>): NodeConfig {
   const config = resolveNodeOptions(options as NodeOptions, null);
-  if (config.join)
-    throw configurationError([
-      `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,
-    ]);
-  return config;
+  if (!config.join) return config;
+  // The other members list a node that once joined, and wait for its restore. They do not wait for
+  // a replica beyond the size of `discovery`.
+  const remedy = config.discovery
+    ? "restore only the first discovery.size replicas, and start this one with an empty directory"
+    : "remove the join option or OCTOPII_JOIN, give every node the same members, and restore each of them";
+  throw configurationError([
+    `node ${config.id} joins an existing cluster, but a restore creates a new one (${remedy})`,
+  ]);
 }
 
 function throwUnusable(directory: string, cause: unknown): never {
