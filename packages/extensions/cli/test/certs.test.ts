@@ -219,7 +219,7 @@ describe("octopii certs", () => {
     [["issue", "--node", "x", "--authority", authority], /Expected an integer/],
     [["issue", "--node", "3", "--authority", authority, "--out", directory], /already exists/],
     [["issue", "--node", "3", "--authority", join(directory, "nowhere")], /octopii certs init/],
-    [["rotate"], /required option '--config <file>' not specified/],
+    [["rotate"], /pass --certificates <dir> or --config <file>/i],
     [
       [
         "issue",
@@ -263,4 +263,28 @@ it.each([
   await certs("rotate", "--offline", "--config", config, "--authority", out);
   const { notAfterMs } = readCertificate(read("ada.pem"));
   expect((notAfterMs - Date.now()) / 86_400_000).toBeCloseTo(expected, 1);
+});
+
+it("rotates only the certificate that the flags or the variables select", async () => {
+  const out = join(directory, "shared");
+  const signer = ["--authority", join(directory, "shared-ca")];
+  await certs("init", "--cluster=reef", ...signer);
+  await certs("issue", "--nodes=2", "--out", out, ...signer);
+  await certs("issue", "--client=web", "--out", join(out, "web"), ...signer);
+  const names = ["node-1", "node-2", "web/web"];
+  const read = (name: string) => readFileSync(join(out, `${name}.pem`), "utf8");
+  const rotate = async (...args: string[]) => {
+    const before = names.map(read);
+    const { code } = await certs("rotate", "--offline", ...signer, ...args);
+    return [code, ...names.filter((name) => !before.includes(read(name)))];
+  };
+  expect(await rotate("--certificates", out)).toEqual([2]);
+  expect(await rotate("--certificates", join(out, "web"), "--node=2")).toEqual([2]);
+  expect(await rotate("--certificates", out, "--node=2")).toEqual([0, "node-2"]);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("OCTOPII_CERTIFICATES", out);
+  vi.stubEnv("OCTOPII_ID", "1");
+  expect(await rotate()).toEqual([0, "node-1"]);
+  expect(await rotate("--node=2")).toEqual([0, "node-2"]);
+  expect(await rotate("--certificates", join(out, "web"))).toEqual([0, "web/web"]);
 });

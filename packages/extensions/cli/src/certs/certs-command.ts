@@ -14,18 +14,22 @@ import { findPemCertificates } from "@octopii/common";
 import type { ClientRole } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { type Command, Option } from "commander";
-import { integerParser, parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
+import {
+  integerParser,
+  parseNodeAddress,
+  parseNodeId,
+  parsePath,
+} from "../command/argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
 import { findCertificateFiles } from "../config/certificate-config.js";
-import { anyConfigFields } from "../config/client-config.js";
-import { ConfigFile } from "../config/config-file.js";
-import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.js";
+import { createSecretOption, findSecretSource } from "../config/secret-config.js";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
 import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
 import { addAdoptCommand } from "./adopt-command.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
+import { type HolderFlags, openHolderConfig } from "./open-holder-config.js";
 import { addRevokeCommands } from "./revoke-command.js";
 import { validateKeyHolder } from "./rotation-proof.js";
 import { addSecretCommands } from "./secret-command.js";
@@ -40,6 +44,7 @@ Examples:
   octopii certs issue --node 1 --out node-1
   octopii certs issue --nodes 5 --out tls
   octopii certs issue --client ada --role admin
+  octopii certs rotate --certificates tls --node 1 --addresses 10.0.0.1:7001
 
 Anyone who has authority.key can join the cluster, so keep it off the nodes.
 Only rotate overwrites files, and keeps their owner and mode. When root runs a
@@ -113,13 +118,32 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .addOption(createHostOption("none").conflicts("client"))
     .option("--out <dir>", "output directory", ".")
     .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
-  addSubcommand("rotate", "as many as before")
+  defineRotate(addSubcommand("rotate", "as many as before"), io);
+  addRevokeCommands(certs, io);
+  certs
+    .command("show <files...>")
+    .description("Print the identity and validity period of certificates")
+    .action((files: string[]) => {
+      context.exitCode = printCertificates(files, certs.opts().json === true, io);
+    });
+}
+
+function defineRotate(subcommand: Command, io: Io): void {
+  subcommand
     .description("Replace a certificate in place; a running node loads it within seconds")
     .addOption(createSecretOption().conflicts("authority"))
-    .requiredOption("--config <file>", "node or client configuration that names the certificate")
+    .option("--certificates <dir>", "its directory (env: OCTOPII_CERTIFICATES)", parsePath)
+    .option("--node <id>", "its node, if the directory has several (env: OCTOPII_ID)", parseNodeId)
+    .addOption(
+      new Option("--config <file>", "node or client configuration that names it").conflicts(
+        "certificates",
+      ),
+    )
     .addOption(createHostOption("the same as before"))
-    .option("--addresses <list>", "the nodes (default: those in --config)", (list) =>
-      list.split(",").map(parseNodeAddress),
+    .option(
+      "--addresses <list>",
+      "the nodes (default: those in --config or the variables)",
+      (list) => list.split(",").map(parseNodeAddress),
     )
     .option(
       "--timeout <seconds>",
@@ -128,13 +152,6 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     )
     .option("--offline", "do not check with the cluster that it is not revoked")
     .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
-  addRevokeCommands(certs, io);
-  certs
-    .command("show <files...>")
-    .description("Print the identity and validity period of certificates")
-    .action((files: string[]) => {
-      context.exitCode = printCertificates(files, certs.opts().json === true, io);
-    });
 }
 
 async function init(options: IssueOptions & { readonly cluster: string }, io: Io): Promise<void> {
@@ -185,14 +202,10 @@ async function issue(
 }
 
 async function rotate(
-  options: IssueOptions & RevocationFlags & { readonly config: string; readonly offline?: true },
+  options: IssueOptions & RevocationFlags & HolderFlags & { readonly offline?: true },
   io: Io,
 ): Promise<void> {
-  const file = new ConfigFile(options.config, anyConfigFields);
-  if (hasSecret(file))
-    throw inputError(
-      `${file.path} has a secret, so it has no certificate to renew. To replace the secret, see "octopii certs secret --help".`,
-    );
+  const file = openHolderConfig(options);
   const { authorities, ...paths } = findCertificateFiles(file);
   if (paths.certificate !== "" && paths.certificate === paths.privateKey)
     file.problems.push("certificate and privateKey must be separate files to be rotated");
@@ -205,6 +218,10 @@ async function rotate(
   if (cluster === null || name === null) {
     throw inputError(`${paths.certificate} is not a node or client certificate.`);
   }
+  if (options.node !== undefined && options.node !== nodeId)
+    throw inputError(
+      `${paths.certificate} is not the certificate of node ${options.node}. Check --node and the directory.`,
+    );
   const keyOwner = isRoot()
     ? validateKeyHolder({ ...paths, authorities }, oldText, authority.certificate)
     : "previous";

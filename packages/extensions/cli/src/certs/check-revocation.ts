@@ -4,6 +4,7 @@ import { runRead } from "../client/requests.js";
 import { usageError } from "../command/command.js";
 import { connect, findAddresses } from "../config/client-config.js";
 import type { ConfigFile } from "../config/config-file.js";
+import { selectTransport } from "../config/select-transport.js";
 import { readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
 
@@ -26,11 +27,12 @@ export async function checkRevocation(
   }: { readonly authority: IssuedCertificate; readonly authorities: string },
   { addresses = findAddresses(file), timeout }: RevocationFlags,
 ): Promise<void> {
-  const transport = await readTransportConfig(file);
+  const choice = selectTransport(file, process.env.OCTOPII_TRANSPORT?.trim());
+  const transport = await readTransportConfig(file, choice);
   file.check();
   if (addresses.length === 0)
     throw usageError(
-      `${file.path} names no node to check for a revocation. Pass --addresses, or --offline`,
+      "The configuration names no node to check for a revocation. Pass --addresses, or --offline",
     );
   const subject = { cluster, name: "certs-rotate", role: "read-only", validityDays: 1 } as const;
   const credentials = { ...(await issueClientCertificate(authority, subject)), authorities };

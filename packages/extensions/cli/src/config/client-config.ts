@@ -132,7 +132,7 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
 }
 
 /** The options that the variables of an application's member may also set. */
-const storeFields = ["timers", "worker"];
+export const storeFields: readonly string[] = ["timers", "worker"];
 
 /** The fields of a configuration that may be a node's or a client's. */
 export const anyConfigFields: readonly string[] = [
