@@ -72,7 +72,7 @@ new pods to be ready before it restarts that node. So its pod is deleted with th
 
 A removal can fail, and a removed replica joins again if it restarts. The surplus volumes may then
 hold the only copies of a write. So the commands stop at a failure, even when they are pasted, and
-delete those volumes only once the cluster has a leader without their pods.
+delete those volumes only once every voter responds without their pods.
 */}}
 {{- define "octopii.scalingSteps" -}}
 {{- $name := .root.Release.Name }}

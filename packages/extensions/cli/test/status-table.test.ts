@@ -1,7 +1,8 @@
 import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { describeFailures, isHealthy } from "../src/status/status-command.js";
+import { isHealthy } from "../src/status/cluster-health.js";
+import { describeFailures } from "../src/status/status-command.js";
 import { toStatusJson } from "../src/status/status-json.js";
 import {
   getLag,
@@ -190,7 +191,7 @@ describe("cluster health", () => {
   const leader = row(1, "up", status(1, "leader", 1, 5));
   const follower = status(2, "follower", 1, 5);
 
-  it("requires a leader, but not every node", () => {
+  it("requires a leader, but no node outside its configuration", () => {
     expect(isHealthy([leader, row(2, "up", follower), row(3, "down", null)])).toBe(true);
     expect(isHealthy([row(2, "up", follower)])).toBe(false);
   });

@@ -13,7 +13,7 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.js";
 import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
 import { type CommandContext, setDefaultAction } from "../command/command.js";
-import { renderColumns } from "../data/row-table.js";
+import { listMembers } from "./list-members.js";
 
 const help = `
 Examples:
@@ -28,8 +28,12 @@ The cluster makes one change at a time, and rejects a change that would leave it
 without a quorum. Changes need a certificate with the admin role. A removed node
 has no rights until it is added again.
 
-Exit codes: 0 success; 1 change rejected, no quorum, or unknown outcome; 2
-invalid input.`;
+In the list, a "silent" member did not respond, a "disconnected" one does not
+follow the leader, and a "recovering" one has no vote yet. The list succeeds
+despite such members, so use "octopii status" before you stop a node.
+
+Exit codes: 0 success; 1 change rejected, no quorum, unknown outcome, or a list
+that no leader confirmed; 2 invalid input.`;
 
 interface MembershipChange {
   /** The completed change as a clause, such as "node 4 was removed". */
@@ -155,7 +159,7 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
   members
     .command("list")
     .description("List the members, as the leader sees them (default)")
-    .action(() => withCluster(members, io, list));
+    .action(() => withCluster(members, io, listMembers));
   const addChange = <Args extends unknown[]>(
     usage: string,
     description: string,
@@ -176,7 +180,7 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
   addChange("replace <old-id> <id> <address>", "Replace a member with a new node", replace);
   addChange("remove <id>", "Remove a member", remove);
   addChange("move <id> <address>", "Change the address of a member", move);
-  setDefaultAction(members, () => withCluster(members, io, list));
+  setDefaultAction(members, () => withCluster(members, io, listMembers));
 }
 
 async function applyChange(
@@ -198,30 +202,3 @@ async function applyChange(
     json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`,
   );
 }
-
-async function list({ client, config, timeoutMs, json, io }: ClusterCall): Promise<void> {
-  const status = await fetchLeaderStatus(client, config, timeoutMs);
-  io.stdout.write(json ? `${JSON.stringify(asJson(status))}\n` : asTable(status));
-}
-
-function asJson({ cluster, leaderId, lastIndex, members }: NodeStatus) {
-  const withLag = members.map((member) => ({
-    ...member,
-    lag: getLag(member.matchIndex, lastIndex),
-  }));
-  return { cluster, leader: leaderId === 0 ? null : leaderId, members: withLag };
-}
-
-function asTable({ leaderId, lastIndex, members }: NodeStatus): string {
-  const rows = members.map(({ id: node, membership, address, matchIndex }) => [
-    String(node),
-    node === leaderId ? "leader" : membership,
-    String(getLag(matchIndex, lastIndex) ?? "-"),
-    address ?? "-",
-  ]);
-  return renderColumns([["node", "role", "lag", "address"], ...rows], [0, 2]);
-}
-
-/** How many entries a member is missing, or null if its match index is unknown. */
-const getLag = (matchIndex: number | null, lastIndex: number): number | null =>
-  matchIndex === null ? null : lastIndex - matchIndex;

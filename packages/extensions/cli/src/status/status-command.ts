@@ -10,6 +10,12 @@ import {
   loadClientConfig,
 } from "../config/client-config.js";
 import { colourful, plain, wantsColour } from "../terminal/text.js";
+import {
+  findNewestStatus,
+  findUnavailableVoters,
+  isHealthy,
+  listLeaders,
+} from "./cluster-health.js";
 import { findPendingVote, findUnreachable, toStatusJson } from "./status-json.js";
 import { findLeader, type NodeRow, renderAlarms, renderTable } from "./status-table.js";
 
@@ -21,50 +27,45 @@ running, but was removed or has not been added yet. A "full" node has reached
 maxClients; use an admin certificate to query it. The cause of each failed
 connection, from this client or between nodes, follows the table.
 
-Example:
-  octopii status --json --config client.json
+Run it before you stop a node. Do not use it as the probe of one node, because
+it fails while any voter is down.
 
-Exit codes: 0 a leader was found; 1 no leader was found, or a node is halted, is
-recovering or has an alarm; 2 authentication failed with every reachable node,
-or invalid input.`;
+Examples:
+  octopii status --json --config client.json
+  octopii status --ignore-alarm rotationUnfinished
+
+Exit codes: 0 every voter responds, follows the leader and has its vote; 1 one
+does not, there is no leader, or a node is halted, is recovering or has an
+alarm; 2 authentication failed with every reachable node, or invalid input.`;
+
+interface StatusFlags {
+  readonly json?: true;
+  readonly ignoreAlarm?: readonly string[];
+}
 
 /** The timeout of each of the two attempts per node. */
-const responseTimeoutMs = 2_000;
+export const responseTimeoutMs = 2_000;
 const maxLineChars = 1_000;
 
 export function addStatusCommand(program: Command, context: CommandContext): void {
   addClientOptions(program.command("status"))
     .description("Show the status of each node in a cluster")
     .option("--json", "print the status as JSON")
+    .option("--ignore-alarm <types...>", "show these alarms, but do not fail for them")
     .addHelpText("after", help)
-    .action(async ({ json }: { json?: true }, command: Command) => {
-      context.exitCode = await showStatus(
-        await loadClientConfig(command),
-        json === true,
-        context.io,
-      );
+    .action(async (flags: StatusFlags, command: Command) => {
+      context.exitCode = await showStatus(await loadClientConfig(command), flags, context.io);
     });
 }
 
 /** @returns The exit code. */
-async function showStatus(config: ClientConfig, json: boolean, io: Io): Promise<number> {
+async function showStatus(config: ClientConfig, flags: StatusFlags, io: Io): Promise<number> {
   const responses = await queryAllNodes(config);
   const rows = toRows(responses);
-  print(config.cluster, rows, json, io);
+  print(config.cluster, rows, flags.json === true, io);
   const authError = responses.find((response) => response.authError !== null)?.authError ?? null;
   if (authError !== null && responses.every(({ status }) => status === null)) throw authError;
-  return isHealthy(rows) ? 0 : 1;
-}
-
-/** Whether the cluster has a leader and no node is halted, is recovering or has an alarm. */
-export function isHealthy(rows: readonly NodeRow[]): boolean {
-  const statuses = rows.flatMap(({ status }) => status ?? []);
-  return (
-    statuses.some(({ role }) => role === "leader") &&
-    statuses.every(
-      ({ halted, isRecovering, alarms }) => halted === null && !isRecovering && alarms.length === 0,
-    )
-  );
+  return isHealthy(rows, flags.ignoreAlarm) ? 0 : 1;
 }
 
 /** The result of querying one address. `status` is null if the query failed. */
@@ -103,8 +104,11 @@ export async function pollNodes(
 
 async function queryNodes(client: Client, addresses: readonly string[], timeoutMs: number) {
   const query = (address: string) => queryNode(client, address, timeoutMs);
-  const responses = await Promise.all(addresses.map(query));
-  return [...responses, ...(await Promise.all(findUnqueriedAddresses(responses).map(query)))];
+  const responses: NodeResponse[] = [];
+  // A node with an old configuration can name a leader that lists further members.
+  for (let next = addresses; next.length > 0; next = findUnqueriedAddresses(responses))
+    responses.push(...(await Promise.all(next.map(query))));
+  return responses;
 }
 
 /**
@@ -119,10 +123,8 @@ function findUnqueriedAddresses(responses: readonly NodeResponse[]): string[] {
     .flatMap(({ address }) => address ?? []);
 }
 
-/** Returns the membership according to the node with the highest applied index. */
 function getLatestMembers(responses: readonly NodeResponse[]): NodeStatus["members"] {
-  const all = responses.flatMap(({ status }) => status ?? []);
-  return all.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
+  return findNewestStatus(responses)?.members ?? [];
 }
 
 async function queryNode(
@@ -197,7 +199,8 @@ function print(
   { stdout, env }: Io,
 ): void {
   if (json) {
-    stdout.write(`${JSON.stringify(toStatusJson(cluster, rows))}\n`);
+    const unavailableVoters = findUnavailableVoters(rows);
+    stdout.write(`${JSON.stringify({ ...toStatusJson(cluster, rows), unavailableVoters })}\n`);
     return;
   }
   const paint = wantsColour(stdout, env) ? colourful : plain;
@@ -207,8 +210,26 @@ function print(
   if (typeof backupAt === "number")
     stdout.write(`\nThe backup can restore up to ${new Date(backupAt).toISOString()}.\n`);
   for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
-  const failures = rows.flatMap((row) => describeFailures(row, rows));
+  const failures = [...rows.flatMap((row) => describeFailures(row, rows)), ...describeQuorum(rows)];
   if (failures.length > 0) stdout.write(`\n${failures.join("\n")}\n`);
+}
+
+const voterProblems = {
+  silent: "did not respond",
+  recovering: "has no vote yet",
+  disconnected: "does not follow the leader",
+};
+
+function describeQuorum(rows: readonly NodeRow[]): string[] {
+  const lines = findUnavailableVoters(rows).map(
+    ({ id, state }) => `Voter ${id} ${voterProblems[state]}. Do not stop another node.`,
+  );
+  const leaders = listLeaders(rows).map(({ id }) => id);
+  if (leaders.length > 1)
+    lines.push(
+      `Nodes ${leaders.join(" and ")} each claim to lead. If this lasts, they belong to different clusters.`,
+    );
+  return lines.map((line) => sanitizeText(line, maxLineChars));
 }
 
 /** Returns the lines about one node that follow the table. */
