@@ -4,6 +4,7 @@
  * transfers only values marked by its own `move`. It is plain JavaScript because threads load it
  * without a build step.
  */
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { inspect } from "node:util";
@@ -40,11 +41,7 @@ async function run({ module, name, input }) {
 }
 
 async function loadFunction(module, name) {
-  if (!modules.has(module))
-    modules.set(
-      module,
-      await loadExports(module.startsWith("file:") ? fileURLToPath(module) : module),
-    );
+  if (!modules.has(module)) modules.set(module, await loadExports(findFile(module)));
   const exported = modules.get(module);
   const work = await (exported[name] ?? (name === "default" ? exported : undefined));
   if (typeof work !== "function")
@@ -55,14 +52,27 @@ async function loadFunction(module, name) {
 }
 
 /**
+ * TypeScript code names a module by its compiled extension. Uses the source if only that exists,
+ * because neither Node.js nor the `require` hook of tsx does so for this JavaScript file's imports.
+ */
+function findFile(module) {
+  const path = module.startsWith("file:") ? fileURLToPath(module) : module;
+  const sources = [path.replace(/\.([cm]?)js$/, ".$1ts"), path.replace(/\.jsx?$/, ".tsx")];
+  return [path, ...sources].find((file) => existsSync(file)) ?? path;
+}
+
+/**
  * Tries `require`, then `import`, as piscina does: `import` misses some CommonJS exports, and
  * `require` cannot load every ES module.
  */
 function loadExports(path) {
   try {
     return createRequire(import.meta.url)(path);
-  } catch {
-    return import(pathToFileURL(path).href);
+  } catch (requireError) {
+    return import(pathToFileURL(path).href).catch((error) => {
+      // On Node.js 20, tsx hooks only `require` in a thread, so that error has the real cause.
+      throw error?.code === "ERR_UNKNOWN_FILE_EXTENSION" ? requireError : error;
+    });
   }
 }
 

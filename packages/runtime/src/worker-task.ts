@@ -18,7 +18,7 @@ export interface WorkerTask<Input, Output> {
  * Both are copied by structured clone, so a `Buffer` arrives as a `Uint8Array`. The result's type
  * reflects that, and `run()` does not compile if the function requires a `Buffer`.
  * @param module - A `file:` URL, such as `new URL("./hash.js", import.meta.url)`, or an absolute
- *   path.
+ *   path. If the file does not exist, the thread loads its TypeScript source, such as `hash.ts`.
  * @param name - The name of the export. Default: `default`.
  * @throws {TypeError} if `module` or `name` is invalid.
  * @example
