@@ -11,12 +11,13 @@ import {
 import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { Registry, type RegistryContentType } from "prom-client";
+import { Registry } from "prom-client";
 import type { MemberReport } from "./dashboard/member-report.js";
 import { Monitor } from "./dashboard/monitor.js";
 import { createDashboardRoutes } from "./dashboard/page.js";
 import { createHealthRoutes } from "./health.js";
 import { collectMetrics } from "./metrics/collect-metrics.js";
+import type { MetricsRegistry } from "./metrics/exporter.js";
 import type { ObservedNode } from "./metrics/node-series.js";
 import { createReply, createRouter, type HttpHandler, type Reply, type Routes } from "./router.js";
 
@@ -28,7 +29,7 @@ export interface HttpHandlerOptions {
   /**
    * Receives the node's metrics. `/metrics` serves all of its contents. Default: a new registry.
    */
-  readonly registry?: Registry<RegistryContentType>;
+  readonly registry?: MetricsRegistry;
   /** A prefix of all paths, such as `/ops`. Omit it if the framework removes the prefix. */
   readonly basePath?: string;
   /**

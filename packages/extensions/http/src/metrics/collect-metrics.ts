@@ -1,12 +1,12 @@
 import { checkArgument, checkOptions, withMethods } from "@octopii/common";
-import { type Registry, type RegistryContentType, register } from "prom-client";
-import { Exporter } from "./exporter.js";
+import { register } from "prom-client";
+import { Exporter, type MetricsRegistry } from "./exporter.js";
 import type { ObservedNode } from "./node-series.js";
 
 /** Options of {@link collectMetrics}. */
 export interface CollectMetricsOptions {
   /** Receives the metrics. Default: prom-client's global `register`. */
-  readonly registry?: Registry<RegistryContentType> | undefined;
+  readonly registry?: MetricsRegistry | undefined;
 }
 
 /** The result of {@link collectMetrics}. */

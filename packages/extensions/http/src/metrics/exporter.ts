@@ -1,10 +1,18 @@
 import type { MetricSample } from "@octopii/core";
 import type { MetricLabels } from "@octopii/interfaces";
-import { Counter, Gauge, Histogram, type Registry, type RegistryContentType } from "prom-client";
+import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import { buckets, descriptions, sampledHistograms } from "./descriptions.js";
 import { watchEventLoopDelay } from "./io/event-loop-delay.js";
 import type { ObservedNode } from "./node-series.js";
 import { NodeSeries } from "./node-series.js";
+
+/** A `Registry` of prom-client 14 or 15, in the Prometheus or the OpenMetrics format. */
+export type MetricsRegistry = Pick<
+  Registry,
+  "metrics" | "registerMetric" | "removeSingleMetric"
+> & {
+  readonly contentType: string;
+};
 
 const eventLoopDelay = "octopii_event_loop_delay_seconds";
 
@@ -16,14 +24,14 @@ const labelNames =
 
 /** Registers the metrics in one registry, and fills them from any number of nodes. */
 export class Exporter {
-  readonly #registry: Registry<RegistryContentType>;
+  readonly #registry: MetricsRegistry;
   readonly #metrics = new Map<string, Counter | Gauge | Histogram>();
   readonly #nodes = new Map<string, NodeSeries>();
   #stopWatching: (() => void) | null = null;
   /** The samples of the scrape in progress, by name. */
   #scrape: Map<string, MetricSample[]> | null = null;
 
-  constructor(registry: Registry<RegistryContentType>) {
+  constructor(registry: MetricsRegistry) {
     this.#registry = registry;
   }
 
