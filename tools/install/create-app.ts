@@ -27,7 +27,7 @@ if (!Object.hasOwn(templates, template))
   );
 
 reportErrors(() => {
-  const project = resolveProject(path, values.pnpm === true);
+  const project = resolveProject(path, values.pnpm === true ? "pnpm" : undefined);
   installPackages(project, copyStarter(project, template));
   const { descriptions } = templates[template];
   console.log(`

@@ -4,23 +4,26 @@ import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js"
 import { installPackages, reportErrors, resolveProject } from "./install-packages.js";
 
 const { values, positionals } = parseCommandLine(
-  `Usage: pnpm install-into DIR [PACKAGE...] [--dev] [--pnpm]
+  `Usage: pnpm install-into DIR [PACKAGE...] [--dev] [--pnpm | --yarn]
 
 Builds the packages, copies them to DIR/vendor/octopii, adds them to DIR/package.json and installs
 the project's dependencies. Run it again to update them. DIR is created if it does not exist.
 
   PACKAGE   a name such as store, core, walrus or cli (default: store, in a project without any)
   --dev     add the packages to devDependencies
-  --pnpm    install with pnpm (default: pnpm if the project uses it, otherwise npm)`,
-  { dev: { type: "boolean" }, pnpm: { type: "boolean" } },
+  --pnpm    install with pnpm (default: the package manager that the project uses, otherwise npm)
+  --yarn    install with Yarn`,
+  { dev: { type: "boolean" }, pnpm: { type: "boolean" }, yarn: { type: "boolean" } },
   true,
 );
 
 const [path, ...names] = positionals;
 if (path === undefined) exitWithUsageError("DIR is missing. Example: pnpm install-into ../my-app");
+const managers = (["pnpm", "yarn"] as const).filter((name) => values[name] === true);
+if (managers.length > 1) exitWithUsageError("Pass either --pnpm or --yarn, not both.");
 
 reportErrors(() => {
-  const project = resolveProject(path, values.pnpm === true);
+  const project = resolveProject(path, managers[0]);
   const field = values.dev === true ? "devDependencies" : "dependencies";
   const installed = installPackages(project, { [field]: names });
   console.log(`\nInstalled in ${project.directory}: ${installed.join(", ")}`);

@@ -5,12 +5,13 @@ import { parseDocument } from "yaml";
 import { callerDirectory, repositoryRoot } from "../shared/root.js";
 import { scriptCommand } from "../shared/run.js";
 import { readJson } from "../shared/workspace.js";
+import { runYarn } from "./run-yarn.js";
 import { type Selection, selectPackages, vendorPackages } from "./vendor-packages.js";
 
 /** A user's project, which may not exist yet. */
 export interface Project {
   readonly directory: string;
-  readonly manager: "npm" | "pnpm";
+  readonly manager: "npm" | "pnpm" | "yarn";
 }
 
 const managerFiles = {
@@ -21,14 +22,14 @@ const managerFiles = {
   "bun.lock": "bun",
 };
 
-/** Resolves a path from the command line, and detects the project's package manager. */
-export function resolveProject(path: string, usesPnpm: boolean): Project {
+/** Resolves a path from the command line, and detects the package manager if none is chosen. */
+export function resolveProject(path: string, chosen?: Project["manager"]): Project {
   const directory = resolve(callerDirectory, path);
   if ((directory + sep).startsWith(repositoryRoot + sep))
     throw new Error(`${directory} is in the Octopii checkout. Use a path such as ../my-app.`);
-  const manager = usesPnpm ? "pnpm" : detectManager(directory);
-  if (manager === "npm" || manager === "pnpm") return { directory, manager };
-  throw new Error(`${directory} uses ${manager}, but only npm and pnpm are supported.`);
+  const manager = chosen ?? detectManager(directory);
+  if (manager === "npm" || manager === "pnpm" || manager === "yarn") return { directory, manager };
+  throw new Error(`${directory} uses ${manager}, but only npm, pnpm and yarn are supported.`);
 }
 
 function detectManager(directory: string): string {
@@ -62,11 +63,11 @@ export function installPackages({ directory, manager }: Project, wanted: Selecti
     declineInstallScripts(findWorkspaceRoot(directory) ?? directory, ["lmdb", "msgpackr-extract"]);
 
   const options = manager === "npm" ? ["--no-audit", "--no-fund"] : ["--no-frozen-lockfile"];
-  const { status, error } = spawn.sync(manager, ["install", ...options], {
-    cwd: directory,
-    env: createUserEnvironment(),
-    stdio: "inherit",
-  });
+  const env = createUserEnvironment();
+  const { status, error } =
+    manager === "yarn"
+      ? runYarn(directory, env)
+      : spawn.sync(manager, ["install", ...options], { cwd: directory, env, stdio: "inherit" });
   if (status !== 0)
     throw new Error(
       `"${manager} install" failed in ${directory}: ${error?.message ?? `exit code ${status}`}. ` +

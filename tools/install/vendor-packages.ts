@@ -2,8 +2,8 @@
  * Copies packages into a project as tarballs.
  *
  * The project lists every tarball itself, and the tarballs name each other as optional peers, so no
- * `@octopii` name is looked up in a registry. Overrides would need different settings for npm and
- * for each major version of pnpm.
+ * `@octopii` name is looked up in a registry. Overrides would need different settings for npm, Yarn
+ * and each major version of pnpm.
  */
 import { createHash } from "node:crypto";
 import {
@@ -55,8 +55,15 @@ export function resolveThirdParty(ranges: Ranges = {}): Ranges {
   );
 }
 
+/** Lists the names and ranges of the third-party peers without which a package cannot load. */
+export function listRequiredPeers(manifest: Manifest): [name: string, range: string][] {
+  return Object.entries(resolveThirdParty(manifest.peerDependencies)).filter(
+    ([name]) => manifest.peerDependenciesMeta?.[name]?.optional !== true,
+  );
+}
+
 /** Returns the project's `package.json`, or that of a new project, and its indentation. */
-function readProject(directory: string): { manifest: Partial<Manifest>; indent: string } {
+export function readProject(directory: string): { manifest: Partial<Manifest>; indent: string } {
   const path = join(directory, "package.json");
   if (!existsSync(path)) return { manifest: { private: true, type: "module" }, indent: "  " };
   const indent = /^[ \t]+/m.exec(readFileSync(path, "utf8"))?.[0] ?? "  ";
@@ -98,12 +105,24 @@ export function vendorPackages(directory: string, selected: Selected): void {
   writeFileSync(join(vendor, ".gitignore"), "!*.tgz\n");
 
   const { manifest, indent } = readProject(directory);
+  const ranges = {
+    dependencies: new Map(Object.entries(manifest.dependencies ?? {})),
+    devDependencies: new Map(Object.entries(manifest.devDependencies ?? {})),
+  };
+  const moveTo = (field: Field, name: string, range: string) => {
+    for (const other of fields) ranges[other].delete(name);
+    ranges[field].set(name, range);
+  };
+  for (const [name, { pkg, field }] of selected) {
+    moveTo(field, name, `file:${vendorFolder}/${pack(pkg, selected, vendor)}`);
+    // Yarn does not install peers, so the project lists them. Its own range takes precedence.
+    for (const [peer, range] of listRequiredPeers(pkg.manifest))
+      if (!ranges.dependencies.has(peer))
+        moveTo(field, peer, ranges.devDependencies.get(peer) ?? range);
+  }
   const updated: Record<string, unknown> = { ...manifest };
   for (const field of fields) {
-    const entries = Object.entries(manifest[field] ?? {}).filter(([name]) => !selected.has(name));
-    for (const [name, { pkg, field: target }] of selected)
-      if (target === field)
-        entries.push([name, `file:${vendorFolder}/${pack(pkg, selected, vendor)}`]);
+    const entries = [...ranges[field]];
     entries.sort(([a], [b]) => a.localeCompare(b, "en"));
     updated[field] = entries.length === 0 ? undefined : Object.fromEntries(entries);
   }

@@ -1,6 +1,7 @@
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
+  chmodSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -23,7 +24,8 @@ import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { copyStarter } from "../copy-starter.js";
 import { resolveProject } from "../install-packages.js";
-import { selectPackages, vendorPackages } from "../vendor-packages.js";
+import { runYarn } from "../run-yarn.js";
+import { resolveThirdParty, selectPackages, vendorPackages } from "../vendor-packages.js";
 import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
 
 const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
@@ -103,6 +105,39 @@ describe("install-into", () => {
     expect(read()).toBe(first);
   });
 
+  it.for([
+    [{}, "^14.0.0 || ^15.0.0"],
+    [{ dependencies: { "prom-client": "15.1.2" } }, "15.1.2"],
+    [{ devDependencies: { "prom-client": "15.1.2" } }, "15.1.2"],
+  ] as const)("lists only the required peers in a project with %j", ([own, range]) => {
+    const project = createDirectory({ "package.json": JSON.stringify(own) });
+    vendorRpc(project, ["http"], 1);
+    const manifest = JSON.parse(readFileSync(join(project, "package.json"), "utf8"));
+    expect(resolveThirdParty(manifest.dependencies)).toEqual({ "prom-client": range });
+    expect(manifest.devDependencies).toBeUndefined();
+  });
+
+  it("excludes only the binaries that Yarn cannot find, at the workspace's root", ({ skip }) => {
+    skip(process.platform === "win32", "The stand-in for Yarn is a shell script.");
+    const root = createDirectory({
+      "package.json": JSON.stringify({ workspaces: ["app"], resolutions: { zod: "4" } }),
+      "app/package.json": "{}",
+      yarn: `#!/bin/sh
+        echo "error Couldn't find any versions for @matrixai/quic-win32-x64" >&2
+        echo "YN0082: @lmdb/lmdb-darwin-x64@npm:3.5.9: No candidates found"
+        echo "YN0082: left-pad@npm:9: No candidates found"
+        echo "YN0001: @matrixai/quic-linux-x64@npm:2.0.9: ETIMEDOUT"
+        exit 1`,
+    });
+    chmodSync(join(root, "yarn"), 0o755);
+    expect(runYarn(join(root, "app"), { PATH: root }).status).toBe(1);
+    expect(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).resolutions).toEqual({
+      zod: "4",
+      "@lmdb/lmdb-darwin-x64": expect.stringMatching(/^link:/),
+      "@matrixai/quic-win32-x64": expect.stringMatching(/^link:/),
+    });
+  });
+
   it("selects the store by default, and keeps development packages out of production", () => {
     const project = createDirectory();
     expect(selectPackages(project, {}).has("@octopii/store")).toBe(true);
@@ -119,11 +154,18 @@ describe("install-into", () => {
       "b/package.json": "{}",
       "b/package-lock.json": "{}",
       "c/package.json": `{ "packageManager": "yarn@4.0.0" }`,
+      "d/package.json": "{}",
+      "d/yarn.lock": "",
+      "e/package.json": "{}",
+      "e/bun.lock": "",
     });
-    expect(resolveProject(join(workspace, "a"), false).manager).toBe("pnpm");
-    expect(resolveProject(join(workspace, "b"), false).manager).toBe("npm");
-    expect(() => resolveProject(join(workspace, "c"), false)).toThrow("uses yarn");
-    expect(() => resolveProject(join(repositoryRoot, "app"), false)).toThrow("../my-app");
+    expect(resolveProject(join(workspace, "a")).manager).toBe("pnpm");
+    expect(resolveProject(join(workspace, "b")).manager).toBe("npm");
+    expect(resolveProject(join(workspace, "b"), "yarn").manager).toBe("yarn");
+    expect(resolveProject(join(workspace, "c")).manager).toBe("yarn");
+    expect(resolveProject(join(workspace, "d")).manager).toBe("yarn");
+    expect(() => resolveProject(join(workspace, "e"))).toThrow("uses bun");
+    expect(() => resolveProject(join(repositoryRoot, "app"))).toThrow("../my-app");
   });
 });
 

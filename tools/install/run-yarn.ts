@@ -1,0 +1,70 @@
+import type { SpawnSyncReturns } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import spawn from "cross-spawn";
+import { readProject } from "./vendor-packages.js";
+
+/** Matches the optional packages that hold the native code of our dependencies. */
+const binaryName = /@(matrixai|lmdb|msgpackr-extract)\/[\w-]+-(darwin|linux|win32)-\w+/;
+const notFound = /Couldn't find|No candidates found|not found/i;
+
+/**
+ * Runs `yarn install`. A registry mirror may lack the binary of some platform. npm and pnpm skip
+ * such an optional dependency, but Yarn fails, so this function excludes it and tries again.
+ */
+export function runYarn(cwd: string, variables: NodeJS.ProcessEnv): SpawnSyncReturns<string> {
+  // In CI, Yarn 2 and later refuse to change the lockfile by default.
+  const env = { ...variables, YARN_ENABLE_IMMUTABLE_INSTALLS: "false" };
+  console.error("Running yarn install.");
+  for (;;) {
+    const result = spawn.sync("yarn", ["install"], {
+      cwd,
+      env,
+      encoding: "utf8",
+      maxBuffer: Infinity,
+    });
+    const output = result.output?.join("") ?? "";
+    const missing = result.status === 0 ? [] : listMissingBinaries(output);
+    const root = findYarnRoot(cwd) ?? cwd;
+    const { manifest, indent } = readProject(root);
+    const resolutions = { ...(manifest.resolutions as Record<string, string> | undefined) };
+    const added = missing.filter((name) => !(name in resolutions));
+    if (added.length === 0) {
+      process.stdout.write(output);
+      if (result.status === 0) checkLinker(root);
+      return result;
+    }
+    const path = join(root, "package.json");
+    for (const name of new Set(added)) {
+      console.error(`The registry lacks ${name}. Excluding it with "resolutions" in ${path}.`);
+      resolutions[name] = `link:./not-in-registry/${name}`;
+    }
+    writeFileSync(path, `${JSON.stringify({ ...manifest, resolutions }, null, indent)}\n`);
+  }
+}
+
+/** Plug'n'Play replaces the `FileHandle` of Node.js with one whose `sync()` always throws. */
+function checkLinker(root: string): void {
+  if (existsSync(join(root, ".pnp.cjs")))
+    throw new Error(
+      `${root} uses Yarn Plug'n'Play, which does not implement FileHandle.sync(). To finish the ` +
+        "installation, run there: yarn config set nodeLinker node-modules && yarn install",
+    );
+}
+
+function listMissingBinaries(output: string): string[] {
+  return stripVTControlCharacters(output)
+    .replaceAll("%2f", "/")
+    .split("\n")
+    .filter((line) => notFound.test(line))
+    .flatMap((line) => binaryName.exec(line)?.[0] ?? []);
+}
+
+/** Yarn reads `resolutions` only at the root of a workspace. */
+function findYarnRoot(directory: string): string | undefined {
+  if (readProject(directory).manifest.workspaces !== undefined) return directory;
+  if (existsSync(join(directory, "yarn.lock")) || directory === dirname(directory))
+    return undefined;
+  return findYarnRoot(dirname(directory));
+}
