@@ -1,10 +1,11 @@
 // Runs the guides' code for NestJS, Jest and Fastify in projects that install the packed packages.
+// Also tests the package managers, settings and error messages of the install page.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { type CodeBlock, parseCodeBlocks } from "../../docs/code-blocks.js";
@@ -41,6 +42,21 @@ async function runToEnd(cwd: string, line: string, added = {}): Promise<string> 
 
 function readGuide(name: string): CodeBlock[] {
   return parseCodeBlocks(name, readFileSync(join(repositoryRoot, "docs/guides", name), "utf8"));
+}
+
+/** Returns the code block of the install page that contains `text`. */
+function findInstallBlock(text: string): string {
+  const block = readGuide("../install.md").find(({ code }) => code.includes(text));
+  return block?.code ?? expect.fail(`docs/install.md has no code block with ${text}.`);
+}
+
+function writeFiles(project: string, files: Record<string, string | object>): void {
+  mkdirSync(project, { recursive: true });
+  for (const [name, content] of Object.entries(files))
+    writeFileSync(
+      join(project, name),
+      typeof content === "string" ? content : JSON.stringify(content),
+    );
 }
 
 /** Writes the files of a guide, and installs our packages and the third-party `others`. */
@@ -92,8 +108,7 @@ describe("NestJS", { timeout }, () => {
   beforeAll(async () => {
     if (isOffline) return;
     await runToEnd(root, "pnpm dlx @nestjs/cli@11 new nest --skip-install --skip-git -p pnpm");
-    const block = readGuide("testing.md").find(({ language }) => language === "json");
-    const settings = JSON.parse(block?.code ?? "");
+    const settings = JSON.parse(findInstallBlock("transformIgnorePatterns"));
     const manifest = readJson<{ jest: object; devDependencies: object }>(
       join(project, "package.json"),
     );
@@ -171,4 +186,154 @@ it("serves Fastify's routes, and stops with a live query open", { timeout }, asy
   expect(await (await server.get("/stock/tea")).json()).toBe(10);
   await expect.poll(() => events).toContain("data: 10");
   await Promise.all([server.stop(), ended]);
+});
+
+const counterSource = `
+  import { defineStore } from "@octopii/store";
+  export const counter = defineStore({ name: "counter", commands: { next: () => 42 } });`;
+
+describe("the install page", { timeout }, () => {
+  const { compilerOptions } = JSON.parse(findInstallBlock("compilerOptions"));
+  const mainSource = `
+    import { startNode } from "@octopii/store";
+    import { counter } from "./counter.js";
+    export async function main() {
+      const node = await startNode(counter);
+      const result: number = await node.commands.next();
+      await node.close();
+      return result;
+    }`;
+  const testSource = `
+    import { testStore } from "@octopii/store/testing";
+    import { counter } from "./counter.js";
+    import { main } from "./main";
+    it("runs a node", async () => expect(await main()).toBe(42), 120_000);
+    it("runs a test store", async () => {
+      const store = await testStore(counter);
+      expect(await store.commands.next()).toBe(42);
+      await store.close();
+    }, 120_000);`;
+
+  async function createProject(name: string, tools: string): Promise<string> {
+    const project = join(root, name);
+    writeFiles(project, { "package.json": {}, "counter.ts": counterSource, "main.ts": mainSource });
+    vendorPackages(project, selectPackages(project, { dependencies: ["store", "testing"] }));
+    await runToEnd(project, `pnpm add --ignore-scripts --prefer-offline @types/node@20 ${tools}`);
+    return project;
+  }
+
+  /** Expects a command to print the whole line of the page that contains each keyword. */
+  async function expectErrors(project: string, command: string, ...keywords: string[]) {
+    const { output } = await runIn(project, command);
+    for (const keyword of keywords) {
+      const lines = findInstallBlock(keyword).split("\n");
+      expect.soft(output).toContain(lines.find((line) => line.includes(keyword)));
+    }
+  }
+
+  it("quotes the errors of a CommonJS project, and has settings that fix them", async () => {
+    const project = await createProject("commonjs", "typescript@5.8");
+    const tsc = "node node_modules/typescript/bin/tsc";
+    writeFiles(project, { "await.ts": "export const one = await 1;" });
+    const check = `${tsc} --noEmit --skipLibCheck --target es2022 counter.ts await.ts --module`;
+    await expectErrors(project, `${check} commonjs`, "TS2307");
+    await expectErrors(project, `${check} node16`, "TS1479", "TS1309");
+    await expectErrors(project, "tsx await.ts", "Top-level await");
+    rmSync(join(project, "await.ts"));
+
+    writeFiles(project, {
+      "tsconfig.json": { compilerOptions },
+      "start.js": `require("./main.js").main().then(console.log);`,
+    });
+    const newest = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
+    for (const compiler of [tsc, `node ${newest}`]) {
+      await runToEnd(project, `${compiler} --strict`);
+      expect(readFileSync(join(project, "main.js"), "utf8")).toContain('require("@octopii/store")');
+      expect(await runToEnd(project, "node start.js")).toMatch(/^42$/m);
+    }
+    await expectErrors(project, "node --no-experimental-require-module start.js", "REQUIRE_ESM");
+  });
+
+  it.for([
+    ["jest@29 typescript@5.8", ["unexpected token", "outside a module"]],
+    ["jest@30 typescript@6", ["Must use import"]],
+  ] as const)(
+    "quotes the errors of %s, and has settings that fix them",
+    async ([tools, errors]) => {
+      const project = await createProject(
+        tools.replace(/\W/g, "-"),
+        `${tools} ts-jest @types/jest`,
+      );
+      const options = "-i --cacheDirectory=../cache";
+      writeFiles(project, {
+        "tsconfig.json": { compilerOptions: { ...compilerOptions, types: ["node", "jest"] } },
+        "main.test.ts": testSource,
+      });
+      await expectErrors(project, `npx jest ${options} --preset=ts-jest`, ...errors);
+      writeFiles(project, { "jest.config.json": findInstallBlock("transformIgnorePatterns") });
+      expect(await runToEnd(project, `npx jest ${options}`)).toContain("2 passed");
+
+      rmSync(join(project, "jest.config.json"));
+      writeFiles(project, {
+        "package.json": { type: "module" },
+        "jest.config.js": findInstallBlock("default-esm"),
+      });
+      const command = findInstallBlock("NODE_OPTIONS").trim();
+      expect(await runToEnd(project, `env ${command} ${options}`)).toContain("2 passed");
+    },
+  );
+});
+
+describe("install-into", { timeout }, () => {
+  const source = `${counterSource}
+    import { collectMetrics } from "@octopii/http";
+    import { startNode } from "@octopii/store";
+    import { register } from "prom-client";
+    const node = await startNode(counter);
+    const collector = collectMetrics(node);
+    await node.commands.next();
+    console.log(await register.metrics());
+    collector.close();
+    await node.close();`;
+  const installInto = (args: string, added = {}) =>
+    runToEnd(repositoryRoot, `tsx tools/install/install-into.ts ${args}`, added);
+  const expectMetrics = (output: string) => {
+    expect(output).toMatch(/^octopii_node_running\{.*\} 1$/m);
+    expect(output).toMatch(/^octopii_\w+_bucket\{.*\} [1-9]/m);
+  };
+
+  it.for(["14.0.0", "15.0.0"])("shares the application's prom-client %s", async (version) => {
+    const project = join(root, `metrics-${version}`);
+    const dependencies = { "prom-client": version };
+    writeFiles(project, { "package.json": { dependencies }, "main.mjs": source });
+    await installInto(`${project} store http`);
+    expectMetrics(await runToEnd(project, "node main.mjs"));
+  });
+
+  it.for(["yarn@1", "@yarnpkg/cli-dist@4"])("installs and updates with %s", async (yarn) => {
+    const home = mkdtempSync(join(root, "yarn-"));
+    await runToEnd(home, `npm install --global --ignore-scripts --prefix=${home} ${yarn}`);
+    const url = (await runToEnd(home, "npm config get registry --silent")).trim();
+    const variables = {
+      CI: "true",
+      PATH: [join(home, "bin"), createToolEnvironment().PATH].join(delimiter),
+      YARN_CACHE_FOLDER: join(home, "cache"),
+      YARN_GLOBAL_FOLDER: join(home, "global"),
+      [yarn === "yarn@1" ? "YARN_REGISTRY" : "YARN_NPM_REGISTRY_SERVER"]: url,
+    };
+    const project = join(home, "project");
+    const first = installInto(`${project} store --yarn`, variables);
+    if (yarn === "yarn@1") await first;
+    else {
+      const remedy = "yarn config set nodeLinker node-modules";
+      await expect(first).rejects.toThrow(remedy);
+      await runToEnd(project, remedy, variables);
+    }
+    // The store names `testing` as a peer once the project has it, so its tarball is replaced.
+    await installInto(`${project} http testing cli`, variables);
+    expect(readFileSync(join(project, "yarn.lock"), "utf8")).toContain("@octopii/http@file:");
+    writeFiles(project, { "main.mjs": source });
+    expectMetrics(await runToEnd(project, "yarn node main.mjs", variables));
+    expect(await runToEnd(project, "yarn octopii --help", variables)).toContain("Usage:");
+  });
 });
