@@ -1,4 +1,4 @@
-import { defineError, defineErrorGuard } from "@octopii/common";
+import { defineError, defineErrorGuard, findPermissionRemedy } from "@octopii/common";
 import type {
   CodedError,
   CodedErrorClass,
@@ -110,7 +110,8 @@ export function createStorageError(
   outcome: "failed" | "unknown" = "failed",
 ): LaneError {
   const code = getSystemCode(cause);
-  const message = `Failed to ${action} ${path} (${code}). Check the disk and its free space.`;
+  const remedy = findPermissionRemedy(cause) ?? "Check the disk and its free space";
+  const message = `Failed to ${action} ${path} (${code}). ${remedy}.`;
   return createLocalError(
     "OCTOPII_LANE_STORAGE_FAILED",
     message,

@@ -1,4 +1,10 @@
-import { defineError, defineErrorGuard, getErrorCode, getErrorMessage } from "@octopii/common";
+import {
+  defineError,
+  defineErrorGuard,
+  findPermissionRemedy,
+  getErrorCode,
+  getErrorMessage,
+} from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
@@ -141,7 +147,8 @@ export function ioError(
   outcome?: Outcome,
 ): WalrusError {
   const why = getErrorMessage(cause).replace(/\.$/, "");
-  const remedy = remedies.get(getErrorCode(cause)) ?? "Check the disk";
+  const remedy =
+    remedies.get(getErrorCode(cause)) ?? findPermissionRemedy(cause) ?? "Check the disk";
   // A failed read or open can be retried. A failed write or close requires reopening the log.
   const next = outcome === undefined ? "try again" : "open the log again";
   const message = `Could not ${operation} ${path}: ${why}. ${remedy}, then ${next}.`;

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
@@ -58,6 +59,28 @@ it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
     "delayed",
     "remote",
   ]);
+});
+
+it("names the flag of the permission model when a log or a node cannot open", async () => {
+  const known = process.allowedNodeEnvironmentFlags;
+  const flag = known.has("--permission") ? "--permission" : "--experimental-permission";
+  const allowed = ["--allow-net", "--allow-worker"].filter((name) => known.has(name));
+  const locate = (name: string) =>
+    pathToFileURL(join(repositoryRoot, `packages/${name}/dist/index.js`));
+  const source = `
+    import { createNode, keyValueStore } from "${locate("core")}";
+    import { openWalrus } from "${locate("walrus")}";
+    const print = (error) => console.log(error.message);
+    await openWalrus({ directory: "thread", thread: true }).catch(print);
+    await openWalrus({ directory: "blocking", blocking: true }).catch(print);
+    const members = [{ id: 1, address: "127.0.0.1:${await reservePort()}" }];
+    const options = { id: 1, cluster: "development", directory: "node", members, dev: true };
+    await createNode(options, { stateMachine: keyValueStore() }).start().catch(print);
+    process.exit();`;
+  const args = [flag, "--allow-fs-read=*", "--allow-fs-write=*", ...allowed];
+  const messages = await runScript(process.execPath, args, source);
+  expect(messages).toEqual(Array(3).fill(expect.stringContaining(flag)));
+  expect(messages.join()).not.toContain("the disk");
 });
 
 // Blocking the thread while the inspector is open has the same effect as a breakpoint.

@@ -54,6 +54,7 @@ export {
   defineError,
   defineErrorGuard,
   describeCause,
+  findPermissionRemedy,
   getErrorCode,
   getErrorMessage,
   getMessageWithCause,

@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { findPermissionRemedy, getErrorMessage } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { isRaftServerError, RaftServerError } from "../errors.js";
 import { AppliedMarker } from "./applied-marker.js";
@@ -142,7 +142,13 @@ export class DataDirectory {
     await this.#fileSystem
       .makeDirectory(this.#path)
       .catch((error: unknown) => this.#unusable(error));
-    await this.#write({});
+    try {
+      await this.#write({});
+    } catch (error) {
+      // This is the first fsync of a new node, so it is where the permission model stops one.
+      if (findPermissionRemedy(error) !== undefined) this.#unusable(error);
+      throw error;
+    }
   }
 
   /**
@@ -229,8 +235,10 @@ export class DataDirectory {
   /** Rethrows a file system error as `DIRECTORY_UNUSABLE`. */
   #unusable(error: unknown): never {
     if (isRaftServerError(error)) throw error;
-    const why = getErrorMessage(error);
-    const message = `Cannot use the data directory ${this.#path}: ${why}. Use a directory that this process can create, read and write.`;
+    const why = getErrorMessage(error).replace(/\.$/, "");
+    const remedy =
+      findPermissionRemedy(error) ?? "Use a directory that this process can create, read and write";
+    const message = `Cannot use the data directory ${this.#path}: ${why}. ${remedy}.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause: error });
   }
 
