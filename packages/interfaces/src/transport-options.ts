@@ -52,13 +52,16 @@ export interface TlsTransportOptions {
    */
   readonly sendBufferBytes?: number;
   /**
-   * The flow control window of a stream: how many unread bytes the peer may send. Default: 1 MiB.
+   * The flow control window of a stream: how many unread bytes the peer may send. Default: 1 MiB,
+   * or `connectionWindowBytes` if that is less.
+   *
    * On QUIC it grows up to eightfold while the reader keeps up. On TCP, see `Stream.widenWindow`.
    */
   readonly streamWindowBytes?: number;
   /**
    * The flow control window shared by all streams of a connection. If unread streams use it up, the
-   * other streams of that connection stall too. Default: 64 MiB.
+   * other streams of that connection stall too. Default: 64 MiB, or `streamWindowBytes` if that is
+   * more.
    */
   readonly connectionWindowBytes?: number;
   /**

@@ -49,7 +49,7 @@ export interface RaftOptions {
   /**
    * The leader rejects proposals when its uncommitted and unapplied entries exceed this size,
    * counting 256 bytes of overhead each. Slow followers, a slow disk and a slow state machine all
-   * cause back-pressure this way.
+   * cause back-pressure this way. The default grows to `maxEntryBytes` if that is more.
    */
   readonly maxUncommittedBytes?: number;
   /** The maximum data bytes in one entry. */
@@ -153,9 +153,22 @@ const coreTable: OptionTable<RaftCoreConfig> = {
  */
 export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig {
   const validator = new OptionValidator();
-  const config = validator.applyDefaults(coreTable, options);
+  const config = adaptDefaults(validator.applyDefaults(coreTable, options), options);
   validateCombination(config, validator);
   return config;
+}
+
+/**
+ * Raises the default of `maxUncommittedBytes` to hold the largest entry. Other conflicts remain
+ * errors, because resolving them would change an option that all members should share.
+ */
+export function adaptDefaults<Config extends Required<RaftOptions>>(
+  config: Config,
+  given: RaftOptions,
+): Config {
+  const isTooLow = config.maxUncommittedBytes < config.maxEntryBytes;
+  if (!isTooLow || given.maxUncommittedBytes !== undefined) return config;
+  return { ...config, maxUncommittedBytes: config.maxEntryBytes };
 }
 
 /**

@@ -8,11 +8,14 @@ import {
 
 /** Options of `createRpc`. Every limit is finite, and `undefined` selects the default. */
 export interface RpcOptions {
-  /** The timeout of calls that do not set one, and of one-way handlers. Default: 10 s. */
+  /**
+   * The timeout of calls that do not set one, and of one-way handlers. Default: 10 s, or
+   * `maxTimeoutMs` if that is less.
+   */
   readonly defaultTimeoutMs?: number;
   /**
    * The longest timeout. A local call above it fails with a RangeError, and a peer's timeout is
-   * capped to it. Default: 10 minutes.
+   * capped to it. Default: 10 minutes, or `defaultTimeoutMs` if that is more.
    */
   readonly maxTimeoutMs?: number;
   /**
@@ -23,7 +26,7 @@ export interface RpcOptions {
   /**
    * The limit on each stream's write queue. Calls and responses beyond it fail with
    * `RESOURCE_EXHAUSTED`. A server stops reading requests while its queue is a quarter full.
-   * Default: 64 MiB.
+   * Default: 64 MiB, or `maxFrameBytes` if that is more.
    */
   readonly maxQueuedBytes?: number;
   /** The limit on pending calls per client. Further calls are rejected. Default: 4,096. */
@@ -34,7 +37,7 @@ export interface RpcOptions {
   readonly maxInboundCalls?: number;
   /**
    * The limit on the total payload size of a connection's running handlers. Further requests are
-   * rejected. Default: 64 MiB.
+   * rejected. Default: 64 MiB, or `maxFrameBytes` if that is more.
    */
   readonly maxInboundBytes?: number;
   /**
@@ -86,13 +89,21 @@ export const rpcDefaults: RpcConfig = getDefaults(table);
  */
 export function resolveRpcOptions(options: RpcOptions = {}): RpcConfig {
   const validator = new OptionValidator();
-  const config = validator.resolve(table, options);
+  const config = { ...validator.resolve(table, options) };
   // Comparing options makes sense only if each one is valid.
   validator.throwIfInvalid("RPC");
+  if (options.defaultTimeoutMs === undefined)
+    config.defaultTimeoutMs = Math.min(config.defaultTimeoutMs, config.maxTimeoutMs);
+  if (options.maxTimeoutMs === undefined)
+    config.maxTimeoutMs = Math.max(config.defaultTimeoutMs, config.maxTimeoutMs);
   if (config.defaultTimeoutMs > config.maxTimeoutMs)
     validator.add("defaultTimeoutMs", "must not exceed maxTimeoutMs");
-  for (const name of ["maxQueuedBytes", "maxInboundBytes"] as const)
-    if (config[name] < config.maxFrameBytes) validator.add(name, "must be at least maxFrameBytes");
+  // A small queue does not lower `maxFrameBytes`, because both ends must use the same value.
+  for (const name of ["maxQueuedBytes", "maxInboundBytes"] as const) {
+    if (config[name] >= config.maxFrameBytes) continue;
+    if (options[name] === undefined) config[name] = config.maxFrameBytes;
+    else validator.add(name, `must be at least maxFrameBytes (${config.maxFrameBytes})`);
+  }
   validator.throwIfInvalid("RPC");
   return Object.freeze(config);
 }

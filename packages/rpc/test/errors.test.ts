@@ -102,6 +102,14 @@ describe("resolveRpcOptions", () => {
     expect(() => resolveRpcOptions(given)).toThrow(/maxHandlers must be an integer/);
   });
 
+  it.each([
+    [{ maxTimeoutMs: 5_000 }, { defaultTimeoutMs: 5_000 }],
+    [{ defaultTimeoutMs: 900_000 }, { maxTimeoutMs: 900_000 }],
+    [{ maxFrameBytes: 1e8 }, { maxQueuedBytes: 1e8, maxInboundBytes: 1e8 }],
+  ])("adapts the defaults to %j", (options, derived) => {
+    expect(resolveRpcOptions(options)).toMatchObject({ ...options, ...derived });
+  });
+
   it("reports all invalid options in one error", () => {
     const wrong = { maxFrameBytes: 5, defaultTimeoutMs: 1.5, typo: 1 };
     expect(() => resolveRpcOptions(wrong)).toThrow(

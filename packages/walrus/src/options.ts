@@ -28,13 +28,17 @@ export interface WalrusOptions {
    */
   readonly expectedLogId?: string | undefined;
   /**
-   * The size at which a segment is sealed and the next one starts. 4 KiB to 1 GiB. Default 64 MiB.
+   * The size at which a segment is sealed and the next one starts. 4 KiB to 1 GiB. Default 64 MiB,
+   * or a quarter of `maxDiskBytes` if that is less.
    *
    * Each segment starts with a checkpoint of all topics and cursors. Keep that below a tenth of
    * this size, or little room remains for entries and a few live ones pin much disk space.
    */
   readonly segmentBytes?: number | undefined;
-  /** The largest payload of one entry. 1 B to 1 GiB. Default 64 MiB. */
+  /**
+   * The largest payload of one entry. 1 B to 1 GiB. Default 64 MiB, or the most that fits in
+   * `maxQueuedBytes` if that is less.
+   */
   readonly maxRecordBytes?: number | undefined;
   /**
    * How many bytes of payloads and record headers may be queued for writing before calls are
@@ -68,7 +72,8 @@ export interface WalrusOptions {
   /** For `sync: "interval"`. 1 to 3,600,000. Default 200. */
   readonly syncIntervalMs?: number | undefined;
   /**
-   * The disk space that the segments may use. At least four segments. Default: no limit.
+   * The disk space that the segments may use. At least 16 KiB, and four times `segmentBytes` if
+   * that is set. Default: no limit.
    *
    * The log can exceed it by:
    * - the preallocated bytes;
@@ -115,8 +120,8 @@ export interface WalrusOptions {
   /**
    * Writes on a worker thread, so that appends do not wait for other users of libuv's thread pool,
    * and a new segment takes at most three turns of the event loop. It costs about 9 MiB and a copy
-   * of each write. Reads are unaffected. Ignored with an injected file system, on Windows, and
-   * under Node's permission model. If the thread cannot start, the log warns and works without it.
+   * of each write. Reads are unaffected. Ignored with an injected file system and on Windows.
+   * If the thread cannot start, the log warns and works without it.
    * Cannot be combined with `whenFull: "evict"`. Default false.
    */
   readonly thread?: boolean | undefined;
@@ -136,12 +141,14 @@ const logId = new RegExp(`^[0-9a-f]{${2 * logIdBytes}}$`);
 /** The most that a record needs besides its payload, including a topic declaration. */
 const recordOverheadBytes = 512;
 
+const minSegmentBytes = 4 * kib;
+
 const table: OptionTable<WalrusConfig> = {
   directory: [undefined, text("a path")],
   expectedLogId: [null, nullable(text(`${2 * logIdBytes} lower-case hexadecimal digits`, logId))],
   // Large enough that sealing (three fsyncs) is rare, and small enough to reclaim space in useful
   // steps.
-  segmentBytes: [64 * mib, integer(4 * kib, gib)],
+  segmentBytes: [64 * mib, integer(minSegmentBytes, gib)],
   // A larger record would delay all calls that share its fsync. Log a reference to a file instead.
   maxRecordBytes: [64 * mib, integer(1, gib)],
   // Holds two records of the largest size.
@@ -176,7 +183,11 @@ export const walrusDefaults: Omit<WalrusConfig, "directory"> = getDefaults(table
 export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
   const validator = new OptionValidator();
   const given = validator.resolve(table, options);
-  const { maxRecordBytes, maxDiskBytes, segmentBytes } = given;
+  const { maxDiskBytes } = given;
+  const segmentBytes = options?.segmentBytes ?? getDefaultSegmentBytes(maxDiskBytes);
+  const maxRecordBytes =
+    options?.maxRecordBytes ??
+    Math.min(walrusDefaults.maxRecordBytes, Number(given.maxQueuedBytes) - recordOverheadBytes);
   const maxQueuedBytes =
     options?.maxQueuedBytes ??
     Math.max(walrusDefaults.maxQueuedBytes, maxRecordBytes + walrusDefaults.maxRecordBytes);
@@ -194,7 +205,13 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
       'must be false with whenFull: "evict", or the log could outgrow its limit',
     );
   validator.throwIfInvalid("log", createOptionsError);
-  return { ...given, maxQueuedBytes };
+  return { ...given, segmentBytes, maxRecordBytes, maxQueuedBytes };
+}
+
+function getDefaultSegmentBytes(maxDiskBytes: number | null): number {
+  if (typeof maxDiskBytes !== "number") return walrusDefaults.segmentBytes;
+  const quarter = Math.floor(maxDiskBytes / 4);
+  return Math.max(minSegmentBytes, Math.min(walrusDefaults.segmentBytes, quarter));
 }
 
 function createOptionsError(message: string, details: Record<string, unknown>): WalrusError {

@@ -60,8 +60,12 @@ export function resolveTransportOptions<Config extends TlsTransportConfig>(
     { certificate: pem, privateKey: pem, authorities: pem },
     "credentials.",
   );
-  if (config.connectionWindowBytes < config.streamWindowBytes)
-    validator.add("connectionWindowBytes", "must be at least streamWindowBytes");
+  let { streamWindowBytes, connectionWindowBytes }: TlsTransportConfig = config;
+  if (connectionWindowBytes < streamWindowBytes) {
+    if (options.streamWindowBytes === undefined) streamWindowBytes = connectionWindowBytes;
+    else if (options.connectionWindowBytes === undefined) connectionWindowBytes = streamWindowBytes;
+    else validator.add("connectionWindowBytes", "must be at least streamWindowBytes");
+  }
   validator.throwIfInvalid(`${name} transport`);
-  return { ...config, credentials };
+  return { ...config, credentials, streamWindowBytes, connectionWindowBytes };
 }

@@ -24,7 +24,7 @@ export interface LogLimits {
  */
 export function getLogLimits({
   maxEntryBytes = raftDefaults.maxEntryBytes,
-  maxUncommittedBytes = raftDefaults.maxUncommittedBytes,
+  maxUncommittedBytes = Math.max(raftDefaults.maxUncommittedBytes, maxEntryBytes),
   maxInflightBytes = raftDefaults.maxInflightBytes,
   maxAppendBytes = raftDefaults.maxAppendBytes,
 }: RaftNodeOptions): LogLimits {

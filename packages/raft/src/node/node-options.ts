@@ -8,6 +8,7 @@ import {
   readRaftLimits,
 } from "@octopii/common";
 import {
+  adaptDefaults,
   type CoreLimits,
   coreLimitTable,
   type RaftOptions,
@@ -132,7 +133,7 @@ export const raftDefaults: Required<RaftNodeOptions> = getDefaults(table);
  */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
   const validator = new OptionValidator();
-  const config = validator.resolve(table, options);
+  const config = adaptDefaults(validator.resolve(table, options), options);
   const limits = validator.applyDefaults(limitTable, readRaftLimits(options));
   validateCombination(config, validator);
   return { ...config, ...limits };

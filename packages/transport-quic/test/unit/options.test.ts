@@ -28,6 +28,7 @@ describe("options", () => {
       udpPayloadBytes: 20_000,
       sendBufferBytes: 2 ** 30,
       streamWindowBytes: 128 * 1024 * 1024,
+      connectionWindowBytes: 64 * 1024 * 1024,
       serverName: "",
       insecureKeyLogFile: "",
     } as unknown as QuicTransportOptions;
