@@ -112,6 +112,8 @@ export interface Cursor {
    * @param options - `maxEntries` and `maxBytes` limit how far the loop reads ahead.
    * @throws {WalrusError} `OCTOPII_WALRUS_CLOSED` if the cursor is dropped or its topic deleted,
    *   otherwise as `consume()`; or the reason of `signal`.
+   * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` when the loop starts, if the cursor is
+   *   `at-least-once` and has another loop that has neither ended nor been aborted.
    */
   tail(options?: TailOptions): AsyncIterableIterator<WalrusEntry>;
   /**
@@ -294,7 +296,11 @@ export interface Walrus extends WriteAheadLog {
    * admitted but not yet written. Returns `{ first: 1, next: 1 }` for an unknown topic.
    */
   bounds(topic: string): IndexRange;
-  /** Returns the number of entries within {@link Walrus.bounds}. */
+  /**
+   * Returns the number of entries within {@link Walrus.bounds}. Consumed entries can remain and are
+   * counted, also with `retention: "consumed"`, which drops them in steps. A cursor's backlog is
+   * `log.bounds(topic).next - cursor.position`.
+   */
   count(topic: string): number;
   /**
    * Returns the total payload bytes of the topic's acknowledged entries, or 0 for an unknown topic.

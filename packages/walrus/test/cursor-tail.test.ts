@@ -93,3 +93,63 @@ test("a loop that starts during a deletion reads only the new topic", async () =
   await append(10);
   expect(await waiting).toBe(10);
 });
+
+describe("a second loop", () => {
+  const refused = "OCTOPII_INVALID_ARGUMENT";
+
+  test("is refused through any handle while the first waits or works", async () => {
+    const { log, cursor, append, take } = await begin();
+    const waiting = take();
+    await expect(cursor.tail().next()).rejects.toThrow("Cursor c of topic a already has a tail()");
+    await append(1, 2);
+    expect(await waiting).toBe(1);
+    expect(await take(log.cursor("a", "c").tail())).toBe(refused);
+    expect([await take(), await take(log.cursor("a", "other").tail())]).toEqual([2, 1]);
+  });
+
+  test("starts after a failed read, a break or an exception", async () => {
+    const { disk, cursor, append, take } = await begin();
+    await append(1);
+    disk.fault = (operation) => (operation === "read" ? new Error("EIO") : null);
+    expect(await take()).toBe("OCTOPII_WALRUS_IO_FAILED");
+    disk.fault = null;
+    for await (const _entry of cursor.tail()) break;
+    await expect(async () => {
+      for await (const _entry of cursor.tail()) throw new Error("The job failed.");
+    }).rejects.toThrow("The job failed.");
+    expect(await take(cursor.tail())).toBe(1);
+  });
+
+  test("starts after an abort, and keeps the cursor when the aborted loop ends", async () => {
+    const { cursor, stop, append, take } = await begin();
+    await append(1);
+    await take();
+    stop.abort({ code: "STOPPED" });
+    expect(await take(cursor.tail())).toBe(1);
+    expect([await take(), await take(cursor.tail())]).toEqual(["STOPPED", refused]);
+  });
+
+  test("ends like the first once the log is closed", async () => {
+    const { log, cursor, append, take } = await begin();
+    await append(1);
+    await take();
+    await log.close();
+    expect(await take(cursor.tail())).toBe("done");
+  });
+
+  test("shares the entries of an at-most-once cursor", async () => {
+    const { cursor, append, take } = await begin({ mode: "at-most-once" });
+    const second = cursor.tail();
+    const taken = Promise.all([take(), take(second), take(), take(second)]);
+    await append(1, 2, 3, 4);
+    expect((await taken).sort()).toEqual([1, 2, 3, 4]);
+  });
+});
+
+test("counts consumed entries, which the backlog of a cursor excludes", async () => {
+  const { log, cursor, append, take } = await begin();
+  await append(1, 2, 3);
+  await take();
+  await cursor.checkpoint(1);
+  expect([log.count("a"), log.bounds("a").next - cursor.position]).toEqual([3, 2]);
+});
