@@ -59,7 +59,10 @@ export type StallingPart = "storage" | "stateMachine";
 export type ElectionEvent =
   /** The role or term changed. `leaderId` is 0 while the leader is unknown. */
   | { readonly type: "role"; readonly role: Role; readonly term: Term; readonly leaderId: NodeId }
-  /** A follower learned the leader of its term, or forgot it (0). */
+  /**
+   * This node learned the leader of `term`, which may be itself or the previous leader, or no
+   * longer knows one (0). If the role or term changed too, the `role` event comes first.
+   */
   | { readonly type: "leader"; readonly term: Term; readonly leaderId: NodeId }
   /** This node starts a campaign. `term` is its term before the campaign. */
   | {

@@ -22,6 +22,15 @@ export const raftElectionsMutants: readonly Mutant[] = [
     profile: "swarm",
   },
   {
+    name: "emit no leader event with a new role or term",
+    file: "packages/raft/src/core/raft-state.ts",
+    patches: [
+      { find: "this.leaderId });\n    this.#traceLeader();", replace: "this.leaderId });" },
+    ],
+    tests: ["core/leader-event"],
+    profile: "server",
+  },
+  {
     name: "vote for a shorter log",
     file: "packages/raft/src/log/raft-log.ts",
     patches: [

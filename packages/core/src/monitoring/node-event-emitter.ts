@@ -5,9 +5,12 @@ import type { Alarm, NodeEvent, ReplicaHalted } from "../types/events.js";
 
 /** The events of {@link Node.events}. Each has at most one argument. */
 export interface NodeEventMap {
-  /** This node learned of a leader change. `leaderId` is null while no leader is known. */
+  /**
+   * This node learned of a leader change, or that the same leader has won a new term. `leaderId` is
+   * null while no leader is known.
+   */
   "leader:changed": [{ readonly leaderId: NodeId | null; readonly term: Term }];
-  /** This node's Raft role changed. */
+  /** This node's Raft role or term changed. */
   "role:changed": [{ readonly role: Role; readonly term: Term }];
   /** A new membership took effect on this node. */
   "membership:changed": [
@@ -55,7 +58,6 @@ export class NodeEventEmitter {
   readonly #logger: Logger;
   /** Events to emit in the next turn, in order. */
   #pending: (() => void)[] = [];
-  #leaderId: NodeId = 0;
 
   constructor(scheduler: Scheduler, logger: Logger) {
     this.#scheduler = scheduler;
@@ -84,10 +86,10 @@ export class NodeEventEmitter {
   observe(event: NodeEvent): void {
     switch (event.type) {
       case "role":
-        this.emit("role:changed", { role: event.role, term: event.term });
-        return this.#leader(event.leaderId, event.term);
+        return this.emit("role:changed", { role: event.role, term: event.term });
       case "leader":
-        return this.#leader(event.leaderId, event.term);
+        this.hasSeenLeader = true;
+        return this.emit("leader:changed", { leaderId: event.leaderId || null, term: event.term });
       case "configuration": {
         const { voters, learners } = event.configuration;
         return this.emit("membership:changed", { voters, learners });
@@ -109,12 +111,5 @@ export class NodeEventEmitter {
       default:
         return;
     }
-  }
-
-  #leader(leaderId: NodeId, term: Term): void {
-    if (leaderId === this.#leaderId) return;
-    this.#leaderId = leaderId;
-    this.hasSeenLeader = true;
-    this.emit("leader:changed", { leaderId: leaderId || null, term });
   }
 }

@@ -71,8 +71,7 @@ async function openGroup(context: NodeContext, storage: ReplicaStorage): Promise
   const observer: RaftGroupObserver = {
     onEvent: (event) => {
       // A leader is known, so the calls that wait for one can retry at once.
-      if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
-        context.retryTimers.wake();
+      if (event.type === "leader" && event.leaderId !== 0) context.retryTimers.wake();
       context.recorders.observe(event);
       context.commitTimer.observe(event);
       events.observe(event);

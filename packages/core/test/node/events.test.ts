@@ -1,7 +1,10 @@
 import { on, once } from "node:events";
+import { noopLogger } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { NodeEventEmitter } from "../../src/monitoring/node-event-emitter.js";
 import { bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
 
 describe("node events", () => {
@@ -21,6 +24,19 @@ describe("node events", () => {
     await world.runUntilSettled(createJoiningNode(cluster, 4).node.start());
     await world.runUntilSettled(next.addLearner(4, "n4:7000"));
     expect(await world.runUntilSettled(changed)).toEqual([{ voters: [1, 2, 3], learners: [4] }]);
+  });
+
+  it("reports a leader that has won a further term", async () => {
+    const world = createSimulation({ seed: 1 });
+    const events = new NodeEventEmitter(world.scheduler(), noopLogger);
+    const terms: number[] = [];
+    events.emitter.on("leader:changed", ({ term }) => terms.push(term));
+    for (const term of [1, 2]) {
+      events.observe({ type: "role", role: "follower", term, leaderId: 2 });
+      events.observe({ type: "leader", term, leaderId: 2 });
+    }
+    await world.runFor(1);
+    expect(terms).toEqual([1, 2]);
   });
 
   it("reports taken and restored snapshots, also through events.on()", async () => {

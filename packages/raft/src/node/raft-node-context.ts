@@ -50,6 +50,8 @@ export class RaftNodeContext<Result> {
   #defaultDeadline: number | null = null;
   /** The configuration after the applied entries, while it is newer than the core's. */
   #appliedMembership: Pick<RaftStatus, "configuration" | "configurationIndex"> | null = null;
+  /** The leader in the last `role` or `leader` event. */
+  #tracedLeaderId: NodeId = 0;
   #stopped = false;
   stoppedBy: unknown = null;
 
@@ -407,6 +409,11 @@ export class RaftNodeContext<Result> {
   }
 
   #traced(event: TraceEvent): void {
+    // The `role` event before this one has logged the leader and settled the calls. Settling them
+    // again would end a leadership transfer that a listener of that event has just requested.
+    if (event.type === "leader" && event.leaderId === this.#tracedLeaderId)
+      return this.#emit(event);
+    if (event.type === "role" || event.type === "leader") this.#tracedLeaderId = event.leaderId;
     const hasCoreCaughtUp =
       event.type === "configuration" &&
       event.index >= (this.#appliedMembership?.configurationIndex ?? 0);

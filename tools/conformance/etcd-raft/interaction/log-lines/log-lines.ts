@@ -46,7 +46,8 @@ export function toLogLines(event: TraceEvent, view: ReplicaView, cause: Message 
     case "role":
       return [info(`${hex(view.id)} became ${roleWords[event.role]} at term ${event.term}`)];
     case "leader":
-      return event.leaderId === 0
+      // etcd logs no second line if a change of role has already cleared the leader.
+      return event.leaderId === 0 && view.leaderId !== 0
         ? [info(`${hex(view.id)} forgetting leader ${hex(view.leaderId)} at term ${view.term}`)]
         : [];
     case "campaign":
