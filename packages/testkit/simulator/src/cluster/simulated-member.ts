@@ -15,6 +15,8 @@ import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";
 import { isStoreError } from "@octopii/store";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
+import { EventChecker } from "../oracles/event-checker.js";
+import type { OracleViolation } from "../oracles/violation.js";
 import { watchCall, withApply } from "../service/guarded-machine.js";
 import type { HostedNode, NodeSource } from "./service-host.js";
 import type { SimulatedNode, SimulatedStatus } from "./simulated-node.js";
@@ -50,6 +52,8 @@ const shippingLane = {
 export interface MemberObserver {
   /** Set only in traced runs. */
   readonly onMessage?: MessageTap;
+  /** Fails the run. */
+  readonly record: (violation: OracleViolation) => void;
   /** Wraps a new state machine before the node runs it. */
   guarded(id: number, machine: StateMachine): StateMachine;
   /** The member's state machine was given a command. */
@@ -293,17 +297,20 @@ export class SimulatedMember {
       return this.#observeApply(this.#observer.guarded(this.id, machine));
     };
     const onEvent = (event: NodeEvent): void => {
+      checker.observe(event);
       this.#observer.event(this.id, event);
       for (const listener of this.listeners) listener(event);
     };
     const onMessage: MessageTap = (direction, message) => {
       this.#observer.onMessage?.(direction, message);
       if (direction !== "sent" || process.state === "dead") return;
+      checker.countMessage();
       this.#observer.sent(message);
       for (const listener of this.listeners) listener(message);
     };
     this.#instance = this.#make(process, { observe, onEvent, onMessage });
     const { node, service } = this.#instance;
+    const checker = new EventChecker(this.id, node, process.scheduler, this.#observer.record);
     service.start().then(
       () => {
         this.#observer.started(this.id, node.status());

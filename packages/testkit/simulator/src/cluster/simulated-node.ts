@@ -3,19 +3,20 @@ import type { MemberStatus, Node, NodeStatus } from "@octopii/core";
 /** One member, as seen by a {@link SimulatedNode}. */
 export type ListedMember = Omit<MemberStatus, "connectionError">;
 
-/** The part of a node's status that both kinds of node have. */
+/** The part of a node's status that the simulator reads. Only core has `alarms`. */
 export interface SimulatedStatus
   extends Pick<
-    NodeStatus,
-    | "role"
-    | "term"
-    | "leaderId"
-    | "lastIndex"
-    | "commitIndex"
-    | "appliedIndex"
-    | "isRecovering"
-    | "cannotUseState"
-  > {
+      NodeStatus,
+      | "role"
+      | "term"
+      | "leaderId"
+      | "lastIndex"
+      | "commitIndex"
+      | "appliedIndex"
+      | "isRecovering"
+      | "cannotUseState"
+    >,
+    Partial<Pick<NodeStatus, "snapshotIndex" | "compactedIndex" | "alarms">> {
   readonly members: readonly ListedMember[];
 }
 
@@ -41,5 +42,7 @@ export interface SimulatedNode
   > {
   /** A standalone server has none. */
   readonly shippingLane?: Node["shippingLane"];
+  /** A standalone server has none. */
+  readonly events?: Node["events"];
   status(): SimulatedStatus;
 }

@@ -64,6 +64,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
   };
   return {
     ...(tracer && { onMessage: tracer.message }),
+    record,
     guarded: (id, machine) => deps.guard?.machine(id, machine, () => getEnvironment(id)) ?? machine,
     applied: (id, command, context) =>
       runCheck(record, () => {
