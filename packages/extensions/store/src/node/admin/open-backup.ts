@@ -19,6 +19,7 @@ import { describeState, RowReader } from "./read-rows.js";
 import { describeExpiry } from "./row-expiry.js";
 
 type StoredRow = [rowKey: string, stored: Uint8Array];
+type Range = Parameters<EngineReader["range"]>;
 type ReadRows = () => AsyncIterable<StoredRow[]>;
 
 /** How many bytes of rows one scan loads from the file. It exceeds the largest page. */
@@ -120,28 +121,43 @@ class Backup {
     return this.reader(this.#load(rows)).get(table, key);
   }
 
+  /**
+   * A page can read several ranges, and the rows of one decide whether it needs the next. Each
+   * attempt therefore stops at the first range that is not loaded, and the next one has its rows.
+   */
   async page(selection: RowSelection): Promise<RowPage> {
-    // A run without rows validates the selection, and shows which row keys it covers.
-    const empty = this.#load([]);
-    let range: Parameters<EngineReader["range"]> | undefined;
-    const probe: EngineReader = {
-      get: (key) => empty.get(key),
-      range(...bounds) {
-        range ??= bounds;
-        return [];
+    const engine = this.#load([]);
+    const loaded = new Set<string>();
+    const needed: Range[] = [];
+    const rows: EngineReader = {
+      get: (key) => engine.get(key),
+      range(...range) {
+        if (loaded.has(JSON.stringify(range))) return engine.range(...range);
+        needed.push(range);
+        throw new Error("The range is not loaded");
       },
     };
-    const page = this.reader(probe).page(selection);
-    if (range === undefined) return page;
+    for (;;) {
+      try {
+        return this.reader(rows).page(selection);
+      } catch (error) {
+        const range = needed.pop();
+        if (range === undefined) throw error;
+        await this.#loadRange(engine, range, selection);
+        loaded.add(JSON.stringify(range));
+      }
+    }
+  }
+
+  async #loadRange(engine: Engine, range: Range, selection: RowSelection): Promise<void> {
     const { table, index, limit = 100 } = selection;
     const rows = await this.#readWindow(range, limit + 1);
-    if (index !== undefined) {
-      // An index's entries only point to rows, which takes a second pass over the file.
-      const wanted = new Set(rows.map(([, pointer]) => toRowKey(table, pointer)));
-      for await (const batch of this.#readRows())
-        for (const [key, stored] of batch) if (wanted.has(key)) rows.push([key, stored.slice()]);
-    }
-    return this.reader(this.#load(rows)).page(selection);
+    for (const [key, stored] of rows) engine.put(key, stored);
+    if (index === undefined || rows.length === 0) return;
+    // An index's entries only point to rows, which takes a second pass over the file.
+    const wanted = new Set(rows.map(([, pointer]) => toRowKey(table, pointer)));
+    for await (const batch of this.#readRows())
+      for (const [key, stored] of batch) if (wanted.has(key)) engine.put(key, stored);
   }
 
   async *rows(tables?: readonly string[]): ReturnType<BackupReader["rows"]> {
@@ -159,10 +175,7 @@ class Backup {
   }
 
   /** Returns the first rows of a range, or its last ones if `reverse` is set. */
-  async #readWindow(
-    [from, to, reverse]: Parameters<EngineReader["range"]>,
-    limit: number,
-  ): Promise<StoredRow[]> {
+  async #readWindow([from, to, reverse]: Range, limit: number): Promise<StoredRow[]> {
     const rows: StoredRow[] = [];
     let bytes = 0;
     const measure = (index: number): number => rows.at(index)?.[1].length ?? 0;
