@@ -101,6 +101,17 @@ it("reads tuple bounds as a scan does", async () => {
   expect(stdout).toBe('reverted ["beta",1]\n');
 });
 
+it("refuses a bound of another type than the keys", async () => {
+  const mistake = await write("counts", [500, 1]);
+  for (const line of [`revert counts --from`, `history counts --from`, `diff counts --at-revision`])
+    expect(await data(`${line} ${mistake} --lt a`)).toMatchObject({
+      stdout: "",
+      stderr: expect.stringContaining("has a string for the key"),
+    });
+  expect(await client.get("counts", 500)).toMatchObject({ value: 1 });
+  await write("counts", [500]);
+});
+
 it("does not bring back a row that was created and deleted again later", async () => {
   await write("things", ["gone", 1]);
   const mistake = await write("things", ["gone"]);

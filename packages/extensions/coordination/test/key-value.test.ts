@@ -51,6 +51,7 @@ it("reads and deletes a range of several pages, up to its limit", async () => {
   const prefix = "b/";
   expect((await run(kv.page({ prefix }))).entries).toHaveLength(100);
   expect((await run(kv.range({ prefix }))).entries).toHaveLength(250);
+  await expect(run(kv.range({ prefix, lt: "100" }))).rejects.toThrow("Repeat the prefix");
   expect(await run(kv.deleteRange({ prefix, limit: 90 }))).toEqual({ deleted: 90, more: true });
 
   const deleteOnce = () => run(kv.deleteRange({ prefix }, { idempotencyKey: "k".repeat(256) }));

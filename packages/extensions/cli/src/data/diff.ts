@@ -20,7 +20,7 @@ export async function diffRows(
   const { json, io } = call;
   validateTables([range.table], await describeStore(call));
   const counts = { added: 0, changed: 0, deleted: 0 };
-  const rows = compareRows(range, readPastRows(past, range.table), readLiveRows(range, call));
+  const rows = compareRows(range, readPastRows(past, range), readLiveRows(range, call));
   for await (const difference of rows) {
     counts[classify(difference)]++;
     if (!(await writeAndDrain(io.stdout, formatDifference(difference, json)))) return;
@@ -29,11 +29,19 @@ export async function diffRows(
   io.stderr.write(`Since then: ${added} added, ${changed} changed, ${deleted} deleted.\n`);
 }
 
-/** Yields nothing for a table that was empty, which a backup does not list. */
-export async function* readPastRows(past: BackupReader, table: string): AsyncGenerator<Row> {
+/**
+ * Yields all rows of the range's table, or none if it was empty, because a backup omits it then.
+ * @throws {StoreError} `INVALID_VALUE` before the first row, if a bound has the wrong type.
+ */
+export async function* readPastRows(past: BackupReader, range: TableRange): AsyncGenerator<Row> {
   const { tables } = await past.describe();
-  if (tables.some(({ name }) => name === table)) yield* past.rows([table]);
+  if (!tables.some(({ name }) => name === range.table)) return;
+  if (hasBound(range)) await past.page({ ...range, limit: 1 });
+  yield* past.rows([range.table]);
 }
+
+export const hasBound = ({ gt, gte, lt, lte }: TableRange): boolean =>
+  (gt ?? gte ?? lt ?? lte) !== undefined;
 
 async function* readLiveRows(range: TableRange, call: AdminCall): AsyncGenerator<Row> {
   let cursor: string | undefined;

@@ -10,6 +10,7 @@ import { type MomentOptions, type PastSource, withBackupFile } from "../backup/b
 import { usageError } from "../command/command.js";
 import { writeAndDrain } from "../terminal/output.js";
 import type { ReadCall } from "./calls.js";
+import { hasBound } from "./diff.js";
 import { showKey, showValue } from "./json.js";
 import { showTime } from "./row-table.js";
 
@@ -54,9 +55,13 @@ export async function listChanges(
       io.stderr.write(
         `For the changes in the history before this one, add --history ${previous}.\n`,
       );
-    if (count > 0) return;
-    const { tables } = await (await openBackup(path)).describe();
+    if (count > 0 && !hasBound(range)) return;
+    const last = await openBackup(path);
+    const { tables } = await last.describe();
     const isKnown = tables.some(({ name }) => name === range.table);
+    // A scan throws if a bound has another type than the keys.
+    if (isKnown && hasBound(range)) await last.page({ ...range, limit: 1 });
+    if (count > 0) return;
     io.stderr.write(`No changes.${isKnown ? "" : " The table is empty or does not exist."}\n`);
   });
   for (const change of changes.slice(-limit))

@@ -55,7 +55,7 @@ export async function revertRows(
   await validateStates(table, [start, end], call);
   const counts = { reverted: 0, unchanged: 0, conflict: 0 };
   const run = { ...call, table, later, isDryRun, counts };
-  const rows = compareRows(range, readPastRows(start, table), readPastRows(end, table));
+  const rows = compareRows(range, readPastRows(start, range), readPastRows(end, range));
   const interruption = new Interruption("The revert was interrupted. Run it again to finish.");
   try {
     const batch: RowDifference[] = [];

@@ -29,7 +29,7 @@ export interface KeyValueEntry {
   readonly lease: number;
 }
 
-/** Selects keys. A key must meet every condition. */
+/** Selects keys. A key must meet every condition, and a bound must start with the prefix. */
 export interface KeyRange {
   readonly prefix?: string;
   readonly gt?: string;

@@ -25,6 +25,9 @@ export interface Entry<Value, K extends Key = string> {
  * `gte: [tenant, date]` alone would also select all later tenants. On a tuple key or an index of
  * several fields, a bound on only one side therefore needs a `prefix`: `[tenant]`, or `[]` for all
  * rows. Without one, the call throws a StoreError `INVALID_VALUE`.
+ *
+ * It throws the same error if a bound does not start with the prefix, or if the rows that share a
+ * bound's leading values have only other types in the next field, such as dates for a string.
  */
 export interface Selection<Prefix, Bound, Cursor> {
   readonly prefix?: Prefix;

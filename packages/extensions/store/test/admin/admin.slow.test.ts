@@ -170,6 +170,7 @@ describe("an operator's reads", () => {
       { gt: 9, lt: 3 },
       { index: "byAge", gte: [80], limit: 10, reverse: true },
       { index: "email", prefix: ["7@a"] },
+      { index: "byAge", lt: [90], limit: 10 },
     ];
     async function readAll(reader: DataReader) {
       const pages: unknown[] = [];
@@ -179,6 +180,8 @@ describe("an operator's reads", () => {
           pages.push(page.rows.map(({ key }) => key));
           cursor = page.cursor;
         }
+      for (const bounds of [{ gt: "3" }, { lt: "3" }, { index: "byAge", gte: ["80"] }])
+        await expect(reader.page({ table: "users", ...bounds })).rejects.toThrow("has a string");
       const { name, revision, tables } = await reader.describe();
       const sizes = [await reader.measure("users"), await reader.measure("users", "byAge")];
       const rows = [await reader.get("sessions", ["a", 1]), await reader.get("users", 26)];
@@ -186,7 +189,7 @@ describe("an operator's reads", () => {
     }
     const backup = await takeBackup();
     const expected = await run(readAll(admin));
-    expect(expected.pages).toHaveLength(15);
+    expect(expected.pages).toHaveLength(19);
     expect(expected.sizes).toMatchObject([{ rows: 33 }, { rows: 33 }]);
     expect(expected.rows).toEqual([
       { key: ["a", 1], value, expiresAt: expect.any(Number), hasDefaultTtl: true },

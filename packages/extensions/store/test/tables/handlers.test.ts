@@ -160,7 +160,7 @@ describe("the types", () => {
         all: (context) => command(context),
         find({ db }) {
           const { city, email } = db.users.by;
-          city.range({ prefix: [missing], gte: ["Oslo", new Date()] });
+          city.range({ prefix: [missing], gte: [missing, new Date()] });
           expectTypeOf<readonly ["Oslo", 5]>().not.toExtend<
             NonNullable<Parameters<typeof city.range>[0]>["gte"]
           >();

@@ -77,18 +77,29 @@ describe("range", () => {
   it("pages through committed, in-flight and own writes like a sorted list", async () => {
     const aKey = fc.tuple(fc.constantFrom("", "a", "ab"), fc.integer({ min: -1, max: 2 }));
     const someWrites = fc.array(fc.tuple(aKey, fc.option(fc.nat())));
-    const someOptions = fc.record(
-      {
-        prefix: aKey.map(([first]): [string] => [first]),
-        gt: aKey,
-        gte: aKey,
-        lt: aKey,
-        lte: aKey,
-        reverse: fc.boolean(),
-        limit: fc.integer({ min: 1, max: 3 }),
-      },
-      { requiredKeys: [] },
-    );
+    const someOptions = fc
+      .record(
+        {
+          prefix: aKey.map(([first]): [string] => [first]),
+          gt: aKey,
+          gte: aKey,
+          lt: aKey,
+          lte: aKey,
+          reverse: fc.boolean(),
+          limit: fc.integer({ min: 1, max: 3 }),
+        },
+        { requiredKeys: [] },
+      )
+      .map((options) => {
+        // A bound must start with the prefix.
+        const valid = { ...options };
+        for (const name of ["gt", "gte", "lt", "lte"] as const) {
+          const bound = options[name];
+          if (bound && options.prefix)
+            valid[name] = [options.prefix[0] as (typeof bound)[0], bound[1]];
+        }
+        return valid;
+      });
     const property = fc.asyncProperty(
       fc.tuple(someWrites, someWrites, someWrites),
       fc.array(someOptions, { minLength: 10 }),

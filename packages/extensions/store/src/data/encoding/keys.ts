@@ -7,9 +7,9 @@ import type { Key } from "../../definition/table.js";
 // - a number is 8 bytes of IEEE 754, transformed so that byte order is numeric order;
 // - a string is UTF-8 with 0 escaped as 1 1 and 1 as 1 2, and ends with a zero byte;
 // - a tuple is its parts, one after the other.
-const numberTag = "\x01";
-const stringTag = "\x02";
-const tupleTag = "\x03";
+export const numberTag = "\x01";
+export const stringTag = "\x02";
+export const tupleTag = "\x03";
 
 /** The limit of a row key, including the name of its table. LMDB allows 1,978 bytes. */
 export const maxKeyBytes = 1_900;
@@ -94,6 +94,16 @@ export function validateOpenRange(
   if (!Array.isArray(lower ?? upper)) return;
   const message = `A range of table ${table} has a tuple bound on one side and no prefix, so it would also select rows with other leading values. Pass the values that must match as prefix, or the prefix [] for all rows.`;
   throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+}
+
+/** The error for the bound `name` of a range, if it does not start with the range's prefix. */
+export function createPrefixError(table: string, name: string, prefix: unknown): StoreError {
+  const parts = [prefix].flat().map(formatKey);
+  const form = Array.isArray(prefix)
+    ? `{ prefix: [${parts.join(", ")}], ${name}: [${[...parts, "value"].join(", ")}] }`
+    : `{ prefix: ${parts[0]}, ${name}: ${parts[0]} + value }`;
+  const message = `The bound ${name} for table ${table} does not start with the prefix, so it would select all of the prefix's rows or none. Repeat the prefix in the bound, as in ${form}.`;
+  return new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
 }
 
 /** @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`. */

@@ -37,9 +37,9 @@ export interface BuildProgress {
 
 // The type tags of indexed values. Numbers and strings use tags 1 and 2, as they do in row keys.
 const nullTag = "\0";
-const falseTag = "\x04";
-const trueTag = "\x05";
-const dateTag = "\x06";
+export const falseTag = "\x04";
+export const trueTag = "\x05";
+export const dateTag = "\x06";
 
 /** Limits for one row in one index, so that a log entry can hold the changes to its entries. */
 const maxItems = 256;

@@ -97,6 +97,10 @@ export class RowIndex<Value, K extends Key>
     return this.#encode(bound, 0);
   }
 
+  protected describeField(element: number): string {
+    return `the field ${this.#definition.fields[element]} of index ${this.#definition.name}`;
+  }
+
   protected encodeCursor(position: string): string {
     return Buffer.from(position, "latin1").toString("base64url");
   }

@@ -3,6 +3,7 @@ import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
 import {
+  createPrefixError,
   decodeKey,
   encodeKey,
   endOfKeys,
@@ -12,6 +13,12 @@ import {
 import type { Structures } from "../encoding/structures.js";
 import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
+import {
+  addBoundFields,
+  type BoundField,
+  findConflictingType,
+  hasBoundType,
+} from "./bound-fields.js";
 import { getRowExpiry } from "./expiries.js";
 import { toRowKey } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
@@ -60,6 +67,8 @@ export interface Span {
   readonly limit: number;
   /** The positions that start with one of these are left out. They are in ascending order. */
   readonly gaps: string[];
+  /** The values of the bounds whose types have not been compared with those of the rows yet. */
+  readonly unchecked: BoundField[];
 }
 
 type Visit = (rowKey: string, stored: Uint8Array, position: string) => unknown;
@@ -87,6 +96,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   /** Returns the bounds of the positions that start with `prefix`, or of all if it is undefined. */
   protected abstract encodePrefix(prefix: unknown): [from: string, to: string];
   protected abstract encodeBound(bound: unknown): string;
+  /** Names the field that an element of a bound is compared with, for an error message. */
+  protected abstract describeField(element: number): string;
   protected abstract encodeCursor(position: string): Cursor;
   protected abstract decodeCursor(cursor: unknown): string;
   /** Removes the rows from `span` that `options` must not match because a value is missing. */
@@ -111,6 +122,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
 
   count(options: Options = {}): number {
     const span = this.#select("count()", options);
+    this.#checkTypes(span);
     const { access } = this;
     let count = 0;
     if (this.#mayExpire() || span.gaps.length > 0) this.#scan(span, false, () => void count++);
@@ -146,7 +158,9 @@ export abstract class RowRange<Value, K extends Key, Cursor>
 
   /** @param returned - Collects the row keys of the returned rows, which are then skipped. */
   iterate(options: Options = {}, returned?: Set<string>): IterableIterator<Entry<Value, K>> {
-    return this.#iterate(this.#select("iterate()", options), returned);
+    const span = this.#select("iterate()", options);
+    this.#checkTypes(span);
+    return this.#iterate(span, returned);
   }
 
   /**
@@ -224,7 +238,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   #scan(span: Span, isDecoded: boolean, visit: Visit, looksAhead = false): boolean {
     const { reader, skippedRows } = this.access;
     const { from, to, reverse, limit, gaps } = span;
-    if (from >= to || limit === 0) return false;
+    if (from >= to || limit === 0) {
+      this.#checkTypes(span);
+      return false;
+    }
     const mayExpire = this.#isIndex && this.#mayExpire();
     let left = limit;
     let hasMore = false;
@@ -241,7 +258,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       const { rowsLeft } = this.access;
       if (!this.recordRead(stored, isRead)) this.#passExpired(rowsLeft);
       else if (left === 0) hasMore = true;
-      else left = visit(rowKey, stored, position) === true ? 0 : left - 1;
+      else {
+        left = visit(rowKey, stored, position) === true ? 0 : left - 1;
+        this.#checkTypes(span, position);
+      }
       if (left === 0 && (hasMore || !looksAhead)) break;
     }
     // Charge for the uncommitted deletions that the scan stepped over. A loop that repeatedly finds
@@ -252,7 +272,35 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       throw this.#createReadError(
         "Each read also passes the rows that were just deleted, so delete in one loop over keys() or iterate().",
       );
+    this.#checkTypes(span);
     return hasMore;
+  }
+
+  /**
+   * Types sort one after another, so a bound of the wrong type would select every row or none.
+   * Only the first call for a span does any work.
+   * @param firstRow - The position of the first selected row. It usually has the types of the
+   *   bounds, and then the check reads nothing.
+   * @throws {StoreError} `INVALID_VALUE` if the rows have only other types in a field of a bound.
+   */
+  #checkTypes({ unchecked }: Span, firstRow = ""): void {
+    while (unchecked.length > 0) {
+      const field = unchecked.shift() as BoundField;
+      if (hasBoundType(field, firstRow)) continue;
+      const stored = findConflictingType(field, (from, to) => this.#findFirst(from, to));
+      if (stored === undefined) continue;
+      const message = `A bound for table ${this.table} has a ${field.type.name} for ${this.describeField(field.element)}, where the rows have a ${stored}, so it would select all of them or none. Convert the value to a ${stored}, or leave it out for an open end.`;
+      throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+    }
+  }
+
+  #findFirst(from: string, to: string): string | undefined {
+    let first: string | undefined;
+    const span = { from, to, reverse: false, limit: 1, gaps: [], unchecked: [] };
+    this.#scan(span, false, (_rowKey, _stored, position) => {
+      first = position;
+    });
+    return first;
   }
 
   /**
@@ -280,16 +328,41 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     const { prefix, gt, gte, lt, lte, cursor, reverse = false, limit = Infinity } = options;
     if (prefix === undefined && this.needsPrefix) validateOpenRange(this.table, options);
     const [from, to] = this.encodePrefix(prefix);
-    const span: Span = { from, to, reverse, limit, gaps: [] };
-    // A tuple bound stands for every position that starts with its elements.
-    const after = (bound: unknown) =>
-      this.encodeBound(bound) + (Array.isArray(bound) ? endOfKeys : "\0");
-    if (gte !== undefined) raiseStart(span, this.encodeBound(gte));
-    if (gt !== undefined) raiseStart(span, after(gt));
-    if (lt !== undefined) lowerEnd(span, this.encodeBound(lt));
-    if (lte !== undefined) lowerEnd(span, after(lte));
+    const span: Span = { from, to, reverse, limit, gaps: [], unchecked: [] };
+    if (gte !== undefined) raiseStart(span, this.#readBound(options, "gte", from, span));
+    if (gt !== undefined)
+      raiseStart(span, skipBound(gt, this.#readBound(options, "gt", from, span)));
+    if (lt !== undefined) lowerEnd(span, this.#readBound(options, "lt", from, span));
+    if (lte !== undefined)
+      lowerEnd(span, skipBound(lte, this.#readBound(options, "lte", from, span)));
+    // One key as both ends is an exact lookup, which finds nothing if the key has another type.
+    if (!this.#isIndex && lte !== undefined && span.to === skipBound(lte, span.from))
+      span.unchecked.length = 0;
     this.applyMissing?.(span, options);
     return cursor === undefined ? span : skipThrough(span, this.decodeCursor(cursor));
+  }
+
+  /**
+   * Encodes a bound, and adds its values after the prefix to those that the span has to check.
+   * @throws {StoreError} `INVALID_VALUE` if it does not start with the prefix.
+   */
+  #readBound(
+    options: Options,
+    name: "gt" | "gte" | "lt" | "lte",
+    encodedPrefix: string,
+    span: Span,
+  ): string {
+    const { prefix, [name]: bound } = options;
+    const encoded = this.encodeBound(bound);
+    // The store's own scans may resume from a position outside their prefix.
+    if (this.table[0] === "$") return encoded;
+    if (!encoded.startsWith(encodedPrefix)) throw createPrefixError(this.table, name, prefix);
+    if (Array.isArray(bound) && bound.includes(null)) return encoded;
+    const start = encodedPrefix.length;
+    if (Array.isArray(prefix)) addBoundFields(span.unchecked, encoded, start, prefix.length);
+    else if (prefix === undefined)
+      addBoundFields(span.unchecked, encoded, start, this.#isIndex ? 0 : -1);
+    return encoded;
   }
 
   #createReadError(
@@ -321,6 +394,10 @@ function* readAroundGaps(reader: EngineReader, span: Span): Generator<[string, U
   for (const { from, to, reverse } of span.reverse ? parts.reverse() : parts)
     if (from < to) yield* reader.range(from, to, reverse, true);
 }
+
+/** Returns the position after a bound. A tuple stands for every position that starts with it. */
+const skipBound = (bound: unknown, encoded: string): string =>
+  encoded + (Array.isArray(bound) ? endOfKeys : "\0");
 
 function raiseStart(span: Span, from: string): void {
   if (from > span.from) span.from = from;

@@ -169,6 +169,10 @@ export class RowTable<Value, K extends Key>
     return encodeKey(this.table, bound as Key);
   }
 
+  protected describeField(element: number): string {
+    return element < 0 ? "the key" : `key[${element}]`;
+  }
+
   protected encodeCursor(position: string): K {
     return decodeKey(position) as K;
   }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import {
+  createPrefixError,
   encodeKey,
   endOfKeys,
   getPrefixRange,
@@ -26,6 +27,9 @@ export function createRangeFilter(range: TableRange): (rowKey: string) => boolea
   const [from, to] = getPrefixRange(range.table, range.prefix);
   const at = (bound: Key | undefined) =>
     bound === undefined ? bound : encodeKey(range.table, bound);
+  for (const name of ["gt", "gte", "lt", "lte"] as const)
+    if (at(range[name])?.startsWith(from) === false)
+      throw createPrefixError(range.table, name, range.prefix);
   // A tuple bound stands for every key that starts with its elements.
   const after = (bound: Key | undefined) =>
     bound === undefined ? bound : at(bound) + (Array.isArray(bound) ? endOfKeys : "\0");

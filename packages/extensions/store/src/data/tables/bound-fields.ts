@@ -1,0 +1,79 @@
+import { endOfKeys, numberTag, stringTag, tupleTag } from "../encoding/keys.js";
+import { dateTag, falseTag, trueTag } from "./index-entries.js";
+
+/** A type of key or indexed value. Its encodings start with a tag in `from <= tag < to`. */
+interface FieldType {
+  readonly name: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+const booleanType = { name: "boolean", from: falseTag, to: dateTag };
+
+/** A missing value has no type, so its tag is absent. */
+const typesByTag = new Map<string, FieldType>([
+  [numberTag, { name: "number", from: numberTag, to: stringTag }],
+  [stringTag, { name: "string", from: stringTag, to: tupleTag }],
+  [tupleTag, { name: "tuple", from: tupleTag, to: falseTag }],
+  [falseTag, booleanType],
+  [trueTag, booleanType],
+  [dateTag, { name: "date", from: dateTag, to: endOfKeys }],
+]);
+
+/** One value of a bound, which is compared with the rows whose positions start with `head`. */
+export interface BoundField {
+  /** The encoded bound up to this value. */
+  readonly head: string;
+  readonly type: FieldType;
+  /** The index of the value in a tuple bound, or -1 for a whole key. */
+  readonly element: number;
+}
+
+/**
+ * Adds the values of an encoded bound to `fields`, without duplicates.
+ * @param start - The offset of the first value after the range's prefix.
+ * @param firstElement - The `element` of that value.
+ */
+export function addBoundFields(
+  fields: BoundField[],
+  bound: string,
+  start: number,
+  firstElement: number,
+): void {
+  let element = firstElement;
+  for (let at = start; at < bound.length; at = skipValue(bound, at)) {
+    const head = bound.slice(0, at);
+    const type = typesByTag.get(bound.charAt(at));
+    if (type !== undefined && !fields.some((one) => one.type === type && one.head === head))
+      fields.push({ head, type, element });
+    element++;
+  }
+}
+
+/** Returns the offset of the next tag. For a tuple, that is the tag of its first element. */
+function skipValue(encoded: string, at: number): number {
+  if (encoded[at] === stringTag) return encoded.indexOf("\0", at) + 1;
+  if (encoded[at] === dateTag) return skipValue(encoded, at + 1);
+  return encoded[at] === numberTag ? at + 9 : at + 1;
+}
+
+/** Whether the row at `position` has the bound's leading values, and its type in the field. */
+export const hasBoundType = ({ head, type }: BoundField, position: string): boolean =>
+  typesByTag.get(position.charAt(head.length)) === type && position.startsWith(head);
+
+/**
+ * Returns the name of a type that the rows have in a field, unless one of them has the bound's.
+ *
+ * It searches the other types first. Their ranges are normally empty, so a live query gains no
+ * dependency on a row outside its selection, but does run again when a row of another type appears.
+ * @param findFirst - Returns the position of the first unexpired row in a range.
+ */
+export function findConflictingType(
+  { head, type }: BoundField,
+  findFirst: (from: string, to: string) => string | undefined,
+): string | undefined {
+  const find = (from: string, to: string) => findFirst(head + from, head + to);
+  const other = find(numberTag, type.from) ?? find(type.to, endOfKeys);
+  if (other === undefined || find(type.from, type.to) !== undefined) return undefined;
+  return typesByTag.get(other.charAt(head.length))?.name;
+}
