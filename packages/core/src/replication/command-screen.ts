@@ -98,12 +98,12 @@ export class CommandScreen {
 
   /**
    * Proposes an encoded envelope, and takes ownership of it. May throw synchronously.
-   * @param mayHaveRun - Guards the command, because an earlier attempt may have stopped a leader.
+   * @param isGuarded - Runs the command under a watchdog, because it may have stopped a leader.
    */
-  propose(data: Uint8Array, limits: AttemptLimits, mayHaveRun: boolean): Promise<Uint8Array> {
+  propose(data: Uint8Array, limits: AttemptLimits, isGuarded: boolean): Promise<Uint8Array> {
     limits.signal?.throwIfAborted();
     const now = this.#dependencies.clock.now();
-    const call = new ScreenedCall(data, mayHaveRun, limits, now, this.#forget);
+    const call = new ScreenedCall(data, isGuarded, limits, now, this.#forget);
     this.#waiting.add(call);
     this.#deadlines.add(call);
     if (!this.#isScheduled) queueMicrotask(this.#submitWaiting);
@@ -158,7 +158,7 @@ export class CommandScreen {
     const batch: Batch = { status: this.#raft.status(), endsAt, entries: [], refusals: [] };
     let elapsedMs = 0;
     for (const call of this.#waiting) {
-      if (call.mayHaveRun) this.#screenGuarded(call, batch);
+      if (call.isGuarded) this.#screenGuarded(call, batch);
       else this.#addToBatch(call, batch);
       elapsedMs = clock.now() - startedAt;
       if (this.#sliceSpentMs + elapsedMs >= sliceMs) break;
@@ -178,7 +178,7 @@ export class CommandScreen {
     let last = { call: first, undo: this.#createSavepoint(batch) };
     const failure = this.hooks.runGuarded(() => {
       for (const call of this.#waiting) {
-        if (!call.mayHaveRun) return;
+        if (!call.isGuarded) return;
         last = { call, undo: this.#createSavepoint(batch) };
         this.#addToBatch(call, batch);
         if (this.#dependencies.clock.now() >= batch.endsAt) return;

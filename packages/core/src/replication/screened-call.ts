@@ -10,8 +10,8 @@ import { type ApplyResult, unwrapResult } from "./apply-result.js";
 export class ScreenedCall implements DeadlineEntry {
   /** The encoded envelope. */
   readonly data: Uint8Array;
-  /** Whether an earlier attempt may have run, and so may have stopped another leader. */
-  readonly mayHaveRun: boolean;
+  /** True for a resent command and a leader task's command, which may have stopped a leader. */
+  readonly isGuarded: boolean;
   readonly result: Promise<Uint8Array>;
   readonly deadline: number;
   heapIndex = -1;
@@ -25,13 +25,13 @@ export class ScreenedCall implements DeadlineEntry {
   /** @param onSettled - Runs a second time if the outcome arrives after a timeout or an abort. */
   constructor(
     data: Uint8Array,
-    mayHaveRun: boolean,
+    isGuarded: boolean,
     limits: AttemptLimits,
     now: number,
     onSettled: (call: ScreenedCall) => void,
   ) {
     this.data = data;
-    this.mayHaveRun = mayHaveRun;
+    this.isGuarded = isGuarded;
     this.deadline = now + limits.timeoutMs;
     this.#limits = limits;
     this.#onSettled = onSettled;
