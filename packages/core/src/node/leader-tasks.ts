@@ -27,8 +27,10 @@ interface Task {
   readonly name: string;
   /** The run in progress, which may be from an earlier leadership. Never rejects. */
   current: Promise<boolean> | null;
-  /** Outlasts a leadership, because the task's failure may be what ends each one. */
+  /** The delay after the next failure. A new leadership ends a delay, but does not reset this. */
   backoffMs: number;
+  /** No run starts before this time, even in a new leadership. */
+  pausedUntil: number;
 }
 
 interface Leadership {
@@ -44,6 +46,10 @@ interface Leadership {
  * one leader after another. A node cannot know why the previous leadership ended, least of all
  * after a restart. All typed calls of a task are therefore guarded. The mark is in the envelope,
  * so it also reaches the next leader if a run sends a command after its own leadership has ended.
+ *
+ * A guarded handler that hangs still blocks the leader for a second, which can cause an election.
+ * The run then sees only its abort, and the next leader does the same. If the guard has terminated
+ * a handler during a run, the task therefore pauses on that node, however the run ends.
  */
 export class LeaderTasks {
   readonly #context: Context;
@@ -72,7 +78,7 @@ export class LeaderTasks {
     }
     this.#update();
     const name = run.name || `#${this.#tasks.length + 1}`;
-    const task = { run, name, current: null, backoffMs: minBackoffMs };
+    const task = { run, name, current: null, backoffMs: minBackoffMs, pausedUntil: -Infinity };
     this.#tasks.push(task);
     if (this.#leadership !== null) void this.#supervise(task, this.#leadership);
   }
@@ -128,10 +134,12 @@ export class LeaderTasks {
 
   /** Runs a task until it returns or the leadership ends. Never rejects. */
   async #supervise(task: Task, leadership: Leadership): Promise<void> {
-    const { scheduler } = this.#context.dependencies;
+    const { clock, scheduler } = this.#context.dependencies;
     const { signal } = leadership.ended;
     await this.#waitForPreviousRun(task, leadership);
     for (;;) {
+      const pauseMs = Math.ceil(task.pausedUntil - clock.now());
+      if (pauseMs > 0) await sleep(scheduler, pauseMs, signal);
       await this.#catchUp(leadership);
       // The signal aborts a turn after the role has changed, so check the role itself.
       if (this.#getLeaderTerm() !== leadership.term) return;
@@ -200,6 +208,9 @@ export class LeaderTasks {
       stopListening();
       abort();
       return !ended.signal.aborted;
+    } finally {
+      const terminatedAt = group.screen?.hooks.terminatedAt ?? -Infinity;
+      if (terminatedAt >= startedAt) task.pausedUntil = terminatedAt + maxBackoffMs;
     }
   }
 

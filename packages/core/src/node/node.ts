@@ -90,6 +90,7 @@ export interface Node extends ClusterAdmin {
    *
    * A typed call that the task sends through this node fails with `HANDLER_FAILED` if its
    * handler takes a second or calls `process.exit()`, so that it cannot stop each leader in turn.
+   * After a handler has reached that limit, the next run on this node waits for 30 seconds.
    * @throws {CoreError} `CLOSED` after `close()`.
    */
   whileLeader(task: (signal: AbortSignal) => unknown): void;

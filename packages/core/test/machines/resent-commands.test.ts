@@ -1,11 +1,10 @@
-import { runContained } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
 import { decodeResult, encodeCall } from "../../src/machines/typed/call-codec.js";
 import { PendingEntries } from "../../src/machines/typed/pending-entries.js";
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { RaftGroup } from "../../src/replication/raft-group.js";
+import { defineSpiedList } from "../support/guard-spy.js";
 
 const failed = "OCTOPII_HANDLER_FAILED";
 const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
@@ -16,29 +15,9 @@ function hang(): never {
 
 /** The item "bad" calls `misbehave` under the guard. Without the guard, it cuts the leader off. */
 async function start(misbehave: () => void) {
-  const runs: string[] = [];
-  let isGuarded = false;
-  const guard = vi.fn((work: () => unknown, timeoutMs: number) => {
-    isGuarded = true;
-    try {
-      return runContained(work, timeoutMs);
-    } finally {
-      isGuarded = false;
-    }
-  });
-  const list = defineStateMachine({
-    name: "list",
-    state: [] as string[],
-    commands: {
-      push(items, item: string): number {
-        runs.push(isGuarded ? `guarded ${item}` : item);
-        items.push(item);
-        if (item === "bad" && isGuarded) misbehave();
-        if (item === "bad" && !isGuarded) cluster.isolateLeader();
-        return items.length;
-      },
-    },
-    queries: { all: (items) => items },
+  const { list, runs, guard } = defineSpiedList((isGuarded): void => {
+    if (isGuarded) misbehave();
+    else cluster.isolateLeader();
   });
   const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
   const follower = cluster.follower();

@@ -105,7 +105,7 @@ describe("minCallerVersion", () => {
     },
   );
 
-  it("continues the watches of old and new nodes across the migration", async () => {
+  it("continues the live queries of old and new nodes across the migration", async () => {
     const { run, node, restart, world, leader } = await startCounter();
     const watches = [
       before.live(node(1), "read"),

@@ -1,14 +1,14 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
-import { runContained } from "@octopii/common";
 import {
   createCluster,
   startCluster,
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { defineStateMachine, type Node } from "../../src/index.js";
+import type { Node } from "../../src/index.js";
 import { type Counter, counter, counterClient } from "../support/counter.js";
+import { defineSpiedList } from "../support/guard-spy.js";
 
 const listAlarms = (node: Node) => node.status().alarms.map(({ type }) => type);
 const listTaskLogs = ({ logs }: TestCluster) => logs.filter((line) => line.includes("Leader task"));
@@ -96,27 +96,9 @@ it("waits at close() for a run's cleanup, and does not log its abort", async () 
 
 /** The item "bad" exits the process. */
 async function startTyped() {
-  const runs: string[] = [];
-  let isGuarded = false;
-  const guard = (work: () => unknown) => {
-    isGuarded = true;
-    runContained(work, 60_000);
-    isGuarded = false;
-  };
-  const list = defineStateMachine({
-    name: "list",
-    state: [] as string[],
-    commands: {
-      push(items, item: string): number {
-        runs.push(isGuarded ? `guarded ${item}` : item);
-        if (item === "bad") process.exit(1);
-        return items.push(item);
-      },
-    },
-    queries: { isGuarded: () => isGuarded },
-  });
+  const { list, runs, guard } = defineSpiedList(() => process.exit(1), 60_000);
   const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
-  return { cluster, list, runs };
+  return { cluster, list, runs, guard };
 }
 
 describe.each(["node", "session"])("the typed commands of a task, through a %s", (kind) => {
@@ -155,6 +137,29 @@ it("guards the typed queries of a task, and no others", async () => {
   cluster.leader().whileLeader(async () => results.push(await client.isGuarded()));
   await cluster.world.runFor(500);
   expect([...results, await cluster.run(client.isGuarded())]).toEqual([true, false]);
+});
+
+describe.each(["command", "query"])("a task whose %s hangs", (kind) => {
+  it.each(["throws", "is deposed"])("pauses for 30 seconds if its run %s", async (ending) => {
+    const { cluster, list, guard } = await startTyped();
+    const node = cluster.leader();
+    const client = list.client(node);
+    guard.mockImplementationOnce(() => {
+      throw new Error("Script execution timed out");
+    });
+    const task = vi.fn(async (signal: AbortSignal) => {
+      const call = kind === "command" ? client.push("a") : client.all();
+      await (ending === "throws" ? call : call.catch(() => once(signal, "abort")));
+    });
+    node.whileLeader(task);
+    await cluster.world.runFor(1_000);
+    await transferTo(cluster, cluster.follower());
+    await transferTo(cluster, node);
+    await cluster.world.runFor(27_000);
+    expect(task).toHaveBeenCalledTimes(1);
+    await cluster.world.runFor(2_000);
+    expect(task).toHaveBeenCalledTimes(2);
+  });
 });
 
 it("uses no AsyncLocalStorage until a task runs", async () => {
