@@ -1,4 +1,3 @@
-import { runContained } from "@octopii/common";
 import {
   asClient,
   asNode,
@@ -15,6 +14,7 @@ import {
   recoverCluster,
   type StateMachine,
 } from "../../src/index.js";
+import { createGuardSpy } from "../support/guard-spy.js";
 
 const request = new Uint8Array(1);
 let onQuery = (): void => undefined;
@@ -129,6 +129,22 @@ describe("a client's live query", () => {
     expect(values.map(({ length }) => length)).toEqual([0, 1]);
   });
 
+  it.each([1, 0])("waits through an outage that leaves %i members", async (left) => {
+    const cluster = await start(createHandWritten, { simulation: {} });
+    const { client, world, run } = cluster;
+    const early = collect(client.live(request));
+    await world.runFor(200);
+    const lost = members.slice(left).map(({ id }) => id);
+    cluster.crash(...lost);
+    await world.runFor(15_000);
+    const late = collect(client.live(request));
+    await world.runFor(30_000);
+    await cluster.start(...lost);
+    await run((await cluster.agreeOnLeader()).propose(request));
+    await world.runFor(10_000);
+    expect([early, late].map(({ values }) => values.at(-1)?.length)).toEqual([1, 1]);
+  });
+
   it("continues through a deploy, with the result of the new code", async () => {
     const { client, world, restart, agreeOnLeader } = await start();
     const { values } = collect(counter.live(client, "release"));
@@ -214,21 +230,13 @@ describe.each(["query", "live"])("%s() on a member that goes silent", (method) =
   /** The first run silences the leader. Later ones call `repeat`. */
   async function read(create: () => StateMachine, repeat = (): void => undefined) {
     const guards: boolean[] = [];
-    let isGuarded = false;
-    const guard = (work: () => unknown, timeoutMs: number) => {
-      isGuarded = true;
-      try {
-        return runContained(work, timeoutMs);
-      } finally {
-        isGuarded = false;
-      }
-    };
+    const { guard, isGuarded } = createGuardSpy();
     const cluster = await start(create, { dependencies: { runContained: guard } });
     const { client, world, run } = cluster;
     onQuery = () => {
-      guards.push(isGuarded);
+      guards.push(isGuarded());
       if (guards.length === 1) cluster.isolateLeader();
-      else if (isGuarded) repeat();
+      else if (isGuarded()) repeat();
     };
     const call = async (): Promise<unknown> => {
       const isTyped = create === counter.create;
