@@ -1,7 +1,6 @@
 import { isObject } from "@octopii/common";
 import { maxEntryHeaderBytes, transactionHeaderBytes } from "../data/machine/entry.js";
 import { isExpiryBacklog, type StoreError } from "../definition/errors.js";
-import { maxGuardedMs } from "../execution/executor/handlers.js";
 import { Overlay } from "../execution/executor/overlay.js";
 import { OverlayTransaction } from "../execution/executor/transaction.js";
 import { createMigrationError, MigrationRun } from "./migration-run.js";
@@ -51,21 +50,22 @@ export class CodeTrial {
 
   /** Like {@link checkVersion}, and also tries the migration if that is due. */
   run(): void {
-    const { clock, logger } = this.#parts;
+    const { handlers, logger } = this.#parts;
     this.checkVersion();
     if (!this.isDue) return;
     const stored = this.#readMismatch();
     if (!stored || this.#describeVersionGap(stored) !== null) return;
-    const startedAt = clock.now();
+    const { refusedAccesses } = handlers;
     try {
       this.#tryStep(stored);
       this.#hasPassed = true;
     } catch (cause) {
-      // A leader has no time limit, and deletes a backlog of expired rows first. A trial that
-      // fails for either reason must not block a migration that may be correct.
-      // Only a step that has stopped using its tables reaches the watchdog, so that one hangs.
+      // The real migration has no time limit, and deletes a backlog of expired rows first. A trial
+      // that fails for either reason proves nothing, so it passes unless an earlier one has failed.
+      // After the time limit, a slow step gets an error from its next use of a table. A step that
+      // the watchdog had to terminate no longer used its tables, and so counts as hanging.
       const hasHung = hasTimedOut(cause);
-      const isSlow = !hasHung && clock.now() - startedAt >= maxGuardedMs;
+      const isSlow = !hasHung && handlers.refusedAccesses > refusedAccesses;
       const error = createMigrationError(stored.version + 1, cause);
       if (this.#failure !== null || !(isSlow || isExpiryBacklog(cause)))
         return this.recordFailure(error);

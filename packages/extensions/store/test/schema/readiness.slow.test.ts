@@ -1,5 +1,5 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { defineStore, type StoreDefinition, table } from "../../src/index.js";
 import { defineLedger, scale } from "./ledger.js";
 
@@ -55,6 +55,25 @@ describe("the readiness of a starting node", () => {
     expect(await readTotal(1)).toEqual({ version: 1, total: 7 });
     for (const id of [3, 2, 1]) expect(await deploy(id, correct)).toBe(true);
     expect(await readTotal(1)).toEqual({ version: 2, total: 7 });
+  });
+
+  it.each([
+    ["passes a slow step that the time limit interrupts", scale(), true],
+    ["fails a slow step that throws by itself", fail, false],
+  ])("%s", async (_, step, isReady) => {
+    const { deploy, getProcess, logs } = await start();
+    let hasStalled = false;
+    const slow = defineLedger(2, {
+      2(...call) {
+        const { clock } = getProcess(3);
+        const now = clock.now.bind(clock);
+        if (!hasStalled) vi.spyOn(clock, "now").mockImplementation(() => now() + 1_500);
+        hasStalled = true;
+        return step(...call);
+      },
+    });
+    expect(await deploy(3, slow)).toBe(isReady);
+    expect(logs.join().includes("cut short")).toBe(isReady);
   });
 
   it("tries one step once, and keeps none of its writes", async () => {

@@ -73,6 +73,8 @@ const isExempt = Symbol("ignoresQuota");
 
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
+  /** How often the time limit of {@link guard} has refused an access to a table. */
+  refusedAccesses = 0;
   readonly #commands: ReadonlyMap<string, CountedHandler<CommandContext>>;
   readonly #queries: ReadonlyMap<string, CountedHandler<QueryContext>>;
   readonly #features: ContextFeatures;
@@ -398,7 +400,9 @@ export class Handlers {
     // The watchdog can terminate a handler in the middle of a write, so it is the last resort. A
     // slow handler that accesses its tables gets an ordinary exception after half of that time.
     const checkDeadline = (): void => {
-      if (clock.now() > deadline) throw new Error(`It did not return within ${maxGuardedMs} ms`);
+      if (clock.now() <= deadline) return;
+      this.refusedAccesses++;
+      throw new Error(`It did not return within ${maxGuardedMs} ms`);
     };
     if (!this.#isSharingWatchdog)
       return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
