@@ -2,6 +2,7 @@ import type { Format } from "./fixture.js";
 import { certificates } from "./formats/certificates.js";
 import {
   coreClient,
+  coreLiveQuery,
   laneFetch,
   laneTransfer,
   rpcCalls,
@@ -29,6 +30,7 @@ export const formats: Readonly<Record<string, Format>> = {
   "continuous-backup": continuousBackup,
   "core-client": coreClient,
   "core-directories": coreDirectories,
+  "core-live-query": coreLiveQuery,
   "lane-fetch": laneFetch,
   "lane-transfer": laneTransfer,
   "lmdb-directory": lmdbDirectory,

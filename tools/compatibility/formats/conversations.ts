@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import {
   createClient,
   createNode,
+  defineStateMachine,
   keyValueClient,
   keyValueStore,
   verifyBackup,
@@ -139,6 +140,33 @@ export const coreClient: Format = defineConversation(async (world, tap) => {
   assert((await client.snapshotAt("n1:7000")) > 0);
   await client.backup("/kv.backup");
   assert.equal((await verifyBackup("/kv.backup", getSystem(process))).stateMachine, "octopii.kv");
+});
+
+/** Has polls of the position, and both a changed and an unchanged result. */
+export const coreLiveQuery: Format = defineConversation(async (world, tap) => {
+  const counter = defineStateMachine({
+    name: "counter",
+    state: { count: 0 },
+    commands: { add: (state) => ++state.count },
+    queries: { read: ({ count }) => count },
+  });
+  const dependencies = { ...getDependencies(spawn(world, 1)), stateMachine: counter.create() };
+  const node = createNode(getNodeOptions(1, 1), dependencies);
+  await node.start();
+  await counter.client(node).add();
+  const process = spawn(world, null);
+  const client = createClient(
+    { addresses },
+    { ...getSystem(process), transport: tap(process.transport) },
+  );
+
+  // A linearizable query follows the stale one, and finds its result unchanged.
+  const counts = counter.live(client, "read", undefined, { consistency: "stale" });
+  assert.equal((await counts.next()).value, 1);
+  const next = counts.next();
+  await sleep(world, 25);
+  await counter.client(node).add();
+  assert.equal((await next).value, 2);
 });
 
 export const storeClient: Format = defineConversation(async (world, tap) => {
