@@ -41,6 +41,9 @@ async function createNodes(cluster: Cluster) {
   async function startEmpty(id: number): Promise<void> {
     fs.rmSync(locate(id), { recursive: true, force: true });
     fs.mkdirSync(locate(id));
+    await start(id);
+  }
+  async function start(id: number): Promise<void> {
     const { certificate, privateKey } = await cluster.issueNode(id);
     const members = cluster.members.slice(0, Math.max(id, 3));
     const env = {
@@ -70,6 +73,7 @@ async function createNodes(cluster: Cluster) {
   return {
     logs,
     locate,
+    start,
     startEmpty,
     isReady,
     kill: (id: number) => kill(children.get(id) as ChildProcess),
@@ -91,10 +95,7 @@ async function startRegistry() {
   const nodes = await createNodes(cluster);
   await Promise.all([1, 2, 3].map(nodes.startEmpty));
   const load = (name: string) => import(join(root, `${name}.ts`));
-  const guide = Object.assign(
-    {},
-    ...(await Promise.all(["registry", "client", "catch-up"].map(load))),
-  );
+  const guide = Object.assign({}, ...(await Promise.all(["registry", "client"].map(load))));
   const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
   async function connectAs(role: ClientRole) {
@@ -126,7 +127,6 @@ async function expectRefusals({ nodes, guide, client, state, connectAs, createFi
   const publish = (input: object, caller = client) =>
     (createServiceClient(caller, guide.api).publish as (input: object) => unknown)(input);
   const denied = /Permission denied/;
-  await expect(guide.catchUp(client, 1)).rejects.toThrow(denied);
   await expect(state.add({ ...entry, epoch: await state.getEpoch() })).rejects.toThrow(denied);
   await expect(publish(entry, await connectAs("read-only"))).rejects.toThrow(denied);
   await expect(publish({ ...entry, checksum: "../data/node.json" })).rejects.toMatchObject({
@@ -173,6 +173,9 @@ async function killLeaderDuringUpload({ nodes, guide, client, createFile }: Regi
   expect(await guide.publish(client, "large", path, ttlMs)).toBe(true);
   expect(spy.mock.settledResults[0]?.value).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
   for (const id of [1, 2, 3]) expect(nodes.listFiles(id).includes(checksum)).toBe(id !== leader);
+  spy.mockClear();
+  expect(await guide.publish(client, "large", path, ttlMs)).toBe(true);
+  expect(spy, "a second upload").not.toHaveBeenCalled();
   return leader;
 }
 
@@ -203,7 +206,7 @@ async function replaceDisk(registry: Registry, id: number): Promise<void> {
 }
 
 async function addMember(registry: Registry): Promise<void> {
-  const { cluster, nodes, guide, admin } = registry;
+  const { cluster, nodes, admin } = registry;
   const address = cluster.addresses[3] as string;
   await nodes.startEmpty(4);
   await vi.waitFor(() => admin.addLearner(4, address), eventually);
@@ -214,8 +217,10 @@ async function addMember(registry: Registry): Promise<void> {
   const lost = nodes.locate(4, "files", nodes.listFiles(4)[0] as string);
   fs.rmSync(lost);
   await expect.poll(() => fs.existsSync(lost), eventually).toBe(true);
+  await nodes.kill(4);
   fs.rmSync(lost);
-  await guide.catchUp(admin, 4);
+  await nodes.start(4);
+  await nodes.waitUntilReady(4);
   await expectAllFiles(registry, 4);
 }
 
