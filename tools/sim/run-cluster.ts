@@ -77,8 +77,9 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
     ...(isStandalone && { source: standaloneServerHost }),
   };
   const random = drawBackup(options.seed);
-  // A run has room for one side task, and only core has backups.
-  if (random === null || plain.sideTask || isStandalone) return runService(options, plan, plain);
+  // Only core has backups, and the checks of a flood allow for no other load.
+  if (random === null || service === "overload" || isStandalone)
+    return runService(options, plan, plain);
   // The workloads of the other stores watch from the first revision.
   return runService(options, plan, withBackup(plain, random, service === "tables"));
 }

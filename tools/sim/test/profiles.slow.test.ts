@@ -53,6 +53,11 @@ it.each([
       "deploy: node stayed unready",
       "typed: large collections emptied",
       "typed: thousands of items",
+      "live query: moved to another member",
+      "live query: reached the last state",
+      "client transfer: fetched what was sent",
+      "leader task: wrote",
+      "leader task: aborted",
     ],
   ],
   [

@@ -242,12 +242,11 @@ export function overloadService(plan: ClusterPlan): SimulatedService<Operation, 
     findUnfinished: (db) => db.open.range({ limit: 1 }).map(({ key }) => `job ${key}`)[0] ?? null,
   });
   const sideTask = {
-    getOptions: () => ({}),
     start: (context: RunContext) => {
       floods.context = context;
     },
     stop: () => floods.stop(),
     finish: () => floods.finish(),
   };
-  return { ...service, sideTask };
+  return { ...service, sideTasks: [sideTask] };
 }

@@ -44,7 +44,7 @@ export function withBackup(
   const task = new BackupTask(service, random, purgesHistory);
   return {
     ...service,
-    sideTask: task,
+    sideTasks: [...(service.sideTasks ?? []), task],
     checkState: (machine, context) => {
       service.checkState?.(machine, context);
       task.record(machine, context.index);

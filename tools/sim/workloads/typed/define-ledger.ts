@@ -17,6 +17,8 @@ export interface Build {
   readonly isFaulty: boolean;
 }
 
+export const firstBuild: Build = { release: 0, version: 1, minCallerVersion: 1, isFaulty: false };
+
 export interface Ledger {
   /** The version in whose unit `total` counts. */
   version: number;

@@ -12,7 +12,7 @@ import {
 import type { MessageTap } from "@octopii/core/embedding";
 import type { FileSystem } from "@octopii/interfaces";
 import type { Index, Message } from "@octopii/raft";
-import type { IncomingOffer } from "@octopii/shipping-lane";
+import type { IncomingOffer, OfferHandler, RequestHandler } from "@octopii/shipping-lane";
 import { isStoreError } from "@octopii/store";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
 import { EventChecker } from "../oracles/event-checker.js";
@@ -66,6 +66,14 @@ export interface MemberObserver {
   closeFailed(id: number, error: unknown): void;
   /** A peer offers the member a file. */
   offered(id: number, offer: IncomingOffer): Promise<void>;
+  /** Without a result, the node of `process` refuses the transfers of clients. */
+  getClientHandlers?(process: SimulatedProcess): ClientHandlers | undefined;
+}
+
+/** Handles the files that clients send and fetch. */
+export interface ClientHandlers {
+  readonly onOffer: OfferHandler;
+  readonly onRequest: RequestHandler;
 }
 
 /** The options of a member's node. */
@@ -412,6 +420,15 @@ export class SimulatedMember {
     this.#runningTwin = null;
   }
 
+  #getLaneDependencies(process: SimulatedProcess) {
+    const fromMember: OfferHandler = (offer) => this.#observer.offered(this.id, offer);
+    const forClients = this.#observer.getClientHandlers?.(process);
+    if (forClients === undefined) return { onOffer: fromMember };
+    const onOffer: OfferHandler = (offer) =>
+      offer.peer.nodeId === null ? forClients.onOffer(offer) : fromMember(offer);
+    return { onOffer, onRequest: forClients.onRequest, allowLaneClients: true };
+  }
+
   #make(process: SimulatedProcess, overrides: NodeOverrides): Instance {
     const { observe = (machine) => machine, onEvent = () => undefined } = overrides;
     const { clock, scheduler, random, transport } = process;
@@ -429,7 +446,6 @@ export class SimulatedMember {
         ...further.tuning,
       },
     };
-    const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
     const listenAddress = overrides.listenAddress ?? this.address;
     const { onMessage = this.#observer.onMessage } = overrides;
     const options = {
@@ -449,7 +465,7 @@ export class SimulatedMember {
       fileSystem,
       transport,
       onEvent,
-      onOffer,
+      ...this.#getLaneDependencies(process),
       logger: noopLogger,
       ...(onMessage && { onMessage }),
     };

@@ -91,7 +91,7 @@ class ClusterRun {
     this.#options = options;
     this.plan = plan;
     this.service = service;
-    const { workload, source, sideTask } = service;
+    const { workload, source, sideTasks = [] } = service;
     const tracer = options.onTrace && new Tracer(options.onTrace, () => this.world.now(), workload);
     this.tracer = tracer;
     const world = makeWorld(options.seed, plan, tracer);
@@ -110,7 +110,8 @@ class ClusterRun {
       this.guard = new ServiceGuard(this.record, (index) =>
         this.ledger.acknowledged(getEntryWriteId(index)),
       );
-    const getOptions: GetOptions = (process) => sideTask?.getOptions(process) ?? {};
+    const getOptions: GetOptions = (process) =>
+      Object.assign({}, ...sideTasks.map((task) => task.getOptions?.(process)));
     const observer = createMemberObserver(this);
     this.fleet = new Fleet({ world, plan, source, getOptions, observer, oracle: this.oracle });
     this.nemesis = new Nemesis(this);
@@ -162,7 +163,7 @@ class ClusterRun {
 
   async #runFaultPhase(): Promise<void> {
     this.#markPlan();
-    this.service.sideTask?.start(this);
+    for (const task of this.service.sideTasks ?? []) task.start(this);
     for (const member of this.fleet.members) member.start();
     this.nemesis.start();
     this.#operator.start();
@@ -181,7 +182,7 @@ class ClusterRun {
     this.clients.stop();
     this.#operator.stop();
     this.shipments.stop();
-    this.service.sideTask?.stop();
+    for (const task of this.service.sideTasks ?? []) task.stop?.();
     await this.until(
       "the workload",
       () => this.clients.isDone && this.#operator.isDone,

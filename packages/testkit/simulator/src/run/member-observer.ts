@@ -76,10 +76,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
       }),
     event: (id, event) => {
       if (event.type === "stopped") return handleFailure(deps, id, event.error, "stop");
-      if (event.type === "halted") {
-        const message = `node ${id} halted at entry ${event.index}: ${describeCause(event.error)}`;
-        return violate("stop", message);
-      }
+      if (event.type === "halted") return violate("stop", describeHalt(id, event));
       if (event.type === "alarm" && ["stateDiverged", "otherCluster"].includes(event.alarm.type))
         return violate("alarm", event.alarm.message);
       runCheck(record, () => checkEvent(id, event));
@@ -91,6 +88,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
     started: (id, { appliedIndex }) =>
       runCheck(record, () => {
         oracle.started(id, appliedIndex);
+        notifySideTasks(deps, id);
         if (appliedIndex === 0) return;
         ledger.restored(id, appliedIndex);
         withDigest(id, (state) => digests.restored(id, appliedIndex, state));
@@ -98,7 +96,18 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
     startFailed: (id, error) => handleFailure(deps, id, error, "start"),
     closeFailed: (id, error) => handleFailedClose(deps, id, error),
     offered: (id, offer) => deps.shipments.receive(id, offer),
+    getClientHandlers: (host) => findFileTask(deps)?.getClientHandlers?.(host),
   };
+}
+
+const describeHalt = (id: number, { index, error }: { index: number; error: unknown }): string =>
+  `node ${id} halted at entry ${index}: ${describeCause(error)}`;
+
+const findFileTask = ({ service }: ObserverDependencies) =>
+  service.sideTasks?.find((task) => task.getClientHandlers !== undefined);
+
+function notifySideTasks({ service, fleet }: ObserverDependencies, id: number): void {
+  for (const task of service.sideTasks ?? []) task.onStarted?.(fleet.find(id) as SimulatedMember);
 }
 
 function handleFailedClose(deps: ObserverDependencies, id: number, error: unknown): void {

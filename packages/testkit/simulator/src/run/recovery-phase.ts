@@ -9,6 +9,7 @@ import type { Nemesis } from "../nemesis/nemesis.js";
 import { describeDifference } from "../oracles/describe-difference.js";
 import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
+import type { SideTask } from "../service/service.js";
 import { checkBitRot } from "./check-bit-rot.js";
 import { ensureRunning, finalMembers, hasConverged } from "./convergence.js";
 import { drawCore, type LivenessCore } from "./liveness-core.js";
@@ -86,7 +87,7 @@ export class RecoveryPhase {
     await this.#runBadDiskChecks();
     await this.#checkWholeCluster();
     await this.#shipments();
-    await this.#finishSideTask();
+    for (const task of this.#deps.service.sideTasks ?? []) await this.#finishSideTask(task);
     await this.#close();
     await this.#checkStoredLogs();
   }
@@ -210,15 +211,14 @@ export class RecoveryPhase {
     if (shipments.delivered > 0) mark("files shipped");
   }
 
-  async #finishSideTask(): Promise<void> {
-    const { service, violate, until } = this.#deps;
-    if (service.sideTask === undefined) return;
+  async #finishSideTask(task: SideTask): Promise<void> {
+    const { violate, until } = this.#deps;
     let isDone = false;
-    service.sideTask.finish().then(
+    task.finish().then(
       () => (isDone = true),
       (error: unknown) => violate("side task", getStack(error)),
     );
-    await until("the side task", () => isDone, this.#limitMs);
+    await until(`the side task ${task.constructor.name}`, () => isDone, this.#limitMs);
   }
 
   #converge(

@@ -1,10 +1,11 @@
 import type { ApplyContext, Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
-import type { SeededRandom } from "@octopii/testing";
+import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
 import type { RunContext } from "../cluster/fleet.js";
 import type { Rollout } from "../cluster/rollout.js";
 import type { NodeSource } from "../cluster/service-host.js";
-import type { GetOptions } from "../cluster/simulated-member.js";
+import type { ClientHandlers, GetOptions, SimulatedMember } from "../cluster/simulated-member.js";
 import type { Model } from "../linearizability/index.js";
+import type { ServiceGuard } from "./service-guard.js";
 
 /** The argument of {@link Workload.next}. */
 export interface GeneratorContext {
@@ -54,13 +55,20 @@ export interface Workload<Input, Output> {
   getCommandWriteId?(command: Uint8Array): string | null;
 }
 
-/** Work besides the workload that needs node options of its own, such as a backup. */
+/** The run of a {@link SideTask}. If it has a guard, the task must propose through that. */
+export type SideTaskContext = RunContext & { readonly guard: ServiceGuard | undefined };
+
+/** Work besides the workload, such as a backup. */
 export interface SideTask {
-  readonly getOptions: GetOptions;
+  readonly getOptions?: GetOptions;
+  /** Lets clients transfer files with the node of `process`. At most one task may have it. */
+  getClientHandlers?(process: SimulatedProcess): ClientHandlers;
   /** Called before the first node starts. */
-  start(run: RunContext): void;
+  start(run: SideTaskContext): void;
+  /** Called each time a member's node has started. */
+  onStarted?(member: SimulatedMember): void;
   /** Called when the fault phase ends. */
-  stop(): void;
+  stop?(): void;
   /** Runs the last checks on the healed cluster. A rejection fails the run. */
   finish(): Promise<void>;
 }
@@ -85,7 +93,7 @@ export interface SimulatedService<Input = unknown, Output = unknown> {
   /** Restarts the nodes with other code. The fault phase lasts until it is done. Default: none. */
   readonly rollout?: Rollout<unknown> | undefined;
   /** Default: none. */
-  readonly sideTask?: SideTask;
+  readonly sideTasks?: readonly SideTask[];
   /**
    * Called after each command on each node.
    * @throws {OracleViolation} if the state is invalid.
