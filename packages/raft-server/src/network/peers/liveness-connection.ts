@@ -24,7 +24,7 @@ export interface WatchedMember {
  * but its kernel closes this connection and refuses the redial.
  *
  * A firewall or a QUIC-only member also refuses. A refusal therefore counts only directly after a
- * working TCP connection has closed, and only if the member does not respond to a ping either.
+ * working TCP connection has closed, and only if the member stays silent after a ping.
  */
 export class LivenessConnection {
   readonly #tcp: Transport;
@@ -92,10 +92,18 @@ export class LivenessConnection {
       if (hasResponded) this.#dialLater();
       else onRefused();
     };
-    // After a local stall, timers run before the socket is read, so wait for one more turn.
-    this.#timer = this.#scheduler.setTimer(timeoutMs, () =>
-      this.#scheduler.nextTurn(() => decide(false)),
-    );
+    // Under load, the ping waits behind other traffic. A member that still sends is not gone.
+    const waitForSilence = (): void => {
+      const { bytesReceived } = connection.stats();
+      const check = (): void => {
+        if (isDecided || this.#abort.signal.aborted) return;
+        if (connection.stats().bytesReceived === bytesReceived) decide(false);
+        else waitForSilence();
+      };
+      // After a local stall, timers run before the socket is read, so wait for one more turn.
+      this.#timer = this.#scheduler.setTimer(timeoutMs, () => this.#scheduler.nextTurn(check));
+    };
+    waitForSilence();
     ping(decide);
   }
 
