@@ -89,6 +89,14 @@ export class Gateway {
   readonly #clock: Clock;
   readonly #share: TimeShare;
   readonly #queueQueries = joinDuplicates(this.#runInLane.bind(this));
+  /**
+   * Forwards a batch of this node's own commands. The node has only one route to the leader, so a
+   * second copy of a slow batch would wait behind the first, and multiply the backlog that made it
+   * slow. It shares the first attempt, which fails if the leader changes or the connection closes.
+   */
+  readonly #forwardOnce = joinDuplicates(
+    (_batch: BatchRequest, forward: () => Promise<BatchResponse>) => forward(),
+  );
   /** Has one lane for the queries of each caller. A lane runs one batch at a time. */
   readonly #admission: Admission;
   /**
@@ -140,7 +148,9 @@ export class Gateway {
             await local.waitUntilExecuting(leftMs);
             return local.execute(batch, leftMs, context);
           });
-        return isPoll(request) ? this.#forwardPoll(options, forward) : forward(options);
+        if (isPoll(request)) return this.#forwardPoll(options, forward);
+        if (context !== undefined) return forward(options);
+        return this.#forwardOnce(request, () => forward(options));
       }
     } catch (error) {
       return Promise.reject(error);

@@ -1,0 +1,26 @@
+import type { RpcRouter } from "@octopii/rpc";
+import { createManualTime } from "@octopii/testing";
+import { expect, it, vi } from "vitest";
+import { Gateway, type LocalStore } from "../../src/remote/rpc/gateway.js";
+import type { BatchRequest } from "../../src/remote/rpc/protocol.js";
+
+it("forwards a node's own batch again only after the earlier attempt has ended", async () => {
+  const runOnLeader = vi.fn(() => Promise.reject(new Error("The leader changed.")));
+  const local = {
+    name: "app",
+    cluster: { runOnLeader },
+    commands: {},
+    closed: new AbortController().signal,
+    isExecuting: () => false,
+  } as unknown as LocalStore;
+  const router = { handle: () => undefined } as unknown as RpcRouter;
+  const gateway = new Gateway(local, router, createManualTime());
+  const send = (id: string, isSuspect: boolean) => {
+    const batch: BatchRequest = { id, time: 1, calls: [["save", null]], store: "app", isSuspect };
+    return expect(gateway.send(batch, 10_000)).rejects.toThrow("The leader changed.");
+  };
+  await Promise.all([send("a", false), send("b", false), send("a", true)]);
+  expect(runOnLeader).toHaveBeenCalledTimes(2);
+  await send("a", true);
+  expect(runOnLeader).toHaveBeenCalledTimes(3);
+});
