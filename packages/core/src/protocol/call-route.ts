@@ -22,6 +22,10 @@ const lingerMs = 5_000;
 const sampleIntervalMs = 20;
 /** RPC lets a request of up to 64 KiB overtake a larger one, so a barrier must be larger too. */
 const barrierBytes = 64 * 1024 + 1;
+/** A request of this size may exceed those 64 KiB together with its metadata. */
+const largeRequestBytes = 48 * 1024;
+/** A call's least share of the window, which thereby also limits the responses in flight. */
+const minCallBytes = 1_024;
 
 /**
  * Chooses between the two connections to one member: the shared one, which normally uses QUIC and
@@ -34,14 +38,22 @@ const barrierBytes = 64 * 1024 + 1;
  * therefore sends a barrier, a call that does nothing, on the old connection. It holds further
  * calls until that returns or fails. It never sends a call twice: those in flight on a failed
  * connection fail, and their callers decide whether to retry.
+ *
+ * The barrier takes as long as the old connection's backlog. While TCP is down under load, the
+ * route therefore sends only a window of calls on the shared connection, and holds the others.
  */
 export class CallRoute implements CallTarget {
   readonly #shared: Connection;
   readonly #bulk: BulkConnection;
   readonly #dependencies: CallRouteDependencies;
   #client: RpcClient;
-  /** Starts each call that waits for the barrier, in order. Null unless one is in flight. */
-  #held: Set<() => void> | null = null;
+  /** Starts each call that waits for a move or for room in the window, in order. */
+  readonly #held = new Set<() => void>();
+  /** Whether calls wait for the barrier or the dial that precedes a change of connection. */
+  #isMoving = false;
+  readonly #window: ReturnType<BulkConnection["createWindow"]>;
+  /** Whether a large request was sent since the window's last confirmation started. */
+  #hasLargeRequest = false;
   /** Lets the held calls start after the barrier, although the dial has not ended. */
   #skipDial: () => void = () => undefined;
   #sampledAt: number;
@@ -59,6 +71,10 @@ export class CallRoute implements CallTarget {
     this.#client = dependencies.getClient(shared);
     this.#sampledAt = dependencies.clock.now();
     this.#sampledBytes = countBytes(shared);
+    this.#window = bulk.createWindow(
+      () => this.#onRoom(),
+      () => this.#confirm(),
+    );
     // The node and its services each have a route, and the calls of either keep TCP open.
     const hasOtherCalls = bulk.hasCalls;
     bulk.hasCalls = (connection) =>
@@ -70,28 +86,23 @@ export class CallRoute implements CallTarget {
     request: Request,
     options: CallOptions = {},
   ): Promise<Response> {
-    if (this.#held === null) {
+    if (!this.#isMoving) {
       this.#sample();
       this.#countRequest(method, request);
       this.#selectConnection();
     }
-    const held = this.#held;
-    if (held !== null)
-      return new Promise((resolve) => {
-        // If TCP is blocked, the call still needs time to run on the shared connection.
-        const maxDialMs = Math.ceil((options.timeoutMs ?? maxCallTimeoutMs) / 2);
-        const dialTimer = this.#dependencies.scheduler.setTimer(maxDialMs, this.#skipDial);
-        const start = this.#defer(options, options.timeoutMs, (left) => {
-          dialTimer.cancel();
-          held.delete(start);
-          resolve(this.#client.call(method, request, left));
-        });
-        held.add(start);
+    if (this.#held.size === 0 && !this.#mustWait) return this.#send(method, request, options);
+    return new Promise((resolve) => {
+      // If TCP is blocked, the call still needs time to run on the shared connection.
+      const maxDialMs = Math.ceil((options.timeoutMs ?? maxCallTimeoutMs) / 2);
+      const dialTimer = this.#dependencies.scheduler.setTimer(maxDialMs, () => this.#skipDial());
+      const start = this.#defer(options, options.timeoutMs, (left) => {
+        dialTimer.cancel();
+        this.#held.delete(start);
+        resolve(this.#send(method, request, left));
       });
-    const response = this.#client.call(method, request, options);
-    // A large response starts the dial, so that the next call finds the connection ready.
-    if (this.#client.connection === this.#shared) response.then(this.#sample, this.#sample);
-    return response;
+      this.#held.add(start);
+    });
   }
 
   /** A stream cannot move later, and its size is unknown, so it uses TCP whenever that works. */
@@ -129,6 +140,50 @@ export class CallRoute implements CallTarget {
     return { [Symbol.asyncIterator]: () => iterator };
   }
 
+  get #mustWait(): boolean {
+    return this.#isMoving || (this.#client.connection === this.#shared && this.#window.isFull);
+  }
+
+  #send<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    const response = this.#client.call(method, request, options);
+    if (this.#client.connection !== this.#shared) return response;
+    // A large response starts the dial, so that the next call finds the connection ready.
+    response.then(this.#sample, this.#sample);
+    const { timeoutMs = maxCallTimeoutMs, signal } = options;
+    const isSent = timeoutMs > 0 && signal?.aborted !== true;
+    if (isSent && this.#dependencies.clock.now() < this.#loadedUntil) {
+      const bytes = measureRequest(method, request);
+      if (bytes >= largeRequestBytes) this.#hasLargeRequest = true;
+      this.#window.recordSent(Math.max(minCallBytes, bytes));
+    }
+    return response;
+  }
+
+  /** A barrier confirms that calls have arrived. Their own responses may take any time. */
+  #confirm(): Promise<unknown> {
+    const padding = new Uint8Array(this.#hasLargeRequest ? barrierBytes : 0);
+    this.#hasLargeRequest = false;
+    return this.#dependencies.getClient(this.#shared).call(barrierMethod, padding);
+  }
+
+  #onRoom(): void {
+    if (this.#isMoving || this.#held.size === 0) return;
+    this.#recordLoad();
+    this.#selectConnection();
+    this.#startHeld();
+  }
+
+  #startHeld(): void {
+    for (const start of this.#held) {
+      if (this.#mustWait) return;
+      start();
+    }
+  }
+
   /**
    * A connection's statistics count only what it has sent, so a burst in one turn would be queued
    * on QUIC before they showed any load. Requests are therefore measured until the load begins.
@@ -136,11 +191,7 @@ export class CallRoute implements CallTarget {
   #countRequest<Request, Response>(method: Method<Request, Response>, request: Request): void {
     if (this.#dependencies.clock.now() < this.#loadedUntil) return;
     this.#hasAwaitedDial = false;
-    try {
-      this.#requestBytes += method.request.encode(request).length;
-    } catch {
-      // The RPC client reports an invalid request.
-    }
+    this.#requestBytes += measureRequest(method, request);
     if (this.#requestBytes >= burstBytes) this.#recordLoad();
   }
 
@@ -158,16 +209,15 @@ export class CallRoute implements CallTarget {
     this.#client = getClient(connection);
     this.#sampledBytes = countBytes(connection);
     if (previous.isIdle && !awaitsDial) return;
-    const held = new Set<() => void>();
-    this.#held = held;
+    this.#isMoving = true;
     const release = (): void => {
-      this.#held = null;
+      this.#isMoving = false;
       // Held calls cause no traffic, so a long wait must not count as the end of the load.
       if (isLoaded) this.#loadedUntil = clock.now() + lingerMs;
       // TCP may have failed, or closed as idle, during the wait.
       if (isLoaded) this.#client = getClient(this.#bulk.select(0) ?? this.#shared);
       this.#sampledBytes = countBytes(this.#client.connection);
-      for (const start of held) start();
+      this.#startHeld();
     };
     const barrier = previous.isIdle
       ? null
@@ -226,6 +276,18 @@ export class CallRoute implements CallTarget {
     const timer = scheduler.setTimer(delayMs, () => run(delayMs));
     const stopListening = onAbort(signal?.aborted ? undefined : signal, () => run(0));
     return () => run(0);
+  }
+}
+
+function measureRequest<Request, Response>(
+  method: Method<Request, Response>,
+  request: Request,
+): number {
+  try {
+    return method.request.encode(request).length;
+  } catch {
+    // The RPC client reports an invalid request.
+    return 0;
   }
 }
 

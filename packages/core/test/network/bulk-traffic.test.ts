@@ -4,13 +4,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import { asClient, asNode } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { keyValueClient } from "../../src/index.js";
-import { type Cluster, kibibyte, start, startLoaded } from "../support/bulk-cluster.js";
-
-const faults: Record<string, (cluster: Cluster) => { heal(): void }> = {
-  "is refused": ({ world, to }) => world.network.refuse(`${to}.tcp`),
-  "loses the leader's packets": ({ world, from, to }) => world.network.cut(from, `${to}.tcp`),
-  "loses the follower's packets": ({ world, from, to }) => world.network.cut(to, `${from}.tcp`),
-};
+import { type Cluster, faults, kibibyte, start, startLoaded } from "../support/bulk-cluster.js";
 
 describe("appends between members with QUIC and TCP", () => {
   it("use TCP under load, and leave no connection in a quiet cluster", async () => {

@@ -9,7 +9,11 @@ it("expires a held call whose timer fires early, so that it overtakes no other",
   const time = createManualTime();
   const pending = new Promise<never>(() => undefined);
   const connection = { stats: () => ({ bytesSent: 0, bytesReceived: 0 }) } as Connection;
-  const dialing = { select: () => null, connect: () => pending } as unknown as BulkConnection;
+  const dialing = {
+    select: () => null,
+    connect: () => pending,
+    createWindow: () => ({ isFull: false, recordSent: () => undefined }),
+  } as unknown as BulkConnection;
   const started: CallOptions[] = [];
   const call = (_method: unknown, _request: unknown, options: CallOptions) => {
     started.push(options);

@@ -76,6 +76,12 @@ export async function start(
 
 export type Cluster = Awaited<ReturnType<typeof start>>;
 
+export const faults: Record<string, (cluster: Cluster) => { heal(): void }> = {
+  "is refused": ({ world, to }) => world.network.refuse(`${to}.tcp`),
+  "loses the leader's packets": ({ world, from, to }) => world.network.cut(from, `${to}.tcp`),
+  "loses the follower's packets": ({ world, from, to }) => world.network.cut(to, `${from}.tcp`),
+};
+
 /** Writes until the leader sends its appends over TCP, and the follower its responses. */
 export async function startLoaded(): Promise<Cluster> {
   const cluster = await start();

@@ -26,7 +26,7 @@ async function start(ping: Ping = (done) => done(true)) {
     await world.runUntilSettled(bulk.connect());
   };
   const refuse = () => vi.spyOn(transport, "connect").mockRejectedValue(new Error("refused"));
-  return { world, logger, dialAfter, refuse };
+  return { world, logger, bulk, dialAfter, refuse };
 }
 
 it.each([
@@ -61,4 +61,30 @@ it.each([
   await dialAfter(0);
   await dialAfter(failingMs);
   expect(logger.warn).toHaveBeenCalledTimes(warnings);
+});
+
+it("starts a dial without a response again every second", async () => {
+  const { world, bulk, refuse } = await start();
+  const connect = refuse().mockReturnValue(new Promise(() => undefined));
+  void bulk.connect();
+  await world.runFor(3_500);
+  expect(connect).toHaveBeenCalledTimes(4);
+});
+
+it("dials twice a second while traffic waits for QUIC, quietly and until it closes", async () => {
+  const { world, logger, bulk, dialAfter, refuse } = await start();
+  const connect = refuse();
+  for (let failures = 0; failures < 10; failures++) await dialAfter(60 * 2 ** failures);
+  connect.mockClear();
+  logger.info.mockClear();
+  const { scheduler } = world.process("a");
+  const fill = (): void => window.recordSent(2 ** 30);
+  const confirm = () => new Promise<void>((resolve) => scheduler.setTimer(51, resolve));
+  const window = bulk.createWindow(fill, confirm);
+  fill();
+  await world.runFor(5_300);
+  bulk.close();
+  await world.runFor(2_000);
+  expect(connect).toHaveBeenCalledTimes(10);
+  expect(logger.info).not.toHaveBeenCalled();
 });

@@ -1,6 +1,8 @@
 import { getErrorMessage, writeU32 } from "@octopii/common";
 import type { Connection, Scheduler, Stream, Timer, Transport } from "@octopii/interfaces";
 import { FrameStream } from "../frame-stream.js";
+import { connectToPeer } from "./connect-to-peer.js";
+import { FallbackWindow } from "./fallback-window.js";
 import type { LinkDependencies } from "./link-types.js";
 import type { Ping } from "./silence-monitor.js";
 
@@ -37,6 +39,10 @@ const maxIdleMs = 5_000;
  * for which TCP has been failing.
  */
 const retryMs = { min: 100, max: 300_000 };
+/** Limits that delay while the shared connection does not keep up with the traffic. */
+const backlogRetryMs = 500;
+/** How often a dial without a response starts again. The kernel would wait longer each time. */
+const redialMs = 1_000;
 /** A connection that has worked for this long ends a row of failures. */
 const healthyMs = 2_000;
 /** How long TCP may fail under load before a warning. */
@@ -80,6 +86,8 @@ export class BulkConnection {
   #idleMs = 0;
   #retryMs = retryMs.min;
   #retryAt = Number.NEGATIVE_INFINITY;
+  #failedAt = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
   /** The time of the first failure in this row and period of load. */
   #failingSince: number | null = null;
   #hasWarned = false;
@@ -132,14 +140,33 @@ export class BulkConnection {
     }
   }
 
+  /**
+   * Returns a window for bulk traffic that has to use the shared connection. If waiting traffic
+   * fills it again at once, TCP is needed, and is dialed however long it has been failing.
+   * @param confirm - Default: a ping.
+   */
+  createWindow(
+    onRoom: () => void,
+    confirm: () => Promise<unknown> = () => new Promise(this.#member.ping),
+  ): FallbackWindow {
+    const window = new FallbackWindow(this.#dependencies.clock, {
+      confirm,
+      onRoom: () => {
+        onRoom();
+        if (window.isFull) this.#dial(Math.min(this.#retryAt, this.#failedAt + backlogRetryMs));
+      },
+    });
+    return window;
+  }
+
   close(): void {
-    this.#retryAt = Number.POSITIVE_INFINITY;
+    this.#isClosed = true;
     this.#end("the shared connection has closed");
   }
 
-  #dial(): void {
+  #dial(notBefore: number = this.#retryAt): void {
     const { clock, scheduler } = this.#dependencies;
-    if (this.#abort !== null || clock.now() < this.#retryAt) return;
+    if (this.#isClosed || this.#abort !== null || clock.now() < notBefore) return;
     // Under load, a dial follows as soon as the delay allows it.
     if (clock.now() > this.#retryAt + maxIdleMs) this.#failingSince = null;
     const abort = new AbortController();
@@ -158,7 +185,8 @@ export class BulkConnection {
   /** Dials, and reads acknowledgements. Rejects when the connection ends. */
   async #run(signal: AbortSignal, onReady: () => void): Promise<never> {
     const { address, shared, incarnation, admit, ping } = this.#member;
-    const connection = await this.#tcp.connect(address, { signal });
+    const dialer = { transport: this.#tcp, scheduler: this.#dependencies.scheduler };
+    const connection = await connectToPeer(dialer, address, signal, redialMs);
     const close = (): void => connection.close(0, getErrorMessage(signal.reason));
     if (signal.aborted) close();
     signal.addEventListener("abort", close);
@@ -210,9 +238,13 @@ export class BulkConnection {
   #fail(reason: string): void {
     const { clock, logger } = this.#dependencies;
     const fields = { peer: this.#member.shared.peer.nodeId, reason, retryMs: this.#retryMs };
-    logger.info(fields, "Bulk traffic to a peer cannot use TCP");
-    this.#retryAt = clock.now() + this.#retryMs;
-    this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
+    this.#failedAt = clock.now();
+    // The extra dials for a backlog neither lengthen the delay nor fill the log.
+    if (this.#failedAt >= this.#retryAt) {
+      logger.info(fields, "Bulk traffic to a peer cannot use TCP");
+      this.#retryAt = this.#failedAt + this.#retryMs;
+      this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
+    }
     if (this.#connection !== null) this.#reportAbandoned();
     this.#end(reason);
     this.#failingSince ??= clock.now();
@@ -221,6 +253,7 @@ export class BulkConnection {
 
   #forgetFailures(): void {
     this.#retryMs = retryMs.min;
+    this.#retryAt = Number.NEGATIVE_INFINITY;
     this.#failingSince = null;
     this.#hasWarned = false;
   }
