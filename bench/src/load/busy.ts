@@ -12,6 +12,7 @@ import {
   type Progress,
   withLoadCluster,
 } from "./load-cluster.js";
+import { listOutages } from "./outages.js";
 import { overload } from "./overload.js";
 import { time, waitFor } from "./timing.js";
 
@@ -39,5 +40,6 @@ export async function benchBusy(progress: Progress): Promise<Row[]> {
   if (isSelected("overload"))
     rows.push(...(await withLoadCluster({}, (cluster) => overload(cluster, progress))));
   if (isSelected("firewall")) rows.push(...(await runIsolated("recovery", progress)));
+  if (listOutages().length > 0) rows.push(...(await runIsolated("tcp-outage", progress)));
   return rows;
 }

@@ -31,10 +31,34 @@ async function saveDocuments(durationMs: number): Promise<RoundResult> {
   return runRound(round, (index) => commands.save({ key: index % 100, document }));
 }
 
+/** The times are those of `Date.now()`, so that another process can compare them with its own. */
+export interface TimedWrite {
+  readonly startedAt: number;
+  readonly endedAt: number;
+  readonly hasFailed: boolean;
+}
+
+/** Writes 200 documents of 4 KiB a second. From two nodes, that exceeds what QUIC carries. */
+async function timeWrites(durationMs: number): Promise<TimedWrite[]> {
+  const { commands } = await starting;
+  const document = crypto.getRandomValues(new Uint8Array(4_096));
+  const write = async (key: number): Promise<TimedWrite> => {
+    const startedAt = Date.now();
+    const [{ status }] = await Promise.allSettled([commands.save({ key, document })]);
+    return { startedAt, endedAt: Date.now(), hasFailed: status === "rejected" };
+  };
+  const intervalMs = 5;
+  const writes: Promise<TimedWrite>[] = [];
+  for (const start = Date.now(); Date.now() < start + durationMs; await sleep(intervalMs))
+    while (start + writes.length * intervalMs < Date.now()) writes.push(write(writes.length % 100));
+  return Promise.all(writes);
+}
+
 const probes = {
   status: async () => (await starting).cluster.status(),
   fill,
   saveDocuments,
+  timeWrites,
   snapshot: async () => void (await (await starting).cluster.snapshot(slow)),
   /** Resolves once the node has applied everything that is committed now. */
   catchUp: async () => void (await (await starting).queries.has(0, slow)),

@@ -1,22 +1,15 @@
 /** Measures how long writes pause after a firewall changes. Run it with `runIsolated`. */
-import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Host } from "../cluster/cluster.js";
 import { createNetwork } from "../failover/network.js";
 import { createRow, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
+import { setFirewall } from "./firewall.js";
 import { callRepeatedly, type LoadCluster, withLoadCluster } from "./load-cluster.js";
 import { time } from "./timing.js";
 
 const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
 const { hosts, close } = await createNetwork();
-
-/** Drops the packets that a host receives and that match `rule`. Null accepts all. */
-function drop({ commandPrefix: [program = "", ...args] }: Host, rule: string | null): void {
-  const chain = `type filter hook input priority 0; ${rule === null ? "" : `${rule} drop;`}`;
-  const input = `flush ruleset\ntable inet wall { chain incoming { ${chain} }; }\n`;
-  execFileSync(program, [...args, "nft", "-f", "-"], { input });
-}
 
 /**
  * Returns the time of the slowest write that starts within 3 s after `change`. The first ones may
@@ -38,8 +31,10 @@ async function measureDeafLeader(cluster: LoadCluster): Promise<number[]> {
   const samples: number[] = [];
   for (let round = 0; round < rounds; round++) {
     await cluster.nodes[0].call("lead");
-    samples.push(await measurePause(cluster, () => drop(hosts[0] as Host, "iifname eth0")));
-    drop(hosts[0] as Host, null);
+    samples.push(
+      await measurePause(cluster, () => setFirewall(hosts[0] as Host, "iifname eth0 drop")),
+    );
+    setFirewall(hosts[0] as Host, null);
   }
   return samples;
 }
@@ -47,14 +42,15 @@ async function measureDeafLeader(cluster: LoadCluster): Promise<number[]> {
 /** Blocks a protocol between the nodes. */
 const block = (cluster: LoadCluster, protocol: string): Promise<number> =>
   measurePause(cluster, () => {
-    for (const host of hosts) drop(host, `ip saddr 10.0.0.1-10.0.0.3 ip protocol ${protocol}`);
+    for (const host of hosts)
+      setFirewall(host, `ip saddr 10.0.0.1-10.0.0.3 ip protocol ${protocol} drop`);
   });
 
 /** Blocks TCP after enough writes that the members send their appends over it. */
 async function blockBulkTraffic(cluster: LoadCluster): Promise<number> {
   for (let done = 0; done < 600; done++) await cluster.client.commands.put([0]);
   const ms = await block(cluster, "tcp");
-  for (const host of hosts) drop(host, null);
+  for (const host of hosts) setFirewall(host, null);
   return ms;
 }
 
