@@ -2,26 +2,15 @@
 // A host is a folder. The programs below replace those that need root, systemd or a network.
 // Real nodes take a minute of CPU time, so they start only if `OCTOPII_TEST_LONG` is set.
 
-import { execFile } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname, join } from "node:path";
-import { promisify } from "node:util";
-import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { expect, it, onTestFinished, type TestContext } from "vitest";
-import { checkBuild, program } from "../../../packages/extensions/cli/test/support/program.js";
-import { copyStarter, type Template } from "../../install/copy-starter.js";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, type TestContext } from "vitest";
+import { program } from "../../../packages/extensions/cli/test/support/program.js";
+import type { Template } from "../../install/copy-starter.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
+import { controlService, createHosts } from "./hosts.js";
 
 const page = "docs/tutorial/deploy.md";
 const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
@@ -38,7 +27,7 @@ const programs = {
   rsync: `target=\${!#}; host=\${target%%:*}; host=$ROOT/\${host##*.}; folder=$host\${target#*:}
     "${rsync}" "\${@:1:$#-1}" "$folder"
     sed -Ei "s#/(etc|opt|var)/#$host&#g" "$folder/create-service.sh"`,
-  curl: `host=\${2%%:*}; port=HTTP_\${host##*.}
+  curl: `host=\${2%%:*}; port=PORT_\${host##*.}
     exec "${curl}" --noproxy '*' "$1" "127.0.0.1:\${!port}/\${2#*/}"`,
   npx: `shift; exec node "${program}" "$@"`,
   npm: `if [ "$1 $2" = "run --if-present" ]; then
@@ -52,16 +41,7 @@ const programs = {
     ln -sfn "$ROOT/project/node_modules" node_modules`,
   useradd: "",
   chown: "",
-  systemctl: `echo "$1 \${HOST##*/}" >>"$ROOT/events"
-    if [ -f "$HOST/pid" ]; then kill -"\${SIGNAL:-TERM}" "$(cat "$HOST/pid")"; fi
-    while [ -f "$HOST/pid" ]; do sleep 0.05; done
-    [ "$1" != stop ] || exit 0
-    setting() { sed -n "s/^$1=//p" "$HOST/etc/systemd/system/myapp.service"; }
-    set -a; for file in $(setting EnvironmentFile); do . "$file"; done
-    port=HTTP_$OCTOPII_ID; PORT=\${!port}; HTTP_HOST=127.0.0.1
-    cd "$(setting WorkingDirectory)"
-    ($(setting ExecStart) & echo $! >"$HOST/pid"; wait; rm "$HOST/pid") >>"$HOST/log" 2>&1 &
-    until [ -s "$HOST/pid" ]; do sleep 0.05; done`,
+  systemctl: controlService,
 };
 
 const programsWithoutNodes = {
@@ -73,45 +53,21 @@ const programsWithoutNodes = {
 
 const checks = `
 FAILING_HOST=2 deploy && exit 1
+(npx() { [ "$2" != status ]; }; deploy) && exit 1
 ssh root@10.0.0.1 sh /opt/myapp/create-service.sh myapp 2 $members <../myapp.secret && exit 1
 set -a; . ../1/etc/myapp/env
 npx octopii members --timeout 60
 `;
 
-function prepare(root: string, template: Template): void {
-  copyStarter({ directory: join(root, "project"), manager: "npm" }, template);
-  const modules = join(repositoryRoot, "examples", template, "node_modules");
-  symlinkSync(modules, join(root, "project/node_modules"));
-  for (const name of privateFiles) writeFileSync(join(root, "project", name), "");
-  mkdirSync(join(root, "bin"));
-  for (const [name, code] of Object.entries(startsNodes ? programs : programsWithoutNodes))
-    writeFileSync(join(root, "bin", name), `#!/bin/bash -e\n${code}\n`, { mode: 0o755 });
-  for (const id of ids)
-    for (const folder of ["opt", "etc/systemd/system", "var/lib"])
-      mkdirSync(join(root, String(id), folder), { recursive: true });
-}
-
 async function followPage(template: Template, { skip }: TestContext): Promise<void> {
   skip(process.platform !== "linux" || !rsync || !curl, "It needs Linux, rsync and curl.");
-  checkBuild();
-  // This path is inserted before the unquoted /opt and /etc of the commands. It must have no
-  // spaces, which TMPDIR may have.
-  const root = mkdtempSync("/tmp/octopii-tutorial-");
-  prepare(root, template);
+  const { root, ports, run } = await createHosts(
+    template,
+    ids,
+    startsNodes ? programs : programsWithoutNodes,
+  );
+  for (const name of privateFiles) writeFileSync(join(root, "project", name), "");
   const hasToken = template === "core";
-  const ports = await reservePorts(6);
-  const env = {
-    ...process.env,
-    ...Object.fromEntries(ids.map((id) => [`HTTP_${id}`, String(ports[id + 2])])),
-    ROOT: root,
-    PATH: [join(root, "bin"), dirname(process.execPath), process.env.PATH].join(":"),
-  };
-  const options = { cwd: join(root, "project"), env, timeout: 840_000 };
-  const run = (code: string) => promisify(execFile)("bash", ["-e", "-c", code], options);
-  onTestFinished(async () => {
-    await run("for id in 1 2 3; do HOST=$ROOT/$id SIGNAL=KILL systemctl stop; done");
-    rmSync(root, { recursive: true, force: true });
-  });
   const getCode = (wanted: string): string =>
     blocks
       .flatMap(({ language, code }) => (language === wanted ? code : []))
@@ -122,14 +78,19 @@ async function followPage(template: Template, { skip }: TestContext): Promise<vo
 
   const { stdout } = await run(getCode("sh") + checks);
 
-  if (startsNodes)
-    for (const port of ports.slice(0, 3)) expect(stdout).toContain(`127.0.0.1:${port}`);
+  if (startsNodes) for (const port of ports) expect(stdout).toContain(`127.0.0.1:${port}`);
   const onEachHost = (step: string) => ids.map((id) => `${step} ${id}`);
   const check = template === "starter" ? ["check"] : [];
   const setUp = ["install", "enable", ...(hasToken ? ["restart"] : [])].flatMap(onEachHost);
   const deploy = [...check, ...onEachHost("install"), ...onEachHost("restart")];
   const failedDeploy = [...check, "install 1", "install 2"];
-  expect(read("events").trim().split("\n")).toEqual([...setUp, ...deploy, ...failedDeploy]);
+  const refusedDeploy = [...check, ...onEachHost("install")];
+  expect(read("events").trim().split("\n")).toEqual([
+    ...setUp,
+    ...deploy,
+    ...failedDeploy,
+    ...refusedDeploy,
+  ]);
   const token = hasToken ? read("myapp-admin.env") : "";
   expect(read("1/etc/myapp/env").replaceAll(join(root, "1"), "")).toBe(getCode("ini") + token);
   if (hasToken) {

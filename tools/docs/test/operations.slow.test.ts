@@ -1,117 +1,264 @@
-// Runs the `sh` blocks of docs/operations with `bash -e`, against three real nodes.
-//
-// - The working directory has `node-1.json` to `node-4.json` (node 4 is not a member yet),
-//   `client.json` with the admin role, and the certificate authority in `authority`.
-// - `octopii` is on PATH, and `OCTOPII_CLIENT_CONFIG` is set.
-// - `systemctl start|stop|restart octopii@N` controls node N. Its HTTP address is in `$HTTP_N`.
-//   The address of node 4 is in `$ADDRESS_4`.
-// - A block that needs anything else is preceded by `<!-- tested in FILE -->`, or by
-//   `<!-- not run: REASON -->`.
+// Follows the task pages of docs/operations with real nodes of the `core` template. The commands
+// come from the pages. A scenario adds only what its page says in words, and the faults.
 
-import { execFile, spawnSync } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { expect, it, onTestFinished } from "vitest";
-import { checkBuild, program } from "../../../packages/extensions/cli/test/support/program.js";
+import { existsSync, readdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { expect, it } from "vitest";
+import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
+import { Deployment } from "./deployment.js";
+import { TaskPage } from "./task-page.js";
 
-/** These pages build on each other, so they run last and in this order. */
-const ordered = ["replace-node.md", "rotate-secret.md", "rotate-certificates.md", "lost-quorum.md"];
-const folder = join(repositoryRoot, "docs/operations");
-const guide = readdirSync(folder)
-  .sort((a, b) => ordered.indexOf(a) - ordered.indexOf(b))
-  .map((page) => readFileSync(join(folder, page), "utf8"))
-  .join("\n");
-const blocks = [
-  ...guide.matchAll(/(?:<!-- ((?:tested in|not run:) [^>]*) -->\s*)?```sh\n(.*?)```/gs),
-].map(([, note, code = ""]) => ({ note, code }));
+const taskPages = readdirSync(join(repositoryRoot, "docs/operations"))
+  .map((file) => basename(file, ".md"))
+  .filter((name) => name !== "index" && !name.startsWith("alerts-"));
 
-const ids = [1, 2, 3, 4];
+/** Why a page has no scenario. The tests are in tools/deploy/test. */
+const notRun = {
+  deploy: "It needs systemd and a container engine. containers.long runs the Compose file.",
+  discovery: "It needs a DNS server. rehearsal.root takes the same steps.",
+  kubernetes: "It needs a kubelet. kubernetes.long runs its blocks.",
+  "recover-replicas": "It needs a kubelet. kubernetes.long runs its blocks.",
+  "stuck-rollout": "It needs a kubelet. migrations-kubernetes.long runs its blocks.",
+};
 
-/** `stop` waits for a file that the node's parent shell removes, because the node is detached. */
-const systemctl = `#!/bin/bash
-action=$1; shift
-for unit in "$@"; do
-  n=\${unit#*@}; http=HTTP_$n
-  if [ "$action" != start ] && [ -f "$n.pid" ]; then
-    kill -"\${SIGNAL:-TERM}" "$(cat "$n.pid")"
-    while [ -f "$n.pid" ]; do sleep 0.05; done
-  fi
-  if [ "$action" != stop ]; then
-    (octopii node --config "node-$n.json" --http "\${!http}" & echo $! >"$n.pid"; wait; rm "$n.pid") >>nodes.log 2>&1 &
-    until [ -s "$n.pid" ]; do sleep 0.05; done
-  fi
-done
-`;
+const patiently = { timeout: 120_000, interval: 500 };
 
-const setUp = `
-octopii certs init --cluster shop
-for n in ${ids.join(" ")}; do octopii certs issue --node $n; done
-octopii certs issue --client admin --role admin
-systemctl start octopii@1 octopii@2 octopii@3
-octopii kv put greeting hello --timeout 60
-`;
+/** Gives a script the variables of a node. */
+const onHost = (id: number, code: string) => `set -a; . $ROOT/${id}/env\n${code}`;
+const asAdmin = (code: string) => `${code} ${new TaskPage("credentials").span("--certificates")}`;
 
-/** Writes the configurations and the two programs, and returns the variables for the blocks. */
-async function prepare(directory: string): Promise<NodeJS.ProcessEnv> {
-  const addresses = (await reservePorts(8)).map((port) => `127.0.0.1:${port}`);
-  const members = ids.map((id) => ({ id, address: addresses[id - 1] }));
-  const write = (name: string, identity: string, fields: object): void => {
-    const files = { certificate: `${identity}.pem`, privateKey: `${identity}.key` };
-    const config = { cluster: "shop", ...files, authorities: "authority/authority.pem", ...fields };
-    writeFileSync(join(directory, `${name}.json`), JSON.stringify(config));
-  };
-  for (const id of ids) {
-    const membership = id === 4 ? { members, join: true } : { members: members.slice(0, 3) };
-    write(`node-${id}`, `node-${id}`, { id, directory: `data-${id}`, ...membership });
-  }
-  write("client", "admin", { addresses: addresses.slice(0, 4) });
-  const bin = join(directory, "bin");
-  mkdirSync(bin);
-  const octopii = `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`;
-  writeFileSync(join(bin, "octopii"), octopii, { mode: 0o755 });
-  writeFileSync(join(bin, "systemctl"), systemctl, { mode: 0o755 });
-  return {
-    ...process.env,
-    ...Object.fromEntries(ids.map((id) => [`HTTP_${id}`, addresses[id + 3]])),
-    ADDRESS_4: addresses[3],
-    OCTOPII_CLIENT_CONFIG: "client.json",
-    PATH: `${bin}:${process.env.PATH}`,
-  };
+/** Replaces the last line of the block in upgrade.md with another call of its function. */
+const withRestartNodes = (call: string) =>
+  new TaskPage("upgrade").block("restart_nodes").replace(/restart_nodes\n$/, () => call);
+
+/** Expects that a command lists exactly these members, as voters that are up. */
+async function expectVoters(shop: Deployment, command: string, ...ids: number[]): Promise<void> {
+  const rows = ids.map((id) => ` *${id} +(leader|voter) .* up *\n`).join("");
+  await expect.poll(() => shop.run(command), patiently).toMatch(new RegExp(`^.*\n${rows}$`));
 }
 
+/** Expects that a script fails because node 3 is down, and stops no other node. */
+async function expectRefusal(shop: Deployment, code: string): Promise<void> {
+  const events = shop.read("events");
+  await expect
+    .poll(() => shop.fail("status", code), patiently)
+    .toContain("Voter 3 did not respond");
+  expect(shop.read("events")).toBe(events);
+}
+
+/** Each scenario continues with the cluster that the previous one leaves. */
+const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<void>> = {
+  async credentials(page, shop) {
+    for (const phrase of ["certs secret", "--client web", "certs init"])
+      await shop.run(page.block(phrase));
+    shop.configure("OCTOPII_CLUSTER=shop OCTOPII_ID=%i OCTOPII_DIRECTORY=$ROOT/%i/data");
+    shop.configure("OCTOPII_MEMBERS=1=$ADDRESS_1,2=$ADDRESS_2 OCTOPII_CERTIFICATES=shop-tls");
+    shop.configureAll("ADDRESSES=$ADDRESS_1,$ADDRESS_2");
+    await shop.start(1, 2);
+    await shop.run(asAdmin(page.check("status")));
+  },
+
+  async "rotate-certificates"(page, shop) {
+    const before = await shop.run(page.check("show"));
+    await shop.run(page.block("rotate"));
+    expect(await shop.run(page.check("show"))).not.toBe(before);
+    await shop.run(asAdmin(page.check("status")));
+    await shop.run(page.block("revoke"));
+    const [{ serialNumber }] = JSON.parse(await shop.run("octopii certs show laptop.pem --json"));
+    expect(await shop.run(asAdmin(page.check("revoked")))).toContain(serialNumber);
+  },
+
+  async configure(page, shop) {
+    await shop.loseDisks(1, 2);
+    shop.configure(`unset OCTOPII_{ID,CLUSTER,CERTIFICATES}\n${page.block("OCTOPII_ID")}`);
+    shop.configure("OCTOPII_ID=%i OCTOPII_DIRECTORY=$ROOT/%i/data");
+    shop.configureAll("OCTOPII_SECRET_FILE=shop.secret");
+    shop.setMembers(1);
+    await shop.start(1);
+    expect(await shop.run(onHost(1, page.check("status")))).toMatch(/1 +leader/);
+    await shop.setSeats(5);
+  },
+
+  async "single-node"(page, shop) {
+    shop.setMembers(1, 2, 3);
+    await shop.start(1);
+    await shop.expectSeats(5, 1);
+    shop.configure("OCTOPII_JOIN=$ADDRESS_1", [2, 3, 4, 5, 6]);
+    await shop.start(2, 3);
+    for (const id of ["2", "3"])
+      await shop.run(new TaskPage("add-node").span("members promote").replace("ID", id));
+    await expectVoters(shop, page.check("members"), 1, 2, 3);
+  },
+
+  async "add-node"(page, shop) {
+    shop.setMembers(1, 2, 3, 4, 5);
+    await shop.start(4, 5);
+    expect(await shop.run(page.check("members"))).toMatch(/4 +learner/);
+    for (const id of ["4", "5"]) await shop.run(page.span("members promote").replace("ID", id));
+    await expectVoters(shop, page.check("members"), 1, 2, 3, 4, 5);
+  },
+
+  async "scale-release"(page, shop) {
+    // With `discovery`, a removed replica that restarts does this by itself.
+    const rejoin = (id: number) =>
+      `octopii members add ${id} $ADDRESS_${id}; octopii members promote ${id}`;
+    const shrink = page.block("replicas=3");
+    const output = await shop.fail("status", `export MEANWHILE='${rejoin(5)}'\n${shrink}`);
+    expect(output).toContain("No status from");
+    await shop.run("ls $ROOT/4/data $ROOT/5/data");
+    await shop.run("octopii members add 4 $ADDRESS_4");
+    shop.setMembers(1, 2, 3);
+    await shop.run(shrink);
+    await expectVoters(shop, page.check("members"), 1, 2, 3);
+  },
+
+  async monitor(page, shop) {
+    await shop.run("systemctl stop 3");
+    await expectRefusal(shop, page.span("octopii status"));
+    for (const id of [1, 2]) await shop.run(`HTTP_1=$HTTP_${id}\n${page.block("livez")}`);
+  },
+
+  async upgrade(page, shop) {
+    await expectRefusal(shop, page.block("restart_nodes"));
+    await shop.start(3);
+    await shop.run(page.block("restart_nodes"));
+    expect(shop.read("events")).toMatch(/restart 1\nrestart 2\nrestart 3\n$/);
+    await shop.run(page.check("status"));
+  },
+
+  async quota(page, shop) {
+    shop.configure(`OCTOPII_MIN_FREE_BYTES=${2 ** 52}`);
+    await shop.start(3);
+    const status = page.check("status");
+    await expect.poll(() => shop.fail("status", status), patiently).toContain("diskLow");
+    await shop.run(`${status} ${page.span("--ignore-alarm")}`);
+    shop.configure("unset OCTOPII_MIN_FREE_BYTES");
+  },
+
+  async "rotate-secret"(page, shop) {
+    await shop.run(page.block("moving.secret"));
+    await shop.run(page.block("step-1.secret"));
+    const restart = withRestartNodes(page.block("restart_nodes"));
+    await shop.run("systemctl stop 3");
+    await expectRefusal(shop, `SECRET=step-1.secret\n${restart}`);
+    await shop.start(3);
+    const status = page.check("status");
+    for (const [step, updateClient] of Object.entries({
+      "step-1": "cp both.pem web-tls/authority.pem",
+      "step-2": page.span("certs rotate --").replace("DIR", "web-tls"),
+      new: "octopii certs authorities --secret-file new.secret >web-tls/authority.pem",
+    })) {
+      shop.configure(`OCTOPII_SECRET_FILE=${step}.secret`);
+      await shop.run(`SECRET=${step}.secret\n${restart}\n${updateClient}`);
+      if (step === "new") break;
+      await expect
+        .poll(() => shop.fail("status", `${status} --secret-file ${step}.secret`), patiently)
+        .toMatch(/(rotationUnfinished on node.*){3}/s);
+    }
+    await expect.poll(() => shop.fail("status", status), patiently).toContain("rejected");
+    shop.configureAll("OCTOPII_SECRET_FILE=new.secret");
+    await shop.run(status);
+    await shop.run(`${status} --certificates web-tls --addresses $ADDRESS_1`);
+  },
+
+  async "back-up"(page, shop) {
+    await shop.run(page.block("backup"));
+    await shop.run(`cp today.backup copy; ${page.check("verify")} copy`);
+    await shop.fail("backup", `truncate -s -1 copy; ${page.check("verify")} copy`);
+    // An earlier file must not hide that the backup has failed.
+    await shop.fail("backup", `OCTOPII_SECRET_FILE=shop.secret\n${page.block("backup")}`);
+    await shop.setSeats(6);
+  },
+
+  async "replace-node"(page, shop) {
+    await shop.loseDisks(3);
+    await expectRefusal(shop, page.check("status"));
+    expect(await shop.run(page.span("members list"))).toMatch(/3 +voter +- .* silent/);
+    await shop.start(3);
+    await shop.run(page.check("status"));
+
+    await shop.loseDisks(3);
+    shop.setMembers(1, 2, 3, 4);
+    shop.configure("OCTOPII_JOIN=true", [4]);
+    await shop.run(page.block("members replace"));
+    shop.setMembers(1, 2, 4);
+    await expectVoters(shop, page.check("members"), 1, 2, 4);
+    await shop.run(page.check("status"));
+    for (const id of [1, 4]) await shop.expectSeats(6, id);
+  },
+
+  async "lost-quorum"(page, shop) {
+    await shop.loseDisks(2, 4);
+    await expect
+      .poll(() => shop.fail("members", `${page.check("members")} --timeout 3`), patiently)
+      .toMatch(/No leader confirmed.*4 +voter/s);
+    shop.configure("OCTOPII_BOOTSTRAP=false OCTOPII_AUTO_PROMOTE=true");
+    expect(await shop.run(onHost(1, page.block("stop")))).toContain("Nothing was changed");
+    shop.setMembers(1, 6);
+    await shop.run(onHost(1, page.block("--yes")));
+    await shop.start(6);
+    await expectVoters(shop, page.check("members"), 1, 6);
+    await shop.run(page.check("status"));
+    await shop.expectSeats(6, 6);
+  },
+
+  async restore(page, shop) {
+    await shop.loseDisks(1, 6);
+    const restore = page.block("restore");
+    expect(await shop.fail("restore", onHost(6, restore))).toContain("remove the join option");
+    shop.configure(`unset ${page.span("_JOIN")}`);
+    for (const id of [1, 6]) await shop.run(onHost(id, restore));
+    await shop.start(1, 6);
+    await shop.run(page.check("status"));
+    await shop.expectSeats(5, 6);
+  },
+
+  async "lost-secret"(page, shop) {
+    await shop.run("systemctl stop 1 6; rm *.secret");
+    await shop.run(new TaskPage("credentials").block("certs secret"));
+    shop.configureAll("OCTOPII_SECRET_FILE=shop.secret");
+    for (const id of [1, 6]) await shop.run(onHost(id, page.span("certs adopt")));
+    await shop.start(1, 6);
+    await shop.run(page.check("status"));
+    await shop.expectSeats(5, 6);
+  },
+
+  async bootstrap(page, shop) {
+    shop.configure(`unset OCTOPII_BOOTSTRAP; ${page.span("OCTOPII_")}`);
+    await shop.loseDisks(1, 6);
+    await shop.run("systemctl start 1 6");
+    await expect
+      .poll(() => shop.fail("status", "octopii status"), patiently)
+      .toMatch(/(bootstrap is false.*){2}/s);
+  },
+
+  async "start-over"(page, shop) {
+    await shop.run("systemctl stop 1 6");
+    for (const id of [1, 6]) await shop.run(`cd $ROOT/${id}; ${page.span("mv ")}`);
+    shop.configure("OCTOPII_BOOTSTRAP=true");
+    await shop.start(1, 6);
+    await shop.run(page.check("status"));
+  },
+};
+
+it("has a scenario for every task page, or a reason why it has none", () => {
+  expect([...Object.keys(scenarios), ...Object.keys(notRun)].sort()).toEqual(taskPages.toSorted());
+});
+
 it("names an existing test for each block that it does not run", () => {
-  const files = blocks.flatMap(({ note }) => /^tested in (\S+)/.exec(note ?? "")?.[1] ?? []);
+  const files = taskPages.flatMap(
+    (name) => new TaskPage(name).text.match(/(?<=<!-- tested in )\S+/g) ?? [],
+  );
   expect(files.filter((file) => !existsSync(join(repositoryRoot, file)))).toEqual([]);
 });
 
-it("runs the commands of the operations guide", { timeout: 420_000 }, async ({ skip }) => {
-  skip(spawnSync("bash", ["-c", "curl --version"]).status !== 0, "It needs bash and curl.");
-  checkBuild();
-  const cwd = mkdtempSync(join(tmpdir(), "octopii-operations-"));
-  const env = await prepare(cwd);
-  const run = (code: string) =>
-    promisify(execFile)("bash", ["-e", "-o", "pipefail", "-c", code], {
-      cwd,
-      env,
-      timeout: 120_000,
-    });
-  onTestFinished(async () => {
-    await run(`SIGNAL=KILL systemctl stop ${ids.join(" ")}`);
-    rmSync(cwd, { recursive: true, force: true });
-  });
-  await run(setUp);
-  for (const { note, code } of blocks) if (note === undefined) await run(code);
-  expect((await run("octopii kv get greeting")).stdout).toContain("hello");
-});
+it("follows the task pages, whose checks stop an unsafe step", async ({ skip }) => {
+  skip(process.platform !== "linux" || !findProgram("curl"), "It needs Linux and curl.");
+  const shop = await Deployment.create();
+  for (const [name, follow] of Object.entries(scenarios)) {
+    const page = new TaskPage(name);
+    await follow(page, shop);
+    expect([...page.unused], `the commands of ${name}.md that did not run`).toEqual([]);
+  }
+}, 1_200_000);

@@ -21,7 +21,8 @@ import {
   typedCounter,
 } from "./support/service.js";
 
-// The procedures of docs/operations and docs/guides/backups.md, for applications on core.
+// The remedies for alarms, and docs/guides/backups.md, for both kinds of state machine on core.
+// tools/docs/test/operations.slow.test.ts runs the task pages.
 
 vi.setConfig({ testTimeout: 180_000 });
 const all = [1, 2, 3];
@@ -36,82 +37,10 @@ async function probeReadiness(service: Service, id: number): Promise<number> {
 }
 
 describe.each(counters)("the members of a %s machine", (_kind, counter) => {
-  it("grow from one to three, are replaced, and recover from a lost quorum", async () => {
-    const service = await Service.create(counter, [1]);
-    await service.start([1]);
-    await service.add(5);
-    await service.list(...all);
-    await service.start([1]);
-    const joining = { join: service.addresses.get(1) as string };
-    for (const id of [2, 3]) {
-      await service.start([id], joining);
-      await operate("members", "promote", String(id));
-    }
-    await service.list(...all, 4);
-    await service.launch(4, { join: true });
-    await operate(
-      "members",
-      "replace",
-      "3",
-      "4",
-      service.addresses.get(4) as string,
-      "--timeout",
-      "60",
-    );
-    expect(await service.read(4)).toBe(5);
-    await service.loseDisks(2, 3, 4);
-    await service.stop(1);
-    await service.list(1, 5);
-    service.select(1);
-    expect(await operate("recover")).toContain("Nothing was changed");
-    await operate("recover", "--yes");
-    await service.start([1], { autoPromote: true });
-    await service.start([5], joining);
-    await expect
-      .poll(
-        () =>
-          service
-            .getNode(1)
-            .status()
-            .members.map((one) => one.membership),
-        pollOptions,
-      )
-      .toEqual(["voter", "voter"]);
-    expect(await service.add(1)).toBe(6);
-  });
-
-  it("rotate the secret in rolling restarts, and are restored from a file", async () => {
+  it("are restored from a file, with their revocations", async () => {
     const service = await Service.create(counter, all);
     await service.start(all);
-    const secret = (name: string): string => service.locate(`${name}.secret`);
-    await operate("certs", "secret", "--cluster", "shop", "--out", secret("new"));
-    for (const [from, trust, out] of [
-      ["shop", "new", "step-1"],
-      ["new", "shop", "step-2"],
-    ] as const)
-      await operate(
-        "certs",
-        "secret",
-        "--from",
-        secret(from),
-        "--trust",
-        secret(trust),
-        "--out",
-        secret(out),
-      );
-    for (const step of ["step-1", "step-2", "new"]) {
-      vi.stubEnv("OCTOPII_SECRET_FILE", secret(step));
-      for (const id of all) {
-        await service.start([id]);
-        await expect.poll(() => probeReadiness(service, id), pollOptions).toBe(200);
-        const alarms = service
-          .getNode(id)
-          .status()
-          .alarms.map(({ type }) => type);
-        expect(alarms.includes("rotationUnfinished")).toBe(step !== "new");
-      }
-      await service.add(1);
-    }
+    await service.add(3);
     await operate("certs", "revoke", "--serial", "0123456789abcdef0123456789abcdef");
     const file = service.locate("today.backup");
     await operate("backup", file);

@@ -1,0 +1,58 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { parseCodeBlocks } from "../code-blocks.js";
+
+const listCodeSpans = (text: string): string[] =>
+  [...text.matchAll(/`([^`\n]+)`/g)].map(([, code = ""]) => code);
+
+/** The commands of a page in docs/operations. */
+export class TaskPage {
+  readonly text: string;
+  /** The blocks and the final checks that a test must still run. */
+  readonly unused: Set<string>;
+  readonly #blocks: readonly string[];
+  readonly #checks: readonly string[];
+
+  constructor(name: string) {
+    const path = `docs/operations/${name}.md`;
+    this.text = readFileSync(join(repositoryRoot, path), "utf8");
+    const lines = this.text.split("\n");
+    const blocks = parseCodeBlocks(path, this.text);
+    const required = blocks.filter(
+      ({ language, line }) => language === "sh" && !lines[line - 3]?.startsWith("<!-- tested in"),
+    );
+    this.#blocks = blocks.map(({ code }) => code);
+    const [, result = ""] = this.text.split("## Check the result");
+    this.#checks = listCodeSpans(result).filter((code) => /^(octopii|kubectl) /.test(code));
+    this.unused = new Set([...required.map(({ code }) => code), ...this.#checks]);
+  }
+
+  /** Returns the code block that contains `phrase`. */
+  block(phrase: string): string {
+    return this.#use(this.#blocks, phrase);
+  }
+
+  /** Returns the command under "Check the result" that contains `phrase`. */
+  check(phrase: string): string {
+    return this.#use(this.#checks, phrase);
+  }
+
+  /** Returns the code within a sentence or a table that contains `phrase`. */
+  span(phrase: string): string {
+    return selectOne(listCodeSpans(this.text), phrase);
+  }
+
+  #use(codes: readonly string[], phrase: string): string {
+    const code = selectOne(codes, phrase);
+    this.unused.delete(code);
+    return code;
+  }
+}
+
+function selectOne(codes: readonly string[], phrase: string): string {
+  const found = [...new Set(codes)].filter((code) => code.includes(phrase));
+  expect(found, `the page's code with "${phrase}"`).toHaveLength(1);
+  return found[0] as string;
+}
