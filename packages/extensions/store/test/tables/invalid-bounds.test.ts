@@ -57,6 +57,19 @@ describe("a bound that does not start with its prefix", () => {
       }
     });
   });
+
+  it("passes as the empty start of a paging loop over string keys", async () => {
+    const { command } = await start();
+    await command((rows) => {
+      for (const key of ["a/1", "b/", "b/1", "c/1"]) rows.set(key, { user: "a" });
+      for (const name of ["gt", "gte"]) {
+        const range = { prefix: "b/", [name]: "" };
+        expect(rows.keys(range)).toEqual(["b/", "b/1"]);
+        expect(() => createRangeFilter({ table: "events", ...range })).not.toThrow();
+      }
+      expectRefused(rows, { prefix: "b/", lt: "" }, "Repeat the prefix");
+    });
+  });
 });
 
 describe("a bound of another type than the rows", () => {

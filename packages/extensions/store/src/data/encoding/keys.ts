@@ -96,6 +96,10 @@ export function validateOpenRange(
   throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
 }
 
+/** Whether a bound is `""` at the start of a string prefix, as on the first page of a loop. */
+export const isOpenStart = (name: string, bound: unknown, prefix: unknown): boolean =>
+  bound === "" && typeof prefix === "string" && (name === "gt" || name === "gte");
+
 /** The error for the bound `name` of a range, if it does not start with the range's prefix. */
 export function createPrefixError(table: string, name: string, prefix: unknown): StoreError {
   const parts = [prefix].flat().map(formatKey);

@@ -7,6 +7,7 @@ import {
   decodeKey,
   encodeKey,
   endOfKeys,
+  isOpenStart,
   validateBounds,
   validateOpenRange,
 } from "../encoding/keys.js";
@@ -356,6 +357,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     const encoded = this.encodeBound(bound);
     // The store's own scans may resume from a position outside their prefix.
     if (this.table[0] === "$") return encoded;
+    if (isOpenStart(name, bound, prefix)) return encoded;
     if (!encoded.startsWith(encodedPrefix)) throw createPrefixError(this.table, name, prefix);
     if (Array.isArray(bound) && bound.includes(null)) return encoded;
     const start = encodedPrefix.length;

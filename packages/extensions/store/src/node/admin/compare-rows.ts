@@ -4,6 +4,7 @@ import {
   encodeKey,
   endOfKeys,
   getPrefixRange,
+  isOpenStart,
   validateOpenRange,
 } from "../../data/encoding/keys.js";
 import type { Row } from "../../definition/admin.js";
@@ -28,7 +29,10 @@ export function createRangeFilter(range: TableRange): (rowKey: string) => boolea
   const at = (bound: Key | undefined) =>
     bound === undefined ? bound : encodeKey(range.table, bound);
   for (const name of ["gt", "gte", "lt", "lte"] as const)
-    if (at(range[name])?.startsWith(from) === false)
+    if (
+      at(range[name])?.startsWith(from) === false &&
+      !isOpenStart(name, range[name], range.prefix)
+    )
       throw createPrefixError(range.table, name, range.prefix);
   // A tuple bound stands for every key that starts with its elements.
   const after = (bound: Key | undefined) =>
