@@ -171,3 +171,31 @@ describe("a bound of another type than the rows", () => {
     await Promise.all([result, log.drain()]);
   });
 });
+
+describe("a table's cursor that has become text", () => {
+  it("throws for number keys, and under a tuple prefix", async () => {
+    const { command } = await start();
+    await command((rows) => {
+      for (const key of [1, 2, 3]) rows.set(key, { user: "a" });
+      expectRefused(rows, { cursor: "2" }, "are numbers");
+      expectRefused(rows, { prefix: ["a"], cursor: "a,2" }, "are tuples");
+    });
+  });
+
+  it("is not confused with the cursor of a loop that converts string keys", async () => {
+    const { command } = await start();
+    await command((rows) => {
+      for (const key of ["1", "2", "3"]) rows.set(key, { user: "a" });
+      let cursor: Key | undefined;
+      do {
+        const page = rows.page({ cursor, limit: 1 });
+        for (const { key, value } of page.entries) {
+          rows.delete(key);
+          rows.set(Number(key), value);
+        }
+        cursor = page.cursor;
+      } while (cursor !== undefined);
+      expect(rows.keys({ cursor: "deleted", reverse: true })).toEqual([3, 2, 1]);
+    });
+  });
+});

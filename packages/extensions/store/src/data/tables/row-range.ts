@@ -1,4 +1,4 @@
-import { anything, boolean, checkOptions, integer } from "@octopii/common";
+import { anything, boolean, checkOptions, formatValue, integer } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
@@ -8,6 +8,8 @@ import {
   encodeKey,
   endOfKeys,
   isOpenStart,
+  numberTag,
+  stringTag,
   validateBounds,
   validateOpenRange,
 } from "../encoding/keys.js";
@@ -340,7 +342,27 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     if (!this.#isIndex && lte !== undefined && span.to === skipBound(lte, span.from))
       span.unchecked.length = 0;
     this.applyMissing?.(span, options);
+    if (typeof cursor === "string" && !this.#isIndex) this.#checkTextCursor(cursor, prefix, from);
     return cursor === undefined ? span : skipThrough(span, this.decodeCursor(cursor));
+  }
+
+  /**
+   * A URL turns a number or a tuple into text, which as a cursor would end the paging early or
+   * repeat the first page. Other strings pass even if no string key is left, because a loop over
+   * keys of mixed types may have deleted the rows of its last page.
+   */
+  #checkTextCursor(cursor: string, prefix: unknown, head: string): void {
+    if (cursor === "" || this.table[0] === "$") return;
+    const hasKey = (from: string, to: string) =>
+      this.#findFirst(head + from, head + to) !== undefined;
+    const isNumber =
+      prefix === undefined &&
+      String(Number(cursor)) === cursor &&
+      hasKey(numberTag, stringTag) &&
+      !hasKey(stringTag, endOfKeys);
+    if (!isNumber && !Array.isArray(prefix)) return;
+    const message = `The cursor ${formatValue(cursor)} is a string, but the selected keys of table ${this.table} are ${isNumber ? "numbers" : "tuples"}. Pass a page's cursor unchanged. In a URL, send JSON.stringify(cursor) and parse it again.`;
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
   }
 
   /**
