@@ -3,6 +3,7 @@ import { objectOrEmpty, trackFileOperation } from "@octopii/common";
 import type { EngineReader } from "@octopii/store";
 import { type Database, open, type RootDatabase } from "lmdb";
 import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
+import { checkReadBuffer, markReadBuffer } from "./read-buffer.js";
 
 type Rows = Database<Uint8Array, string>;
 
@@ -29,8 +30,10 @@ const valueEncoder = {
   encode: (value: Uint8Array): Uint8Array => value,
   /** `source` is a reused buffer, whose `length` the library overrides. */
   decode(source: Uint8Array): Uint8Array {
+    checkReadBuffer(source);
     const copy = Buffer.allocUnsafe(source.length);
     copy.set(new Uint8Array(source.buffer, source.byteOffset, source.length));
+    markReadBuffer(source);
     return copy;
   },
 };
@@ -47,6 +50,7 @@ export class RowFile {
   /** @param onDamage - Called before a read throws. */
   constructor(directory: string, onDamage: () => void) {
     this.#onDamage = onDamage;
+    markReadBuffer();
     // Without `overlappingSync`, a commit resolves after its fsync.
     const options = { noSubdir: false, overlappingSync: false, eventTurnBatching: false };
     this.#root = open({
