@@ -41,6 +41,7 @@ it("prints why a member is unreachable in the status and in a failed request", a
       { error: null, unreachable: [{ id: 2, connectionError: refused }] },
       { error: refused, unreachable: [] },
     ]);
+    expect(JSON.parse(json.stdout).unavailableVoters).toContainEqual({ id: 2, state: "silent" });
     const put = await octopii("kv", "put", "a", "b", "--timeout", "1", "--config", config);
     expect(put.stderr).toMatch(cause);
   }, 25_000);

@@ -34,7 +34,7 @@ export async function listMembers(call: ClusterCall): Promise<void> {
   if (leader !== undefined) return;
   throw new CliError(
     "OCTOPII_CLI_UNAVAILABLE",
-    `No leader confirmed this list within ${timeoutMs / 1_000} s. It comes from node ${view.id}, and may be out of date. Run "octopii status" for the cause.`,
+    `No leader confirmed this list within ${timeoutMs / 1_000} s. It comes from node ${view.id}, and may be out of date. This command must reach the leader and a majority of the voters. Run "octopii status" for the cause.`,
   );
 }
 
