@@ -69,6 +69,7 @@ Compares "replicas" with the StatefulSet and the volumes that exist. "helm templ
 {{/*
 A single node accepts other members only after a restart, and a rolling update would wait for the
 new pods to be ready before it restarts that node. So its pod is deleted with the StatefulSet.
+The pods of a larger cluster restart one at a time, so every voter must be up before it grows.
 
 A removal can fail, and a removed replica joins again if it restarts. The surplus volumes may then
 hold the only copies of a write. So the commands stop at a failure, even when they are pasted, and
@@ -87,6 +88,9 @@ Check that each replica has a certificate, and that certificates.adminSecretName
 Run these commands, and then repeat the upgrade. If one fails, fix the cause and continue there:
 {{ range $surplus }}
   {{ $kubectl }} exec {{ $admin }} -- octopii members remove {{ add1 . }} &&
+{{- end }}
+{{- if and (not $surplus) (gt .from 1) }}
+  {{ $kubectl }} exec {{ $admin }} -- octopii status &&
 {{- end }}
   {{ $kubectl }} delete statefulset {{ $name }} --cascade=
   {{- eq .from 1 | ternary "foreground" "orphan" }}

@@ -207,6 +207,9 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
     await expect(shell(`helm upgrade a ${chart}`)).rejects.toThrow("--cascade=foreground");
     await shell(`kubectl delete statefulset a; helm upgrade a ${chart}`);
     await expect(shell(`helm upgrade a ${chart},replicas=1`)).rejects.toThrow("from 3 to 1");
+    await expect(shell(`helm upgrade a ${chart},replicas=5`)).rejects.toThrow(
+      /octopii status &&\s+kubectl .* delete statefulset/,
+    );
     const apply = `helm template a ${chart},replicas=1 | kubectl apply -f -`;
     for (const script of ["helm rollback a 1", apply])
       await expect(shell(script)).rejects.toThrow(/StatefulSet.* is invalid/);

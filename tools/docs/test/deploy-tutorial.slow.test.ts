@@ -54,6 +54,7 @@ const programsWithoutNodes = {
 const checks = `
 FAILING_HOST=2 deploy && exit 1
 (npx() { [ "$2" != status ]; }; deploy) && exit 1
+(ssh() { :; }; rsync() { :; }; npm() { :; }; npx() { ((++calls < 2)); }; deploy) && exit 1
 ssh root@10.0.0.1 sh /opt/myapp/create-service.sh myapp 2 $members <../myapp.secret && exit 1
 set -a; . ../1/etc/myapp/env
 npx octopii members --timeout 60

@@ -1,6 +1,7 @@
 // Follows the task pages of docs/operations with real nodes of the `core` template. The commands
 // come from the pages. A scenario adds only what its page says in words, and the faults.
 
+import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
@@ -201,6 +202,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     await expectVoters(shop, page.check("members"), 1, 6);
     await shop.run(page.check("status"));
     await shop.expectSeats(6, 6);
+    await shop.setSeats(7);
   },
 
   async restore(page, shop) {
@@ -251,6 +253,19 @@ it("names an existing test for each block that it does not run", () => {
     (name) => new TaskPage(name).text.match(/(?<=<!-- tested in )\S+/g) ?? [],
   );
   expect(files.filter((file) => !existsSync(join(repositoryRoot, file)))).toEqual([]);
+});
+
+it.skipIf(process.platform === "win32").each([
+  ["kubernetes", "NEW_IMAGE", "octopii status"],
+  ["scale-release", "replicas=5", "octopii status"],
+  ["recover-replicas", "maintenance=true", "upgrade"],
+  ["recover-replicas", "--yes", "--yes"],
+  ["recover-replicas", "maintenance=false", "upgrade"],
+])("ends the block of %s with %s if %s fails", (name, phrase, failing) => {
+  const stubs = `kubectl() { echo "$*"; [[ $* != *"${failing}"* ]]; }; helm() { kubectl "$@"; }`;
+  const script = `${stubs}\n${new TaskPage(name).block(phrase)}`;
+  const { stdout } = spawnSync("bash", ["-c", script], { encoding: "utf8" });
+  expect(stdout.trimEnd().split("\n").at(-1)).toContain(failing);
 });
 
 it("follows the task pages, whose checks stop an unsafe step", async ({ skip }) => {
