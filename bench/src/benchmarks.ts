@@ -2,6 +2,8 @@ import type { Row } from "./row.js";
 
 interface Benchmark {
   readonly summary: string;
+  /** How much longer than the others it may run before it is stopped. */
+  readonly extraMinutes?: number;
   /** Imports only its own code. Returns no rows if it was skipped, and prints the reason. */
   run(progress: (line: string) => void): Promise<Row[]>;
 }
@@ -56,6 +58,8 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
   },
   busy: {
     summary: "a busy application against etcd, a failover under a burst, overload and firewalls",
+    // The TCP outages take 4.5 minutes if the last writes of each time out.
+    extraMinutes: 5,
     run: async (progress) => (await import("./load/busy.js")).benchBusy(progress),
   },
   raft: {

@@ -8,6 +8,8 @@ import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js"
 import { repositoryRoot } from "../shared/root.js";
 
 const timeoutMinutes = 12;
+const getTimeoutMinutes = (name: string): number =>
+  timeoutMinutes + (benchmarks[name]?.extraMinutes ?? 0);
 const variables = "ROUNDS ROUND_MS ROWS JOBS WORKLOADS CONTENDERS DIRECTORY PROFILES ETCD"
   .split(" ")
   .map((name) => `OCTOPII_BENCH_${name}`);
@@ -20,15 +22,16 @@ const { values, positionals } = parseCommandLine(
 
 Compares Octopii with similar software. Use an otherwise idle Linux machine; see bench/README.md.
 
-Benchmarks (default: all, which takes 40 to 65 minutes):
+Benchmarks (default: all, which takes 45 to 70 minutes):
 ${summaries.join("\n")}
 
 Options:
   --record       also write each benchmark's results to bench/results, for "pnpm bench:page"
   --json FILE    also write the results and samples of one benchmark to FILE
 
-A benchmark is stopped after ${timeoutMinutes} minutes, and the others run even if one fails. The exit code is 1
-if one failed, missed a goal or lacked a peer, and 2 for invalid arguments.`,
+A benchmark is stopped after ${timeoutMinutes} minutes, and busy after ${getTimeoutMinutes("busy")}.
+The others run even if one fails.
+The exit code is 1 if one failed, missed a goal or lacked a peer, and 2 for invalid arguments.`,
   { record: { type: "boolean" }, json: { type: "string" } },
   true,
 );
@@ -60,7 +63,7 @@ async function run(name: string): Promise<string> {
     cwd: resolve(repositoryRoot, "bench"),
     stdio: ["ignore", "inherit", "inherit"],
     detached: true,
-    timeout: timeoutMinutes * 60_000,
+    timeout: getTimeoutMinutes(name) * 60_000,
     killSignal: "SIGKILL",
   });
   group = child.pid;
