@@ -159,6 +159,11 @@ export class BulkConnection {
     return window;
   }
 
+  /** Dials early if there is traffic, because the member has just reached this node over TCP. */
+  skipDelay(): void {
+    if (this.#sharedBytes >= dialAfterBytes) this.#dial(this.#failedAt + backlogRetryMs);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#end("the shared connection has closed");
