@@ -1,7 +1,14 @@
 import { onAbort } from "@octopii/common";
 import type { Clock, Connection, Scheduler } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
-import type { CallOptions, CallTarget, Method, RpcClient, StreamMethod } from "@octopii/rpc";
+import {
+  type CallOptions,
+  type CallTarget,
+  type Method,
+  type RpcClient,
+  RpcError,
+  type StreamMethod,
+} from "@octopii/rpc";
 import { barrierMethod } from "./methods.js";
 import { maxCallTimeoutMs } from "./retry.js";
 
@@ -26,6 +33,10 @@ const barrierBytes = 64 * 1024 + 1;
 const largeRequestBytes = 48 * 1024;
 /** A call's least share of the window, which thereby also limits the responses in flight. */
 const minCallBytes = 1_024;
+/** Small calls may exceed a full window by this much between two confirmations. */
+const maxPassingBytes = 16 * 1024;
+/** The RPC client does not see the held calls, so its default limits are repeated here. */
+const maxHeld = { calls: 4_096, bytes: 64 * 1024 * 1024 };
 
 /**
  * Chooses between the two connections to one member: the shared one, which normally uses QUIC and
@@ -47,8 +58,12 @@ export class CallRoute implements CallTarget {
   readonly #bulk: BulkConnection;
   readonly #dependencies: CallRouteDependencies;
   #client: RpcClient;
-  /** Starts each call that waits for a move or for room in the window, in order. */
-  readonly #held = new Set<() => void>();
+  /** Starts each call that waits for a move or for room in the window, in order, with its size. */
+  readonly #held = new Map<() => void, number>();
+  #heldBytes = 0;
+  #passingBytes = 0;
+  /** The window's last confirmation, unless a call was sent after it. */
+  #confirmation: Promise<unknown> | null = null;
   /** Whether calls wait for the barrier or the dial that precedes a change of connection. */
   #isMoving = false;
   readonly #window: ReturnType<BulkConnection["createWindow"]>;
@@ -92,6 +107,9 @@ export class CallRoute implements CallTarget {
       this.#selectConnection();
     }
     if (this.#held.size === 0 && !this.#mustWait) return this.#send(method, request, options);
+    if (!this.#isMoving && (this.#held.size >= maxHeld.calls || this.#heldBytes >= maxHeld.bytes))
+      return Promise.reject(createBacklogError(method.name));
+    const bytes = Math.max(minCallBytes, measureRequest(method, request));
     return new Promise((resolve) => {
       // If TCP is blocked, the call still needs time to run on the shared connection.
       const maxDialMs = Math.ceil((options.timeoutMs ?? maxCallTimeoutMs) / 2);
@@ -99,9 +117,12 @@ export class CallRoute implements CallTarget {
       const start = this.#defer(options, options.timeoutMs, (left) => {
         dialTimer.cancel();
         this.#held.delete(start);
-        resolve(this.#send(method, request, left));
+        this.#heldBytes -= bytes;
+        resolve(this.#send(method, request, left, bytes));
       });
-      this.#held.add(start);
+      this.#held.set(start, bytes);
+      this.#heldBytes += bytes;
+      this.#startHeld();
     });
   }
 
@@ -148,18 +169,20 @@ export class CallRoute implements CallTarget {
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions,
+    knownBytes?: number,
   ): Promise<Response> {
     const response = this.#client.call(method, request, options);
     if (this.#client.connection !== this.#shared) return response;
     // A large response starts the dial, so that the next call finds the connection ready.
     response.then(this.#sample, this.#sample);
     const { timeoutMs = maxCallTimeoutMs, signal } = options;
-    const isSent = timeoutMs > 0 && signal?.aborted !== true;
-    if (isSent && this.#dependencies.clock.now() < this.#loadedUntil) {
-      const bytes = measureRequest(method, request);
-      if (bytes >= largeRequestBytes) this.#hasLargeRequest = true;
-      this.#window.recordSent(Math.max(minCallBytes, bytes));
-    }
+    if (timeoutMs <= 0 || signal?.aborted) return response;
+    this.#confirmation = null;
+    const isLoaded = this.#dependencies.clock.now() < this.#loadedUntil;
+    // A large request starts the load, unless it was held.
+    const bytes = knownBytes ?? (isLoaded ? measureRequest(method, request) : 0);
+    if (bytes >= largeRequestBytes) this.#hasLargeRequest = true;
+    if (isLoaded) this.#window.recordSent(Math.max(minCallBytes, bytes));
     return response;
   }
 
@@ -167,10 +190,12 @@ export class CallRoute implements CallTarget {
   #confirm(): Promise<unknown> {
     const padding = new Uint8Array(this.#hasLargeRequest ? barrierBytes : 0);
     this.#hasLargeRequest = false;
-    return this.#dependencies.getClient(this.#shared).call(barrierMethod, padding);
+    this.#confirmation = this.#dependencies.getClient(this.#shared).call(barrierMethod, padding);
+    return this.#confirmation;
   }
 
   #onRoom(): void {
+    this.#passingBytes = 0;
     if (this.#isMoving || this.#held.size === 0) return;
     this.#recordLoad();
     this.#selectConnection();
@@ -178,8 +203,14 @@ export class CallRoute implements CallTarget {
   }
 
   #startHeld(): void {
-    for (const start of this.#held) {
-      if (this.#mustWait) return;
+    if (this.#isMoving) return;
+    for (const [start, bytes] of this.#held) {
+      if (this.#mustWait) {
+        // As in RPC, a small call such as a keep-alive does not wait for the large ones.
+        if (bytes >= barrierBytes) continue;
+        if (this.#passingBytes + bytes > maxPassingBytes) return;
+        this.#passingBytes += bytes;
+      }
       start();
     }
   }
@@ -219,9 +250,10 @@ export class CallRoute implements CallTarget {
       this.#sampledBytes = countBytes(this.#client.connection);
       this.#startHeld();
     };
+    const confirmation = previous.connection === this.#shared ? this.#confirmation : null;
     const barrier = previous.isIdle
       ? null
-      : previous.call(barrierMethod, new Uint8Array(barrierBytes));
+      : (confirmation ?? previous.call(barrierMethod, new Uint8Array(barrierBytes)));
     const dial = new Promise<void>((resolve) => {
       this.#skipDial = resolve;
       if (awaitsDial) void this.#bulk.connect().then(resolve);
@@ -277,6 +309,11 @@ export class CallRoute implements CallTarget {
     const stopListening = onAbort(signal?.aborted ? undefined : signal, () => run(0));
     return () => run(0);
   }
+}
+
+function createBacklogError(method: string): RpcError {
+  const message = `Cannot call "${method}": TCP to the member is down, and too many calls wait for QUIC. Retry later, and allow TCP between the members.`;
+  return new RpcError("RESOURCE_EXHAUSTED", message, { outcome: "failed", method });
 }
 
 function measureRequest<Request, Response>(

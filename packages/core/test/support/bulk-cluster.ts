@@ -1,12 +1,18 @@
 import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
 import { createCluster, defaultTiming } from "@octopii/test-helpers/simulated-cluster";
-import { keyValueClient, keyValueStore, type NodeDependencies } from "../../src/index.js";
+import {
+  keyValueClient,
+  keyValueStore,
+  type NodeDependencies,
+  type NodeOptions,
+} from "../../src/index.js";
 
 export const kibibyte = 1_024;
 
 /** Starts two members, so that every write needs the link between them. */
 export async function start(
   dependencies: Pick<NodeDependencies, "onOffer" | "onRequest" | "allowLaneClients"> = {},
+  options: Partial<NodeOptions> = {},
 ) {
   /** The TCP connections that were used for bulk traffic, and the node that dialed each. */
   const dialed: { by: number; connection: Connection; isOpen: boolean }[] = [];
@@ -39,7 +45,7 @@ export async function start(
   };
   const cluster = createCluster(keyValueStore, {
     size: 2,
-    options: defaultTiming,
+    options: { ...defaultTiming, ...options },
     simulation: { transport: { hasTcp: true } },
     dependencies: (id): object => ({
       ...dependencies,
