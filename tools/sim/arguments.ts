@@ -48,13 +48,13 @@ mixes, in which the seed selects the profile:
 ${[...mixes]
   .map(
     ([name, { keyValue }]) =>
-      `  ${name.padEnd(18)}half of the time for stores, half for ${keyValue}, server, operator`,
+      `  ${name.padEnd(18)} half of the time for stores, half for ${keyValue}, server, operator`,
   )
   .join("\n")}
 
 profiles:
 ${Object.values(profiles)
-  .map(({ name, summary }) => `  ${name.padEnd(18)}${summary}`)
+  .map(({ name, summary }) => `  ${name.padEnd(18)} ${summary}`)
   .join("\n")}
 
 examples:
