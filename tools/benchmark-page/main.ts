@@ -1,4 +1,4 @@
-/** `pnpm bench:page`: generates the tables of benchmarks from the committed results. */
+/** `pnpm bench:page`: generates the tables and the chart from the committed results. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
@@ -8,8 +8,8 @@ import { listUnrecorded, readRuns, renderFiles } from "./render-results.js";
 parseCommandLine(
   `Usage: pnpm bench:page
 
-Generates bench/RESULTS.md and the tables in docs/benchmarks.md and README.md from the files that
-"pnpm bench --record" wrote to bench/results.`,
+Generates bench/RESULTS.md, and the tables and the chart of docs/benchmarks.md and README.md, from
+the files that "pnpm bench --record" wrote to bench/results.`,
   {},
 );
 

@@ -4,7 +4,8 @@ import type { Row } from "../../bench/src/row.js";
 import type { Run } from "../../bench/src/run.js";
 import { repositoryRoot } from "../shared/root.js";
 import { readJson } from "../shared/workspace.js";
-import { pageRows, readmeRows } from "./page-rows.js";
+import { type PageRow, pageRows, readmeRows } from "./page-rows.js";
+import { renderChart } from "./render-chart.js";
 
 type Runs = ReadonlyMap<string, Run>;
 
@@ -44,31 +45,38 @@ const listRows = (runs: Runs): Row[] => [...runs.values()].flatMap(({ rows }) =>
 
 /** Returns the names of the page's rows that have no result. */
 export function listUnrecorded(runs: Runs): string[] {
-  return Object.keys(pageRows).filter((name) => !listRows(runs).some((row) => row.name === name));
+  const recorded = new Set(listRows(runs).map(({ name }) => name));
+  return pageRows.map(({ name }) => name).filter((name) => !recorded.has(name));
 }
 
 /** Returns the text of each file that shows results, by its path. */
 export function renderFiles(runs: Runs): Record<string, string> {
   const rows = listRows(runs);
-  const selected = rows.filter((row) => readmeRows.includes(row.name));
   return {
     "bench/RESULTS.md": renderResults(runs),
-    "docs/benchmarks.md": replaceTable("docs/benchmarks.md", rows),
-    "README.md": replaceTable("README.md", selected),
+    "docs/benchmarks.md": replaceTables("docs/benchmarks.md", pageRows, rows),
+    "docs/images/write-rate.svg": renderChart(rows),
+    "README.md": replaceTables("README.md", readmeRows, rows),
   };
 }
 
-/** Returns the text of a document, with `rows` in its table of comparisons. */
-function replaceTable(path: string, rows: readonly Row[]): string {
-  const text = readFileSync(join(repositoryRoot, path), "utf8");
-  return text.replace(/^\| Work \|.*\n(\|.*\n)*/m, () => renderPageTable(rows));
+/** Returns the text of a document, with a new table under each heading of `selection`. */
+function replaceTables(path: string, selection: readonly PageRow[], rows: readonly Row[]): string {
+  let text = readFileSync(join(repositoryRoot, path), "utf8");
+  for (const heading of new Set(selection.map((row) => row.heading))) {
+    const section = new RegExp(String.raw`(# ${heading}\n(?:(?![#|]).*\n)*)(?:\|.*\n)+`);
+    if (!section.test(text)) throw new Error(`${path} has no table under "${heading}".`);
+    const selected = selection.filter((row) => row.heading === heading);
+    text = text.replace(section, (_, prose: string) => prose + renderPageTable(selected, rows));
+  }
+  return text;
 }
 
-function renderPageTable(rows: readonly Row[]): string {
-  const lines = Object.entries(pageRows).flatMap(([name, title]) =>
+function renderPageTable(selection: readonly PageRow[], rows: readonly Row[]): string {
+  const lines = selection.flatMap(({ name, title }) =>
     rows.filter((row) => row.name === name).map((row) => formatCells(title, ...formatSides(row))),
   );
-  return `${["| Work | Octopii | Alternative |", "| --- | --- | --- |", ...lines].join("\n")}\n`;
+  return `| API and work | Octopii | Compared with |\n| --- | --- | --- |\n${lines.join("\n")}\n`;
 }
 
 function renderResults(runs: Runs): string {
