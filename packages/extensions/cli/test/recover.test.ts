@@ -183,7 +183,7 @@ it("does not block a joining node, which cannot be restored", async () => {
   const members = [1, 2].map((id) => ({ id, address: `127.0.0.${id}:${lone.port}` }));
   const config = lone.configure("node", { join: true, members });
   const { stderr } = await octopii("restore", "missing.backup", "--config", config);
-  expect(stderr).toContain("start it with an empty directory");
+  expect(stderr).toContain("remove the join option");
   expect(existsSync(lone.data)).toBe(false);
 });
 
