@@ -61,6 +61,12 @@ function createProject(name: string, isolate: boolean, files: string, ...except:
     hookTimeout: timeout,
     expect: { poll: { timeout: 20_000 } },
     env,
+    // Transforming the sources takes most of the time of a short run. The cache is not in its default
+    // place, node_modules, because the mutation tool's copies share that folder.
+    experimental: {
+      fsModuleCache: true,
+      fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
+    },
   };
   return { resolve, test };
 }
