@@ -46,23 +46,30 @@ const env = {
 /** File operations take far longer on Windows, with a virus scanner or under Wine. */
 const slowdown = process.platform === "win32" ? 10 : 1;
 
-/** Defines a project of the test files whose names match `files`, but none of `except`. */
-function createProject(name: string, isolate: boolean, files: string, ...except: string[]) {
+/** Returns the patterns of the test files whose names, before `.test.ts`, match one of `names`. */
+const matchTests = (...names: string[]): string[] =>
+  names.map((name) => `{packages,packages/*,tools,examples}/*/test/**/${name}.test.ts`);
+
+// Users copy the examples, so their tests are in the medium tier without that word in their names.
+const mediumTests = [...matchTests("*.medium"), "examples/*/test/**/*.test.ts"];
+const specialTests = matchTests("*.slow", "*.mocked", "*.root", "*.long");
+
+function createProject(name: string, isolate: boolean, include: string[], except: string[] = []) {
   // A slow test may need several seconds of a core that it shares with other tests' processes.
   const timeout = (name.startsWith("slow") ? 120_000 : 30_000) * slowdown;
   const test = {
     name,
     isolate,
-    include: [`{packages,packages/*,tools,examples}/*/test/**/${files}.test.ts`],
-    exclude: [...exclude, ...except.map((pattern) => `**/${pattern}.test.ts`)],
+    include,
+    exclude: [...exclude, ...except],
     pool: "forks",
     setupFiles: ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"],
     testTimeout: timeout,
     hookTimeout: timeout,
     expect: { poll: { timeout: 20_000 } },
     env,
-    // Transforming the sources takes most of the time of a short run. The cache is not in its default
-    // place, node_modules, because the mutation tool's copies share that folder.
+    // Transforming the sources takes most of the time of a short run. The cache is not in its
+    // default place, node_modules, because the mutation tool's copies share that folder.
     experimental: {
       fsModuleCache: true,
       fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
@@ -80,13 +87,14 @@ export default defineConfig({
     // Test files share processes and loaded modules, because isolating them took a third of the run
     // time. Only an isolated file can mock modules.
     projects: [
-      createProject("fast", false, "*", "*.slow", "*.mocked", "*.root", "*.long"),
-      createProject("fast-mocked", true, "*.mocked", "*.slow.mocked"),
-      createProject("slow", false, "*.slow"),
-      createProject("slow-mocked", true, "*.slow.mocked"),
-      createProject("root", true, "*.root", "chaos.root"),
-      createProject("chaos", true, "chaos.root"),
-      createProject("long", true, "*.long"),
+      createProject("fast", false, matchTests("*"), [...mediumTests, ...specialTests]),
+      createProject("fast-mocked", true, matchTests("*.mocked"), matchTests("*.slow.mocked")),
+      createProject("medium", false, mediumTests, specialTests),
+      createProject("slow", false, matchTests("*.slow")),
+      createProject("slow-mocked", true, matchTests("*.slow.mocked")),
+      createProject("root", true, matchTests("*.root"), matchTests("chaos.root")),
+      createProject("chaos", true, matchTests("chaos.root")),
+      createProject("long", true, matchTests("*.long")),
     ],
   },
 });

@@ -15,7 +15,7 @@ concurrency:
 
 jobs:
   fast:
-    name: Fast tests on Node.js ${{ matrix.node }}
+    name: Fast and medium tests on Node.js ${{ matrix.node }}
     runs-on: ubuntu-latest
     timeout-minutes: 30
     env:
@@ -33,6 +33,7 @@ jobs:
       - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       # The conformance parts are skipped here. They run once, in their own job.
       - run: npx -y pnpm@12 test
+      - run: npx -y pnpm@12 test:full medium
       - name: Upload the reports of failed simulations
         if: failure()
         uses: actions/upload-artifact@v7
@@ -134,7 +135,7 @@ jobs:
       - run: npx -y pnpm@12 conformance porcupine .cache/conformance/porcupine
 
   platforms:
-    name: Fast tests on ${{ matrix.os }}, without QUIC
+    name: Fast and medium tests on ${{ matrix.os }}, without QUIC
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     strategy:
@@ -147,6 +148,7 @@ jobs:
         with:
           node-version: "24"
       - run: npx -y pnpm@12 test
+      - run: npx -y pnpm@12 test:full medium
 
   actionlint:
     name: Lint the workflows

@@ -55,6 +55,7 @@ function listFullParts(directory: string): Part[] {
   return [
     build,
     createCheckPart(listChecks().filter((name) => !fastChecks.includes(name))),
+    createVitestPart(directory, "medium", ["--project=medium"]),
     createVitestPart(directory, "slow", ["--project=slow*", slowWorkers]),
     createVitestPart(directory, "root", ["--project=root"]),
     // Its six processes need more than one core. Beside other tests, their calls time out.

@@ -117,8 +117,9 @@ it("fails over when the leader's process is killed, and restarts that node", asy
   expect(output.match(/(?<=^total )\d+/gm)).toEqual(["1", "2", "3", "4", "5"]);
 });
 
-it("passes the fast tests of the file system code", async () => {
-  const vitest = ["node_modules/vitest/vitest.mjs", "run", "--project=fast*", "--reporter=verbose"];
+it("passes the fast and medium tests of the file system code", async () => {
+  const projects = ["--project=fast*", "--project=medium"];
+  const vitest = ["node_modules/vitest/vitest.mjs", "run", ...projects, "--reporter=verbose"];
   const output = await wine.runNode(...vitest, ...fileSystemTests);
   for (const path of fileSystemTests) expect(output).toMatch(new RegExp(`✓.*${path}`));
 });

@@ -178,7 +178,7 @@ it("logs the stack of a command's error once a second, and reports no rejection"
   expect(isRejection(error)).toBe(false);
   await world.runFor(1_000);
   await run(fail());
-  const stack = expect.stringContaining("deploys.test.ts");
+  const stack = expect.stringContaining("deploys.medium.test.ts");
   expect(logger.error.mock.calls.map(([fields]) => fields)).toMatchObject([
     { handler: "add", stack, suppressed: 0 },
     { handler: "add", stack, suppressed: 19 },
