@@ -206,11 +206,11 @@ describe("octopii certs", () => {
     [["init", "--cluster", "reef", "--authority", authority], /already exists/],
     [
       ["init", "--cluster", "reef", "--authority", import.meta.filename],
-      /certs\.test\.ts is not a directory\. Pass the path of a directory/,
+      /certs\.medium\.test\.ts is not a directory\. Pass the path of a directory/,
     ],
     [
       ["issue", "--node", "5", "--authority", authority, "--out", import.meta.filename],
-      /certs\.test\.ts is not a directory\. Pass the path of a directory/,
+      /certs\.medium\.test\.ts is not a directory\. Pass the path of a directory/,
     ],
     [["init", "--cluster", "no good!", "--authority", join(directory, "other")], /cluster must be/],
     [["init"], /required option '--cluster <name>' not specified/],
@@ -236,7 +236,7 @@ describe("octopii certs", () => {
     ],
     [["show"], /missing required argument 'files'/],
     [["show", join(directory, "nothing.pem")], /does not exist/],
-    [["show", import.meta.filename], /certs\.test\.ts contains no PEM certificate/],
+    [["show", import.meta.filename], /certs\.medium\.test\.ts contains no PEM certificate/],
     [["renew"], /unknown command 'renew'/],
   ])("rejects %j", async (args, message) => {
     const { code, stderr } = await certs(...args);

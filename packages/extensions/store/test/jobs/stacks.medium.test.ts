@@ -41,7 +41,8 @@ async function readErrors(options: Partial<StoreNodeOptions> = {}) {
 
 it("keeps the first frames of the stack, in a dead letter only", async () => {
   const [timer, job, delayed, deep] = await readErrors();
-  for (const error of [timer, job]) expect(error?.stack).toMatch(/^at explode \(.*stacks\.test/);
+  for (const error of [timer, job])
+    expect(error?.stack).toMatch(/^at explode \(.*stacks\.medium\.test/);
   expect(Object.keys(delayed ?? {})).toEqual(["message"]);
   expect(deep?.stack).toBe(Array(128).fill("at a (b.js:1:1)").join("\n"));
 });

@@ -76,7 +76,7 @@ it("shows only the invariant's stack frames, and old rows before new ones", slow
     plan: { nodes: 3, operations: 20, clients: 1, faults: [] },
   });
   await expect(run).rejects.toThrow(
-    /too low\n.*simulate-store\.test\.ts.*\nRows .*\n {2}- .* = \d\n {2}\+ .* = \d\n/,
+    /too low\n.*simulate-store\.medium\.test\.ts.*\nRows .*\n {2}- .* = \d\n {2}\+ .* = \d\n/,
   );
 });
 
