@@ -11,10 +11,7 @@ export interface Mutant {
   readonly file: string;
   /** Usually one patch. A bug that two safeguards prevent needs a patch for each. */
   readonly patches: readonly Patch[];
-  /**
-   * The unit tests expected to kill the mutant, as path prefixes in the package's `test` folder. If
-   * they all pass, the package's other tests run too.
-   */
+  /** The unit tests that must kill the mutant, as path prefixes in the package's `test` folder. */
   readonly tests?: readonly string[];
   /** The `test` folder of another package, if its tests cover the file. Ends with a slash. */
   readonly testFolder?: string;

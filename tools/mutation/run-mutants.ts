@@ -51,7 +51,8 @@ export async function runMutants(
   const controls = new Map<string, TestControl>();
   for (const folder of new Set(mutants.filter(({ tests }) => tests).map(getTestFolder))) {
     process.stderr.write(`Running ${folder} without a mutant…\n`);
-    controls.set(folder, await runTestControl(join(root, "0"), folder));
+    const inFolder = mutants.filter((mutant) => getTestFolder(mutant) === folder);
+    controls.set(folder, await runTestControl(join(root, "0"), inFolder));
   }
 
   const results: MutantResult[] = [];

@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { run } from "../shared/run.js";
 import { getTestFolder, type Mutant } from "./mutant.js";
 
-/** The result of running a package's tests without a mutant. */
+/** The result of running the tests of a package's mutants without a mutant. */
 export interface TestControl {
   /** Tests that fail anyway, and therefore cannot kill a mutant. */
   readonly knownFailures: ReadonlySet<string>;
@@ -42,35 +42,37 @@ const controlTimeoutMs = 15 * 60_000;
 const maxMessageLength = 100;
 
 /**
- * Runs the unmodified tests in `folder`.
+ * Runs the tests that `mutants` name, on the unmodified sources.
  * @throws if a test file cannot be loaded.
  */
-export async function runTestControl(sandbox: string, folder: string): Promise<TestControl> {
-  const { failures, loadError, elapsedMs } = await runTests(sandbox, [folder], controlTimeoutMs);
-  if (loadError !== null) throw new Error(`The tests in ${folder} do not run:\n${loadError}`);
+export async function runTestControl(
+  sandbox: string,
+  mutants: readonly Mutant[],
+): Promise<TestControl> {
+  const tests = [...new Set(mutants.flatMap(listTests))];
+  const { failures, loadError, elapsedMs } = await runTests(sandbox, tests, controlTimeoutMs);
+  if (loadError !== null) throw new Error(`The tests do not run without a mutant:\n${loadError}`);
   for (const name of failures.keys())
     process.stderr.write(`Ignoring a test that fails without a mutant: ${name}\n`);
   return { knownFailures: new Set(failures.keys()), timeoutMs: 60_000 + 5 * elapsedMs };
 }
 
-/**
- * Runs the mutant's tests, then all tests of its package. Returns the first new failure, or null if
- * the mutant survives.
- */
+/** Runs the mutant's tests. Returns the first new failure, or null if the mutant survives. */
 export async function findFailingTest(
   sandbox: string,
   mutant: Mutant,
   control: TestControl,
 ): Promise<string | null> {
-  const folder = getTestFolder(mutant);
-  const named = (mutant.tests ?? []).map((prefix) => folder + prefix);
-  for (const args of [[...named, "--bail=1"], [folder]]) {
-    const { failures, timedOut } = await runTests(sandbox, args, control.timeoutMs);
-    for (const [name, message] of failures)
-      if (!control.knownFailures.has(name)) return `${name}\n${message}`;
-    if (timedOut) return "the tests timed out";
-  }
-  return null;
+  // Stop at the first failure that must be a new one.
+  const args = [...listTests(mutant), `--bail=${control.knownFailures.size + 1}`];
+  const { failures, timedOut } = await runTests(sandbox, args, control.timeoutMs);
+  for (const [name, message] of failures)
+    if (!control.knownFailures.has(name)) return `${name}\n${message}`;
+  return timedOut ? "the tests timed out" : null;
+}
+
+function listTests(mutant: Mutant): string[] {
+  return (mutant.tests ?? []).map((prefix) => getTestFolder(mutant) + prefix);
 }
 
 async function runTests(
