@@ -68,12 +68,6 @@ function createProject(name: string, isolate: boolean, include: string[], except
     hookTimeout: timeout,
     expect: { poll: { timeout: 20_000 } },
     env,
-    // Transforming the sources takes most of the time of a short run. The cache is not in its
-    // default place, node_modules, because the mutation tool's copies share that folder.
-    experimental: {
-      fsModuleCache: true,
-      fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
-    },
   };
   return { resolve, test };
 }
@@ -84,6 +78,12 @@ export default defineConfig({
     // core idle, which halves the speed on two cores.
     maxWorkers: availableParallelism() + 1,
     ...(!hasQuic && { testNamePattern: titleWithoutQuic }),
+    // Transforming the sources takes most of the time of a short run. The cache is not in its
+    // default place, node_modules, because the mutation tool's copies share that folder.
+    experimental: {
+      fsModuleCache: true,
+      fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
+    },
     // Test files share processes and loaded modules, because isolating them took a third of the run
     // time. Only an isolated file can mock modules.
     projects: [
