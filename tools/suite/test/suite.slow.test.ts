@@ -79,7 +79,7 @@ it("counts load errors, unhandled rejections and unexplained skips as failures",
 
 it("leaves fast tests in every package that has tests", () => {
   const tests = listFiles(repositoryRoot, "packages", (path) => path.endsWith(".test.ts"));
-  const fast = tests.filter((path) => !/\.(slow|root)\./.test(path));
+  const fast = tests.filter((path) => !/\.(medium|slow|root|long)\./.test(path));
   const listFolders = (paths: string[]) => new Set(paths.map((path) => path.split("/test/")[0]));
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
