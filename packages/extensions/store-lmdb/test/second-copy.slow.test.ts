@@ -9,6 +9,6 @@ it.each(["before", "after"])("names a second lmdb that loads %s a read", options
   const directory = mkdtempSync(`${tmpdir()}/octopii-second-copy-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const args = ["--import", "tsx", `${import.meta.dirname}/second-copy.ts`, directory, moment];
-  const { stdout, stderr } = spawnSync(process.execPath, args, options);
-  expect(String(stdout), String(stderr)).toContain("a second copy of the package lmdb");
+  const { stdout, stderr, signal } = spawnSync(process.execPath, args, options);
+  expect(String(stdout), `${signal} ${String(stderr)}`).toContain("a second copy of the package lmdb");
 });

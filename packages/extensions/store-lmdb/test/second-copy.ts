@@ -8,9 +8,12 @@ const write = (value: number) => file.commit([["key", Uint8Array.of(value)]], ne
 await write(1);
 if (moment === "after") file.createReader().get("key");
 
-// A second copy of the package initializes the same addon again.
+// A second copy of the package initializes the same addon again. The addon then writes to a buffer
+// in the new exports, so they must stay reachable, as they would in the module cache.
+const secondCopy = { exports: {} };
+Object.assign(globalThis, { secondCopy });
 const loaded = Object.keys(createRequire(import.meta.url).cache);
-process.dlopen({ exports: {} }, loaded.find((path) => /@lmdb.*\.node$/.test(path)) as string);
+process.dlopen(secondCopy, loaded.find((path) => /@lmdb.*\.node$/.test(path)) as string);
 
 await write(2);
 try {
