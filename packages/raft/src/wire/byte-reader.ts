@@ -17,7 +17,11 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#view.getUint8(this.#take(1));
+    // Every message has several of these, so it calls `#take` only to report the error.
+    if (this.remaining < 1) this.#take(1);
+    const at = this.#bytes.length - this.remaining;
+    this.remaining -= 1;
+    return this.#view.getUint8(at);
   }
 
   u16(): number {
