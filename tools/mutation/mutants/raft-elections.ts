@@ -174,7 +174,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
         replace: "message.granted && message.term < 0",
       },
     ],
-    tests: ["core/election", "property/log"],
+    tests: ["core/thesis-pre-vote"],
   },
   {
     name: "skip activity tracking when checkQuorum is off",
@@ -209,7 +209,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
         replace: "return currentLeaseTicks;",
       },
     ],
-    tests: ["property/reads"],
+    tests: ["core/lease-reads"],
   },
   {
     name: "campaign as a non-voter",

@@ -359,6 +359,6 @@ export const raftLogMutants: readonly Mutant[] = [
     patches: [
       { find: "committedIndex > durableIndex || restoringIndex", replace: "restoringIndex" },
     ],
-    tests: ["core/replication", "property/log"],
+    tests: ["core/writes"],
   },
 ];
