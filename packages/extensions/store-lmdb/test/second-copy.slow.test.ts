@@ -10,5 +10,7 @@ it.each(["before", "after"])("names a second lmdb that loads %s a read", options
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const args = ["--import", "tsx", `${import.meta.dirname}/second-copy.ts`, directory, moment];
   const { stdout, stderr, signal } = spawnSync(process.execPath, args, options);
-  expect(String(stdout), `${signal} ${String(stderr)}`).toContain("a second copy of the package lmdb");
+  expect(String(stdout), `${signal} ${String(stderr)}`).toContain(
+    "a second copy of the package lmdb",
+  );
 });
