@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
 import { type Database, defineStore, type Key, missing, table } from "../../src/index.js";
-import { createRangeFilter } from "../../src/node/admin/compare-rows.js";
+import { compareRows, createRangeFilter } from "../../src/node/admin/compare-rows.js";
 import { createManualLog } from "../support/manual-log.js";
 
 type Event = { user: string; at?: string | number | boolean | Date | null };
@@ -106,6 +106,28 @@ describe("a bound of another type than the rows", () => {
       expectRefused(rows, { gte: ["1", "a"], lt: ["2"] }, "key[0]");
       expectRefused(rows, { prefix: [1], lt: [1, "a", "\uffff"] }, "key[2]");
     });
+  });
+
+  it("fails a comparison of two states, unless either has a key of its type", async () => {
+    async function* toRows(keys: Key[]) {
+      for (const key of keys) yield { key, value: 0 };
+    }
+    async function compare(range: object, before: Key[], after: Key[]): Promise<Key[]> {
+      const keys: Key[] = [];
+      const rows = compareRows({ table: "events", ...range }, toRows(before), toRows(after));
+      for await (const { key } of rows) keys.push(key);
+      return keys;
+    }
+    for (const name of bounds) {
+      await expect(compare({ [name]: "1" }, [1], [])).rejects.toThrow("a string for the key");
+      await expect(compare({ [name]: 1 }, [], ["a"])).rejects.toThrow("a number for the key");
+      const range = { prefix: ["a"], [name]: ["a", "1"] };
+      await expect(compare(range, [["a", 1]], [["b", "1"]])).rejects.toThrow("for key[1]");
+      expect(await compare(range, [["b", 1]], [])).toEqual([]);
+    }
+    expect(await compare({ lt: "a" }, [1], ["b"])).toEqual([1]);
+    expect(await compare({ gte: "1", lte: "1" }, [1], [])).toEqual([]);
+    expect(await compare({ prefix: "a", gt: "" }, [1], ["ab"])).toEqual(["ab"]);
   });
 
   it("does not throw for lookups, prefixes, or null and missing values", async () => {

@@ -1,3 +1,4 @@
+import { StoreError } from "../../definition/errors.js";
 import { endOfKeys, numberTag, stringTag, tupleTag } from "../encoding/keys.js";
 import { dateTag, falseTag, trueTag } from "./index-entries.js";
 
@@ -76,4 +77,18 @@ export function findConflictingType(
   const other = find(numberTag, type.from) ?? find(type.to, endOfKeys);
   if (other === undefined || find(type.from, type.to) !== undefined) return undefined;
   return typesByTag.get(other.charAt(head.length))?.name;
+}
+
+export const describeKeyElement = (element: number): string =>
+  element < 0 ? "the key" : `key[${element}]`;
+
+/** @param stored - The result of {@link findConflictingType}. */
+export function createBoundTypeError(
+  table: string,
+  { type }: BoundField,
+  fieldName: string,
+  stored: string,
+): StoreError {
+  const message = `A bound for table ${table} has a ${type.name} for ${fieldName}, where the rows have a ${stored}, so it would select all of them or none. Convert the value to a ${stored}, or leave it out for an open end.`;
+  return new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
 }

@@ -19,6 +19,7 @@ import type { EngineReader } from "../engine/engine.js";
 import {
   addBoundFields,
   type BoundField,
+  createBoundTypeError,
   findConflictingType,
   hasBoundType,
 } from "./bound-fields.js";
@@ -292,8 +293,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       if (hasBoundType(field, firstRow)) continue;
       const stored = findConflictingType(field, (from, to) => this.#findFirst(from, to));
       if (stored === undefined) continue;
-      const message = `A bound for table ${this.table} has a ${field.type.name} for ${this.describeField(field.element)}, where the rows have a ${stored}, so it would select all of them or none. Convert the value to a ${stored}, or leave it out for an open end.`;
-      throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+      throw createBoundTypeError(this.table, field, this.describeField(field.element), stored);
     }
   }
 

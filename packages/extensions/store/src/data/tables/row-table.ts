@@ -12,6 +12,7 @@ import {
   withoutExpiry,
 } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
+import { describeKeyElement } from "./bound-fields.js";
 import { getRowExpiry } from "./expiries.js";
 import { isPresent } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
@@ -170,7 +171,7 @@ export class RowTable<Value, K extends Key>
   }
 
   protected describeField(element: number): string {
-    return element < 0 ? "the key" : `key[${element}]`;
+    return describeKeyElement(element);
   }
 
   protected encodeCursor(position: string): K {

@@ -7,6 +7,13 @@ import {
   isOpenStart,
   validateOpenRange,
 } from "../../data/encoding/keys.js";
+import {
+  addBoundFields,
+  type BoundField,
+  createBoundTypeError,
+  describeKeyElement,
+  findConflictingType,
+} from "../../data/tables/bound-fields.js";
 import type { Row } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
 
@@ -42,16 +49,37 @@ export function createRangeFilter(range: TableRange): (rowKey: string) => boolea
   return (key) => starts.every((start) => key >= start) && ends.every((end) => key < end);
 }
 
-/** Yields the differences within a range, in constant memory. Both inputs must be in key order. */
+/** Returns the values of the bounds whose types a scan would compare with those of the keys. */
+function listBoundFields({ table, prefix, gt, gte, lt, lte }: TableRange): BoundField[] {
+  const isLookup = gte !== undefined && isDeepStrictEqual(gte, lte);
+  if (isLookup || (prefix !== undefined && !Array.isArray(prefix))) return [];
+  const [from] = getPrefixRange(table, prefix);
+  const fields: BoundField[] = [];
+  for (const bound of [gt, gte, lt, lte])
+    if (bound !== undefined)
+      addBoundFields(fields, encodeKey(table, bound), from.length, prefix?.length ?? -1);
+  return fields;
+}
+
+/**
+ * Yields the differences within a range, in constant memory. Both inputs must be in key order.
+ * @throws {StoreError} `INVALID_VALUE` after the last row, if the keys have only other types than a
+ *   bound. To detect that before you act on a difference, read a page of the range first.
+ */
 export async function* compareRows(
   range: TableRange,
   before: AsyncIterable<Row>,
   after: AsyncIterable<Row>,
 ): AsyncGenerator<RowDifference, void, void> {
   const isSelected = createRangeFilter(range);
+  const fields = listBoundFields(range);
+  /** The row keys so far, cut after a field's type tag. Each field adds at most one per type. */
+  const keyStarts = new Set<string>();
   async function* select(rows: AsyncIterable<Row>): AsyncGenerator<[string, Row], void, void> {
     for await (const { key, value, expiresAt, hasDefaultTtl } of rows) {
       const rowKey = encodeKey(range.table, key);
+      for (const { head } of fields)
+        if (rowKey.startsWith(head)) keyStarts.add(rowKey.slice(0, head.length + 1));
       const expiry = expiresAt !== undefined && {
         expiresAt,
         ...(hasDefaultTtl && { hasDefaultTtl }),
@@ -73,5 +101,11 @@ export async function* compareRows(
       yield { key: old.value[1].key, before: old.value[1], after: undefined };
   } finally {
     await earlier.return();
+  }
+  const find = (from: string, to: string) => [...keyStarts].find((key) => key >= from && key < to);
+  for (const field of fields) {
+    const stored = findConflictingType(field, find);
+    if (stored !== undefined)
+      throw createBoundTypeError(range.table, field, describeKeyElement(field.element), stored);
   }
 }

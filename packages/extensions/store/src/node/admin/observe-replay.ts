@@ -16,7 +16,10 @@ export interface LoggedChange {
   readonly value: unknown;
 }
 
-/** Reports each change of a range that a machine from `createStoreMachine` applies, in order. */
+/**
+ * Reports each change of a range that a machine from `createStoreMachine` applies, in order. It
+ * cannot check a bound's type, because a later change may add a key of that type.
+ */
 export function observeReplay(
   machine: StateMachine,
   range: TableRange,
