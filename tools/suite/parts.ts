@@ -89,7 +89,9 @@ function listLongParts(directory: string): Part[] {
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
     ...createShards("mutation", 6, (name) => ({ name, command: mutation })),
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
-    createVitestPart(directory, "kubernetes", ["--project=long", "kubernetes.long"]),
+    // In one part, these two files would run together, and race to build the same base image.
+    createVitestPart(directory, "kubernetes", ["--project=long", "test/kubernetes.long"]),
+    createVitestPart(directory, "migrations", ["--project=long", "migrations-kubernetes.long"]),
   ];
 }
 

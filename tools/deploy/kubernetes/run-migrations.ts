@@ -14,7 +14,7 @@ import { startKubernetes } from "./start-kubernetes.js";
 
 const [directory = "", ...archives] = process.argv.slice(2);
 if (process.env.OCTOPII_TEST_ISOLATED === undefined)
-  throw new Error('Run "pnpm test:long kubernetes" instead.');
+  throw new Error('Run "pnpm test:long migrations" instead.');
 process.chdir(directory);
 const shell = await startKubernetes(archives);
 
