@@ -94,6 +94,7 @@ jobs:
         part:
           - containers
           - kubernetes
+          - migrations
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
