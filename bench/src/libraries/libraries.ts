@@ -86,13 +86,15 @@ async function compare(
   }
 }
 
-/** Waits until the members use under a quarter of a core, so that no snapshot slows the next. */
+/** Waits until the members hardly use the CPU, so that no snapshot slows the next round. */
 function waitUntilIdle(members: readonly MapMember[]): Promise<void> {
   const windowMs = 200;
+  // V8's profiler takes about a tenth of a core in each of the three processes, even an idle one.
+  const maxCores = process.env.OCTOPII_BENCH_PROFILES === undefined ? 0.25 : 0.6;
   return waitFor(async () => {
     const beforeMs = readCpuMs(members);
     await sleep(windowMs);
-    return readCpuMs(members) - beforeMs < windowMs / 4;
+    return readCpuMs(members) - beforeMs < windowMs * maxCores;
   }, 120_000);
 }
 
