@@ -112,6 +112,15 @@ it("refuses a bound of another type than the keys", async () => {
   await write("counts", [500]);
 });
 
+it("diffs mixed keys if the only key of the bound's type is outside the range", async () => {
+  const keys = [1, "z"].map((part) => ["mixed", part]);
+  const added = await client.edit(keys.map((key) => ({ table: "things", key, value: 1 })));
+  const range = '--prefix ["mixed"] --lt ["mixed","a"]';
+  const result = await data(`diff things ${range} --at-revision ${added - 1}`);
+  await client.edit(keys.map((key) => ({ table: "things", key })));
+  expect(result).toMatchObject({ code: 0, stdout: 'added ["mixed",1] 1\n' });
+});
+
 it("does not bring back a row that was created and deleted again later", async () => {
   await write("things", ["gone", 1]);
   const mistake = await write("things", ["gone"]);

@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import {
   type BackupReader,
   compareRows,
@@ -20,7 +21,10 @@ export async function diffRows(
   const { json, io } = call;
   validateTables([range.table], await describeStore(call));
   const counts = { added: 0, changed: 0, deleted: 0 };
-  const rows = compareRows(range, readPastRows(past, range), readLiveRows(range, call));
+  // The node returns only the rows within the bounds, and has checked their types. `compareRows`
+  // would need the other rows to repeat that check, so it gets two selections and no bounds.
+  const { table } = range;
+  const rows = compareRows({ table }, selectPastRows(past, range), readLiveRows(range, call));
   for await (const difference of rows) {
     counts[classify(difference)]++;
     if (!(await writeAndDrain(io.stdout, formatDifference(difference, json)))) return;
@@ -38,6 +42,12 @@ export async function* readPastRows(past: BackupReader, range: TableRange): Asyn
   if (!tables.some(({ name }) => name === range.table)) return;
   if (hasBound(range)) await past.page({ ...range, limit: 1 });
   yield* past.rows([range.table]);
+}
+
+/** Yields the past rows within a range: those that differ from an empty table. */
+async function* selectPastRows(past: BackupReader, range: TableRange): AsyncGenerator<Row> {
+  for await (const { before } of compareRows(range, readPastRows(past, range), Readable.from([])))
+    yield before as Row;
 }
 
 export const hasBound = ({ gt, gte, lt, lte }: TableRange): boolean =>

@@ -51,18 +51,22 @@ export function createRangeFilter(range: TableRange): (rowKey: string) => boolea
 
 /** Returns the values of the bounds whose types a scan would compare with those of the keys. */
 function listBoundFields({ table, prefix, gt, gte, lt, lte }: TableRange): BoundField[] {
-  const isLookup = gte !== undefined && isDeepStrictEqual(gte, lte);
-  if (isLookup || (prefix !== undefined && !Array.isArray(prefix))) return [];
+  // One key as both ends is an exact lookup, which finds nothing if the key has another type.
+  if (gte !== undefined && isDeepStrictEqual(gte, lte)) return [];
+  // A bound starts with the prefix, so only a tuple prefix leaves a type open.
+  if (prefix !== undefined && !Array.isArray(prefix)) return [];
+  const firstElement = prefix === undefined ? -1 : prefix.length;
   const [from] = getPrefixRange(table, prefix);
   const fields: BoundField[] = [];
   for (const bound of [gt, gte, lt, lte])
     if (bound !== undefined)
-      addBoundFields(fields, encodeKey(table, bound), from.length, prefix?.length ?? -1);
+      addBoundFields(fields, encodeKey(table, bound), from.length, firstElement);
   return fields;
 }
 
 /**
- * Yields the differences within a range, in constant memory. Both inputs must be in key order.
+ * Yields the differences within a range, in constant memory. Both inputs must be in key order,
+ * and include the rows outside the bounds. For rows that are already selected, pass no bounds.
  * @throws {StoreError} `INVALID_VALUE` after the last row, if the keys have only other types than a
  *   bound. To detect that before you act on a difference, read a page of the range first.
  */
