@@ -89,7 +89,7 @@ function listLongParts(directory: string): Part[] {
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
     ...createShards("mutation", 6, (name) => ({ name, command: mutation })),
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
-    // In one part, these two files would run together, and race to build the same base image.
+    // A part's files run together, and these two would build one base image in OCTOPII_TEST_IMAGES.
     createVitestPart(directory, "kubernetes", ["--project=long", "test/kubernetes.long"]),
     createVitestPart(directory, "migrations", ["--project=long", "migrations-kubernetes.long"]),
   ];
