@@ -18,6 +18,8 @@ import type { RaftState } from "./raft-state.js";
 export function handleRefused(raft: RaftState, peer: NodeId): void {
   const { preVote, checkQuorum, leaseReads, electionTicks, electionDelayTicks } = raft.config;
   if (raft.role !== "follower" || peer !== raft.leaderId) return;
+  // A blocked process still accepts connections, so the pause does not explain a refusal.
+  raft.isLeaderPaused = false;
   // The leader may still be alive and serve lease reads, which rely on this node not voting.
   if (leaseReads || !preVote || !checkQuorum) return;
   forgetLeader(raft);

@@ -17,6 +17,7 @@ import { type NodeStart, replayMembership } from "./load-node-start.js";
 import { createEventLog } from "./log-event.js";
 import type { RaftNodeEvent, ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
+import { PauseTimer } from "./pause-timer.js";
 import { SnapshotCalls } from "./snapshots/snapshot-calls.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 
@@ -36,6 +37,7 @@ export class RaftNodeContext<Result> {
   readonly #log: TraceSink | null;
   readonly #metrics: RaftMetrics | null;
   readonly inbox: Inbox;
+  readonly pauseTimer: PauseTimer;
   readonly driver: Driver<Result>;
   readonly #applier: Applier<Result>;
   readonly #snapshots: Snapshots | null;
@@ -92,6 +94,10 @@ export class RaftNodeContext<Result> {
     );
     this.#applier = this.#createApplier(group);
     this.driver = this.#createDriver(group);
+    this.pauseTimer = new PauseTimer(dependencies.scheduler, (isPaused) => {
+      this.inbox.setLeaderPaused = isPaused;
+      this.driver.wake();
+    });
     this.#detach = this.#attach(group);
     this.#metrics?.sample(this.status());
     this.#scheduleTick();
@@ -413,7 +419,11 @@ export class RaftNodeContext<Result> {
     // again would end a leadership transfer that a listener of that event has just requested.
     if (event.type === "leader" && event.leaderId === this.#tracedLeaderId)
       return this.#emit(event);
-    if (event.type === "role" || event.type === "leader") this.#tracedLeaderId = event.leaderId;
+    if (event.type === "role" || event.type === "leader") {
+      this.#tracedLeaderId = event.leaderId;
+      // A listener may have announced a pause earlier in this step, for the previous leader.
+      this.inbox.setLeaderPaused = undefined;
+    }
     const hasCoreCaughtUp =
       event.type === "configuration" &&
       event.index >= (this.#appliedMembership?.configurationIndex ?? 0);
@@ -441,6 +451,7 @@ export class RaftNodeContext<Result> {
     this.stoppedBy = error;
     this.driver.stop();
     this.#detach();
+    this.pauseTimer.cancel();
     this.#tickTimer?.cancel();
     // The gauges outlive the node. A stopped leader would appear beside its successor, so the last
     // sample reports a follower.
