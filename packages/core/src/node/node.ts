@@ -82,15 +82,13 @@ export interface Node extends ClusterAdmin {
    *
    * A run that returns starts again only with the next leadership. One that throws is logged, has
    * its signal aborted, and is retried after 100 ms, doubling up to 30 seconds. A run waits for the
-   * task's previous run on this node, and raises the alarm `leaderTaskStuck` after 5 seconds. A
-   * handover does not wait for a run, and `close()` waits a quarter of `closeTimeoutMs` at most.
+   * task's previous run on this node, and raises the alarm `leaderTaskStuck` after 5 seconds.
+   * `close()` waits for a run, for a quarter of `closeTimeoutMs` at most, and serves its last calls
+   * before it hands over. Other changes of the leader do not wait.
    *
-   * **Runs on two nodes can overlap**, because a deposed leader learns of that late, and its
-   * commands are forwarded to the new one. A command must therefore check its own condition.
-   *
-   * A typed call that the task sends through this node fails with `HANDLER_FAILED` if its
-   * handler takes a second or calls `process.exit()`, so that it cannot stop each leader in turn.
-   * After a handler has reached that limit, the next run on this node waits for 30 seconds.
+   * **Runs on two nodes can overlap for seconds**, because a deposed leader learns of that late,
+   * and its commands are forwarded to the new one. A command must therefore check its own
+   * condition. Awaiting a linearizable query before each step narrows the overlap.
    * @throws {CoreError} `CLOSED` after `close()`.
    */
   whileLeader(task: (signal: AbortSignal) => unknown): void;
@@ -237,7 +235,7 @@ export interface Node extends ClusterAdmin {
    * Stops the node and releases all its resources. New calls reject. A leader first transfers
    * leadership to the most up-to-date voter that responds. Pending proposals and queries then
    * finish, unless the leader is unreachable or three election timeouts pass. Repeated calls return
-   * the same promise.
+   * the same promise. Before these steps, the node waits for the runs of `whileLeader`.
    *
    * A node that still leads then uploads its last writes to the continuous backup, until three
    * quarters of `closeTimeoutMs` have passed. If some remain, it logs an error and closes anyway.

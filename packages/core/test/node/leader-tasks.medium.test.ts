@@ -1,11 +1,10 @@
-import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import {
   createCluster,
   startCluster,
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { Node } from "../../src/index.js";
 import { type Counter, counter, counterClient } from "../support/counter.js";
 import { defineSpiedList } from "../support/guard-spy.js";
@@ -94,83 +93,65 @@ it("waits at close() for a run's cleanup, and does not log its abort", async () 
   expect(() => node.whileLeader(cleanUp)).toThrow("The node is closed");
 });
 
-/** The item "bad" exits the process. */
-async function startTyped() {
-  const { list, runs, guard } = defineSpiedList(() => process.exit(1), 60_000);
-  const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
-  return { cluster, list, runs, guard };
-}
+describe.each(["node", "session"])("the calls of a task, through a %s", (kind) => {
+  it("record a last step during close(), before the next leader's run starts", async () => {
+    const cluster = await startCluster(counter);
+    const steps: number[] = [];
+    for (const node of cluster.nodes)
+      node.whileLeader(async (signal) => {
+        const client = counterClient(kind === "node" ? node : await node.openSession());
+        steps.push((cluster.machine(node.id) as Counter).value);
+        await once(signal, "abort");
+        await cluster.sleep(1_500);
+        await client.add(1);
+      });
+    await cluster.world.runUntil(() => steps.length === 1);
+    await cluster.run(cluster.leader().close());
+    await cluster.world.runUntil(() => steps.length === 2);
+    expect(steps).toEqual([0, 1]);
+    expect(listTaskLogs(cluster)).toEqual([]);
+  });
 
-describe.each(["node", "session"])("the typed commands of a task, through a %s", (kind) => {
-  it("are guarded long after the leader was lost, unlike other commands", async () => {
-    const { cluster, list, runs } = await startTyped();
-    cluster.crash(cluster.leader().id);
-    const node = await cluster.elect();
+  it("run without the guard's time limit", async () => {
+    const { list, runs, guard } = defineSpiedList(() => undefined);
+    const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
+    const node = cluster.leader();
     const client = list.client(kind === "node" ? node : await cluster.run(node.openSession()));
     const results: unknown[] = [];
-    node.whileLeader(async () => {
-      await cluster.sleep(20_000);
-      results.push(await client.push("bad").catch((error) => error.code), await client.push("b"));
-    });
+    node.whileLeader(async () => results.push(await client.push("a"), await client.isGuarded()));
     await cluster.world.runFor(500);
-    await cluster.run(client.push("a"));
-    await cluster.world.runFor(21_000);
-    expect(results).toEqual(["OCTOPII_HANDLER_FAILED", 2]);
-    expect(runs).toEqual(["a", "guarded bad", "guarded b"]);
-  });
-
-  it("are guarded by the next leader when they are forwarded", async () => {
-    const { cluster, list, runs } = await startTyped();
-    const node = cluster.leader();
-    const client = list.client(kind === "node" ? node : await cluster.run(node.openSession()));
-    node.whileLeader((signal) => signal.addEventListener("abort", () => void client.push("a")));
-    await cluster.world.runFor(100);
-    await transferTo(cluster, cluster.follower());
-    expect(runs).toEqual(["guarded a"]);
+    expect(results).toEqual([1, false]);
+    expect(runs).toEqual(["a"]);
   });
 });
 
-it("guards the typed queries of a task, and no others", async () => {
-  const { cluster, list } = await startTyped();
-  const client = list.client(cluster.leader());
-  const results: boolean[] = [];
-  cluster.leader().whileLeader(async () => results.push(await client.isGuarded()));
-  await cluster.world.runFor(500);
-  expect([...results, await cluster.run(client.isGuarded())]).toEqual([true, false]);
-});
-
-describe.each(["command", "query"])("a task whose %s hangs", (kind) => {
-  it.each(["throws", "is deposed"])("pauses for 30 seconds if its run %s", async (ending) => {
-    const { cluster, list, guard } = await startTyped();
-    const node = cluster.leader();
-    const client = list.client(node);
-    guard.mockImplementationOnce(() => {
-      throw new Error("Script execution timed out");
-    });
-    const task = vi.fn(async (signal: AbortSignal) => {
-      const call = kind === "command" ? client.push("a") : client.all();
-      await (ending === "throws" ? call : call.catch(() => once(signal, "abort")));
-    });
-    node.whileLeader(task);
-    await cluster.world.runFor(1_000);
-    await transferTo(cluster, cluster.follower());
-    await transferTo(cluster, node);
-    await cluster.world.runFor(27_000);
-    expect(task).toHaveBeenCalledTimes(1);
-    await cluster.world.runFor(2_000);
-    expect(task).toHaveBeenCalledTimes(2);
-  });
-});
-
-it("uses no AsyncLocalStorage until a task runs", async () => {
-  const enter = vi.spyOn(AsyncLocalStorage.prototype, "run");
-  onTestFinished(() => enter.mockRestore());
-  const { cluster, list } = await startTyped();
-  await cluster.run(list.client(cluster.leader()).push("a"));
-  expect(enter).not.toHaveBeenCalled();
-  cluster.leader().whileLeader(() => undefined);
+it("hands over at close() although a run never ends", async () => {
+  const cluster = await startCluster(counter);
+  const node = cluster.leader();
+  node.whileLeader(() => new Promise(() => undefined));
   await cluster.world.runFor(100);
-  expect(enter).toHaveBeenCalledOnce();
+  const closing = node.close();
+  await cluster.world.runFor(1_900);
+  expect(await cluster.run(counterClient(cluster.follower()).add(1))).toBe(1);
+  expect(node.isLeader).toBe(true);
+  await cluster.run(closing);
+  expect(cluster.nodes.some((other) => other !== node && other.isLeader)).toBe(true);
+});
+
+it("holds back a run that awaits a query on a leader that is cut off", async () => {
+  const { list } = defineSpiedList(() => undefined);
+  const cluster = await startCluster(list.create);
+  const node = cluster.leader();
+  const step = vi.fn(() => cluster.isolateLeader());
+  node.whileLeader(async (signal) => {
+    while (!signal.aborted) {
+      await list.client(node).all(undefined, { signal });
+      step();
+      await cluster.sleep(10);
+    }
+  });
+  await cluster.world.runFor(5_000);
+  expect(step).toHaveBeenCalledOnce();
 });
 
 it.each([1, 2, 3, 4])("keeps its guarantees under random faults, with seed %i", async (seed) => {
