@@ -2,6 +2,7 @@
 
 import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader.js";
 import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.js";
+import { pauseMethod } from "../../../packages/core/src/cluster/leadership/leader-pause.js";
 import { releaseMethod } from "../../../packages/core/src/cluster/leadership/release-leader.js";
 import {
   revokedCode,
@@ -190,6 +191,7 @@ export const memberMessages: Format = defineSamples({
   [barrierMethod.name]: createSample(Uint8Array.of(0), barrierMethod.request),
   [idleMethod.name]: createSample(true, idleMethod.response),
   [handoverMethod.name]: createSample(true, handoverMethod.response),
+  [pauseMethod.name]: createSample({ term: 2, durationMs: 9_000 }, pauseMethod.request),
   [releaseMethod.name]: createSample(
     { ...release, id: 1, migratesFrom: 1, hasFailed: true },
     releaseMethod.response,

@@ -1,5 +1,6 @@
 import { StateChecker } from "../cluster/consistency/state-checker.js";
 import { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import { LeaderPause } from "../cluster/leadership/leader-pause.js";
 import { ReleaseLeader } from "../cluster/leadership/release-leader.js";
 import { UnfitLeaderRelief } from "../cluster/leadership/unfit-leader.js";
 import { RemovalDetector } from "../cluster/membership/removal-detector.js";
@@ -21,6 +22,7 @@ export interface Features {
   readonly alarmMonitor: AlarmMonitor;
   readonly diskMonitor: DiskMonitor;
   readonly joining: Joining;
+  readonly leaderPause: LeaderPause;
   readonly releaseLeader: ReleaseLeader | undefined;
   readonly removal: RemovalDetector;
   readonly stateChecker: StateChecker;
@@ -41,7 +43,9 @@ export function startFeatures(
   const timekeeper: Timekeeper = new Timekeeper(context, group, (member, time) =>
     reports.send(member, time),
   );
-  const releaseLeader = group.screen && new ReleaseLeader(context, parts, group.screen);
+  const leaderPause = new LeaderPause(context, parts);
+  const releaseLeader =
+    group.screen && new ReleaseLeader(context, { ...parts, leaderPause }, group.screen);
   const busyLeader = new BusyLeaderRelief(context, { ...parts, releaseLeader });
   const reports = exchangeReports(context.config, parts, {
     timekeeper,
@@ -80,6 +84,7 @@ export function startFeatures(
     alarmMonitor,
     diskMonitor,
     joining,
+    leaderPause,
     releaseLeader,
     removal,
     stateChecker,
