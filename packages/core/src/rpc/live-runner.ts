@@ -1,0 +1,209 @@
+import { copyBytes, onAbort, runDetached, withPromiseHook } from "@octopii/common";
+import type { Timer } from "@octopii/interfaces";
+import type { Settings } from "../options/settings.js";
+import { toCallerError } from "../protocol/error-mapping.js";
+import { fingerprint } from "../protocol/query-metadata.js";
+import type { RetryTimers } from "../protocol/retry-timers.js";
+import { CoreError } from "../types/errors.js";
+import { capture, type Settled } from "./query-guard.js";
+import {
+  expectRecovered,
+  forwardRefusedQuery,
+  type Parts,
+  type QueryRunner,
+} from "./query-runner.js";
+
+const sliceMs = 2;
+/** After a slice, other work gets this many times as long. */
+const pauseFactor = 3;
+const maxPauseMs = 1_000;
+/** Hand-written queries may be asynchronous, and those of one slice then run concurrently. */
+const maxSliceRuns = { typed: 256, handWritten: 16 };
+/** A query may read the clock, so all run again after this time without a change. */
+const minRefreshMs = 1_000;
+/** That time grows to this multiple of the time that the queries take. */
+const refreshFactor = 40;
+
+type Context = Settings<"clock" | "scheduler"> & { readonly retryTimers: RetryTimers };
+
+interface Watcher {
+  /** The fingerprint of the watcher's result, or empty if it accepts any. */
+  readonly known: string;
+  /** Whether the query may have stopped another member. */
+  readonly isResent: boolean;
+  resolve(result: Uint8Array): void;
+  reject(error: unknown): void;
+}
+
+/** The watchers of one request. A handler never learns its caller, so they share each run. */
+interface Query {
+  readonly key: string;
+  readonly request: Uint8Array;
+  readonly watchers: Set<Watcher>;
+  /** The fingerprint of the last result, which is not kept. Null during a run or after an error. */
+  last: string | null;
+  isResent: boolean;
+}
+
+/**
+ * Reruns the live queries of a node and its clients. Each change starts a round of all queries,
+ * which runs in slices, in a quarter of the event loop's time. Under load, results therefore arrive
+ * later and commands stay fast. A round also drops the queries that have no watcher.
+ */
+export class LiveRunner {
+  /** Resolves when the queries that are running now have delivered their results. */
+  currentSlice: Promise<unknown> = Promise.resolve();
+  readonly #context: Context;
+  readonly #node: Parts;
+  readonly #runner: QueryRunner;
+  readonly #closed: AbortSignal;
+  readonly #queries = new Map<string, Query>();
+  /** Each job waits here at most once, so many changes lead to one run. */
+  readonly #queue = new Set<Query | (() => void)>();
+  #isDraining = false;
+  #refresh: Timer | undefined;
+  #roundMs = 0;
+  #previousRoundMs = 0;
+
+  constructor(context: Context, node: Parts, runner: QueryRunner, closed: AbortSignal) {
+    this.#context = context;
+    this.#node = node;
+    this.#runner = runner;
+    this.#closed = closed;
+    node.group.stateMachine.onChange = this.#requestRound;
+    onAbort(closed, this.#startRound);
+  }
+
+  /**
+   * Settles `watcher` with an error, or with a result other than the known one. That result is of
+   * the current state or a later one. Returns a function that ends the wait.
+   */
+  watch(request: Uint8Array, watcher: Watcher): () => void {
+    const key = fingerprint(request);
+    let query = this.#queries.get(key);
+    if (query === undefined) {
+      if (this.#queries.size === 0) this.enqueue(this.#startRound);
+      const watchers = new Set<Watcher>();
+      query = { key, request: copyBytes(request), watchers, last: null, isResent: false };
+      this.#queries.set(key, query);
+    }
+    query.watchers.add(watcher);
+    query.isResent ||= watcher.isResent;
+    if (query.last !== watcher.known) this.enqueue(query);
+    return () => query.watchers.delete(watcher);
+  }
+
+  /** Runs a job after those that are due now. */
+  enqueue(job: Query | (() => void)): void {
+    this.#queue.add(job);
+    if (!this.#isDraining) void runDetached(() => this.#drain());
+  }
+
+  readonly #requestRound = (): void => {
+    if (this.#queries.size > 0) this.enqueue(this.#startRound);
+  };
+
+  readonly #startRound = (): void => {
+    for (const query of this.#queries.values()) this.enqueue(query);
+    // A pause of the process makes one round look costly, so the cheaper of the last two counts.
+    const costMs = Math.min(this.#roundMs, this.#previousRoundMs);
+    this.#previousRoundMs = this.#roundMs;
+    this.#roundMs = 0;
+    this.#refresh?.cancel();
+    if (this.#closed.aborted) return;
+    const delayMs = Math.max(minRefreshMs, Math.ceil(refreshFactor * costMs));
+    this.#refresh = this.#context.dependencies.scheduler.setTimer(delayMs, this.#requestRound);
+  };
+
+  async #drain(): Promise<void> {
+    const { clock } = this.#context.dependencies;
+    this.#isDraining = true;
+    // Even without a delay, the sleep lets Raft finish its turn and respond to the commands first.
+    for (let pauseMs = 0; ; ) {
+      // A sleep rejects only once the node has closed. Each query then fails without running.
+      await this.#context.retryTimers.sleep(pauseMs, undefined).catch(() => undefined);
+      if (this.#queue.size === 0) break;
+      const startedAt = clock.now();
+      this.currentSlice = this.#runSlice(this.#findDue());
+      await this.currentSlice;
+      const spentMs = clock.now() - startedAt;
+      this.#roundMs += spentMs;
+      pauseMs = Math.min(Math.floor(pauseFactor * spentMs) + 1, maxPauseMs);
+    }
+    this.#isDraining = false;
+  }
+
+  /** Calls the functions at the head of the queue. Of the returned queries, all or none are resent. */
+  #findDue(): Query[] {
+    const maxRuns = maxSliceRuns[this.#node.group.screen ? "typed" : "handWritten"];
+    const due: Query[] = [];
+    for (const job of this.#queue) {
+      if (typeof job === "function") {
+        if (due.length > 0) break;
+        this.#queue.delete(job);
+        job();
+      } else if (job.watchers.size === 0) {
+        this.#queue.delete(job);
+        this.#queries.delete(job.key);
+      } else if (due.length === maxRuns || due[0]?.isResent === !job.isResent) break;
+      else due.push(job);
+    }
+    return due;
+  }
+
+  #runSlice(due: readonly Query[]): Promise<unknown> {
+    const { clock } = this.#context.dependencies;
+    const { guard, screen } = this.#node.group;
+    const endsAt = clock.now() + sliceMs;
+    const runs: Settled<Uint8Array | Promise<Uint8Array>>[] = [];
+    const work = (): void => {
+      for (const query of due) {
+        runs.push(capture(() => this.#run(query)));
+        if (clock.now() >= endsAt) return;
+      }
+    };
+    // Typed queries share a watchdog, because each one starts a thread.
+    if (screen !== undefined && due[0]?.isResent) {
+      const error = guard(work);
+      if (error !== null && runs.length < due.length) runs.push({ error });
+    } else withPromiseHook(work);
+    return Promise.all(runs.map((run, at) => this.#deliver(due[at] as Query, run)));
+  }
+
+  #run({ request, isResent }: Query): Uint8Array | Promise<Uint8Array> {
+    const { group } = this.#node;
+    if (this.#closed.aborted || group.raft.stoppedBy !== null)
+      throw new CoreError("OCTOPII_CLOSED", "The node is closed.");
+    expectRecovered(this.#node);
+    group.expectConsistentLog();
+    // A typed state is immutable, so its queries need no lock, which a termination would leave held.
+    if (group.screen !== undefined) return group.stateMachine.query(request);
+    const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
+    return this.#runner.query(this.#node, copyBytes(request), { limits }, undefined, isResent);
+  }
+
+  async #deliver(query: Query, run: Settled<Uint8Array | Promise<Uint8Array>>): Promise<void> {
+    this.#queue.delete(query);
+    // A watcher that arrives during the run may know a later state, so it gets a run of its own.
+    const watchers = [...query.watchers];
+    query.last = null;
+    try {
+      const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
+      const result = await ("result" in run
+        ? run.result
+        : forwardRefusedQuery(this.#node, run.error, query.request, limits));
+      query.last = fingerprint(result);
+      query.isResent = false;
+      for (const watcher of watchers) {
+        if (watcher.known === query.last || !query.watchers.has(watcher)) continue;
+        query.watchers.delete(watcher);
+        watcher.resolve(result);
+      }
+    } catch (error) {
+      for (const watcher of watchers) {
+        if (query.watchers.has(watcher)) watcher.reject(toCallerError(error));
+        query.watchers.delete(watcher);
+      }
+    }
+  }
+}
