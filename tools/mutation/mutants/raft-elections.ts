@@ -159,7 +159,7 @@ export const raftElectionsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/tick.ts",
     patches: [
       {
-        find: "if (needsQuorum && !hasQuorum) {",
+        find: "if (needsQuorum && !hasQuorum && !raft.isLeaderPaused) {",
         replace: "if (raft.config.checkQuorum && !hasQuorum && raft.currentTerm < 0) {",
       },
     ],
