@@ -6,6 +6,7 @@ import {
   operatorFaults,
   repairableFaults,
   restartKinds,
+  serverFaults,
   storeFaults,
   targetedFaults,
 } from "../../packages/testkit/simulator/src/plan/kinds.js";
@@ -69,6 +70,23 @@ function drawApplyTuning(seed: number): PlanTuning {
   return { maxApplyMs: random.pick([0, 50]), snapshotApplyMs: random.pick([5, 1_000]) };
 }
 
+/** Gives half of the seeds frequent announced pauses, and half of those lease reads. */
+function drawFrequentPauses(seed: number): Partial<Profile> {
+  const random = createRandom(`${seed}/pauses`);
+  if (random.chance(1, 2)) return {};
+  return {
+    sizes: [3, 3, 5],
+    operations: [200, 300],
+    tuning: { leaseReads: random.chance(1, 2), maxClockDrift: 0.3 },
+    fixed: {
+      faults: ["announcedPause", "isolate", "leaseRace"],
+      meanMsBetweenFaults: 200,
+      maxClockSkew: 150_000,
+      ...withoutCore,
+    },
+  };
+}
+
 const operator: ServiceProfile = {
   ...everything,
   name: "operator",
@@ -124,14 +142,14 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     name: "server",
     summary: "like swarm, on the standalone server",
     isStandalone: true,
-    faults: without("lostResponse"),
+    faults: [...without("lostResponse"), ...serverFaults],
     fixed: withoutCore,
     // Lost data is rare in `swarm`, and repairing it is what a server adds to Raft.
     vary: (seed) =>
       createRandom(`${seed}/variant`).pick<Partial<Profile>>([
         { sizes: [3, 3, 5], fixed: { ...frequentDataLoss, ...withoutCore } },
         { tuning: drawApplyTuning(seed) },
-        {},
+        drawFrequentPauses(seed),
       ]),
   },
   operator,

@@ -8,6 +8,7 @@ import { raftExtensionsMutants } from "./raft-extensions.js";
 import { raftLogMutants } from "./raft-log.js";
 import { raftMembershipMutants } from "./raft-membership.js";
 import { raftNodeMutants } from "./raft-node.js";
+import { raftPausesMutants } from "./raft-pauses.js";
 import { raftReadsMutants } from "./raft-reads.js";
 import { raftRecoveryMutants } from "./raft-recovery.js";
 import { rpcMutants } from "./rpc.js";
@@ -23,6 +24,7 @@ export const mutants: readonly Mutant[] = [
   ...raftLogMutants,
   ...raftMembershipMutants,
   ...raftReadsMutants,
+  ...raftPausesMutants,
   ...raftRecoveryMutants,
   ...raftNodeMutants,
   ...raftExtensionsMutants,

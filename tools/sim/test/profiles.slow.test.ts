@@ -10,7 +10,16 @@ const operatorMarks = [
 ];
 
 it.each([
-  ["server", ["starts from a snapshot", "lost entries detected", "changes confirmed"]],
+  [
+    "server",
+    [
+      "starts from a snapshot",
+      "lost entries detected",
+      "changes confirmed",
+      "announced pause with leases",
+      "announced pause without leases",
+    ],
+  ],
   ["operator", operatorMarks],
   ["server-operator", operatorMarks],
   ["directories", ["vote moved", "replaced directory returned", "lease read checked"]],

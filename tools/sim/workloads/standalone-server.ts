@@ -137,6 +137,10 @@ export class StandaloneServer implements HostedNode, SimulatedNode, Replicated {
     }
   }
 
+  expectLeaderPause(pause: { leaderId: number; term: number; durationMs: number }): boolean {
+    return this.#server?.node.expectLeaderPause(pause) ?? false;
+  }
+
   async snapshot(): Promise<number> {
     const { index } = await this.#call(({ node }) => node.snapshot());
     return index;

@@ -1,4 +1,5 @@
 import type { MemberStatus, Node, NodeStatus } from "@octopii/core";
+import type { RaftNode } from "@octopii/raft";
 
 /** One member, as seen by a {@link SimulatedNode}. */
 export type ListedMember = Omit<MemberStatus, "connectionError">;
@@ -44,5 +45,7 @@ export interface SimulatedNode
   readonly shippingLane?: Node["shippingLane"];
   /** A standalone server has none. */
   readonly events?: Node["events"];
+  /** Only a standalone server has it. A node of core announces its own pauses. */
+  readonly expectLeaderPause?: RaftNode<unknown>["expectLeaderPause"];
   status(): SimulatedStatus;
 }

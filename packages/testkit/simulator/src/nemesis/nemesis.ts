@@ -13,6 +13,7 @@ import { networkFaults } from "./network-faults.js";
 import { operatorFaults } from "./operator-faults.js";
 import { clockFaults, processFaults } from "./process-faults.js";
 import { repairableFaults } from "./repairable-faults.js";
+import { serverFaults } from "./server-faults.js";
 import { targetedFaults } from "./targeted-faults.js";
 
 /** The implementation of each kind of fault. */
@@ -22,6 +23,7 @@ const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
   ...clockFaults,
   ...diskFaults,
   ...storeFaults,
+  ...serverFaults,
   ...dataLossFaults,
   ...repairableFaults,
   ...operatorFaults,

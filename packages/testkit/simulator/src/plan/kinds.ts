@@ -73,7 +73,11 @@ export const targetedFaults = ["lostResponse", "splitAtJoint", "leaseRace", "sta
 /** Faults that only the nodes of a store have. They are not among `faultKinds`. */
 export const storeFaults = ["rowRot"] as const;
 
+/** Faults that only a standalone Raft server has. They are not among `faultKinds`. */
+export const serverFaults = ["announcedPause"] as const;
+
 export type FaultKind =
+  | (typeof serverFaults)[number]
   | (typeof storeFaults)[number]
   | (typeof processFaults)[number]
   | (typeof networkFaults)[number]

@@ -6,6 +6,7 @@ import {
   filterCompatibleChanges,
   isMembershipChange,
   restartKinds,
+  serverFaults,
   storeFaults,
 } from "./kinds.js";
 import { type ClusterPlan, type KeptSteps, noBackgroundFaults, type PlanTuning } from "./plan.js";
@@ -210,7 +211,7 @@ function validateValues(given: Partial<ClusterPlan>): OptionValidator {
     Object.fromEntries(Object.entries(rules).filter(([name]) => name in values)),
   );
   for (const kind of listed(given.faults))
-    if (![...faultKinds, ...storeFaults].includes(kind))
+    if (![...faultKinds, ...storeFaults, ...serverFaults].includes(kind))
       validator.add("faults", `has the unknown kind ${kind}`);
   for (const kind of listed(given.changes))
     if (![...changeKinds, ...restartKinds].includes(kind))
