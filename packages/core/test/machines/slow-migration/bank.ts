@@ -1,0 +1,31 @@
+import { defineStateMachine } from "../../../src/index.js";
+
+/**
+ * Defines a bank whose account N holds N dollars. Version 2 stores cents.
+ * @param onMigration - Runs at the start of the migration.
+ */
+export function defineBank(version: number, onMigration: () => void = () => undefined) {
+  const unit = version === 1 ? 1 : 100;
+  const state = new Map<number, { balance: number }>();
+  function convert(accounts: typeof state): void {
+    onMigration();
+    for (const account of accounts.values()) account.balance *= 100;
+  }
+  return defineStateMachine({
+    name: "bank",
+    version,
+    minCallerVersion: 1,
+    migrations: version === 1 ? {} : { 2: convert },
+    state,
+    commands: {
+      open(accounts, ids: number[]) {
+        for (const id of ids) accounts.set(id, { balance: id * unit });
+      },
+    },
+    queries: {
+      getVersion: () => version,
+      findWrong: (accounts, ids: number[]) =>
+        ids.filter((id) => accounts.get(id)?.balance !== id * unit),
+    },
+  });
+}
