@@ -5,6 +5,7 @@ import {
   boolean,
   checkOptions,
   createDefaultLogger,
+  isDebugging,
   rule,
   runContained,
   systemRules,
@@ -320,7 +321,10 @@ export function resolveDependencies(
     random: provided.random ?? systemRandom,
     resolveHost: provided.resolveHost ?? systemResolveHost,
     measureMemory: provided.measureMemory ?? systemMeasureMemory,
-    runContained: provided.runContained ?? runContained,
+    // A watchdog would terminate a correct handler or migration that has stopped at a breakpoint.
+    runContained:
+      provided.runContained ??
+      ((run, timeoutMs) => (isDebugging() ? run() : runContained(run, timeoutMs))),
     logger,
     onEvent: provided.onEvent ?? null,
     onMessage: provided.onMessage ?? null,

@@ -66,6 +66,7 @@ export { freeBytes, markFreeable } from "./free-bytes.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
 export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from "./hash.js";
 export { forbidPromises, withPromiseHook } from "./io/forbid-promises.js";
+export { isDebugging } from "./io/is-debugging.js";
 export { runContained } from "./io/run-contained.js";
 export { isObject, objectOrEmpty } from "./is-object.js";
 export { JsonScanner } from "./json-scanner.js";

@@ -7,6 +7,7 @@ import {
   checkArgument,
   createDefaultLogger,
   getErrorCode,
+  isDebugging,
   isObject,
   objectOrEmpty,
   optional,
@@ -20,13 +21,7 @@ import type { CertificateOptions } from "../remote/client/certificate-options.js
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { aDefinition } from "./argument-rules.js";
 import { createStoreNode } from "./create-store-node.js";
-import {
-  extendJobTimeouts,
-  ignoreInGit,
-  isDebugging,
-  isDevelopment,
-  stopOnDeletion,
-} from "./io/development.js";
+import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";
 import {
   completeOptions,
   developmentRoot,

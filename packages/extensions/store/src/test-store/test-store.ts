@@ -7,6 +7,7 @@ import {
   checkOptions,
   createDefaultLogger,
   integer,
+  isDebugging,
   maxTimerMs,
   runContained,
   systemRules,
@@ -17,7 +18,6 @@ import type { StoreDefinition } from "../definition/definition.js";
 import type { JobContext, TypesOf } from "../definition/store.js";
 import { aDefinition } from "../node/argument-rules.js";
 import { createStoreNode } from "../node/create-store-node.js";
-import { isDebugging } from "../node/io/development.js";
 import type { StoreNode, StoreNodeOptions } from "../node/store-node.js";
 import { runWithDate } from "./io/run-with-date.js";
 import { RunningJobs } from "./running-jobs.js";

@@ -14,12 +14,6 @@ const deletionPollMs = 200;
 
 export const isDevelopment = (): boolean => process.env.NODE_ENV === "development";
 
-/** Loads `node:inspector` on demand, because a build of Node.js may lack it. */
-export const isDebugging = (): boolean =>
-  process.env.NODE_ENV !== "production" &&
-  process.features.inspector &&
-  process.getBuiltinModule?.("node:inspector").url() !== undefined;
-
 /** Returns the definition with {@link debugTimeoutMs} as the default lease and timeout of jobs. */
 export function extendJobTimeouts<D extends StoreDefinition>(definition: D): D {
   const jobs = Object.create(null);

@@ -1,11 +1,11 @@
 import { isAbsolute, join as joinPath, resolve } from "node:path";
-import { mergeOptions } from "@octopii/common";
+import { isDebugging, mergeOptions } from "@octopii/common";
 import { type NodeOptions, readEnvironment } from "@octopii/core";
 import { configurationError } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
 import type { StoreDefinition } from "../../definition/definition.js";
 import type { CertificateOptions } from "../../remote/client/certificate-options.js";
-import { debugTimeoutMs, isDebugging } from "./development.js";
+import { debugTimeoutMs } from "./development.js";
 import { getTestDirectory } from "./test-directory.js";
 
 type Options = Partial<NodeOptions> & Pick<CertificateOptions, "dev">;
