@@ -107,6 +107,7 @@ function listLongModeParts(directory: string): Part[] {
   return [
     createPart("raft-fuzz", "packages/raft/test/fuzz"),
     createPart("large-map", "tools/docs/test/convert-large-map.slow.test.ts"),
+    createPart("slow-migrations", "packages/core/test/machines/slow-migration/real-processes"),
     createPart("raft-property", "packages/raft/test/property"),
     createPart(
       "wal",

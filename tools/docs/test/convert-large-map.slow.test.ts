@@ -1,4 +1,4 @@
-// Runs the recipe "Convert a large map" with the guide's own code, on three processes under load.
+// Runs the recipe "Convert a large map without a pause" on three processes under load.
 // With OCTOPII_TEST_LONG, it has a million rows and default timeouts, and needs an idle machine.
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
