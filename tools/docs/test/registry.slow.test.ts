@@ -290,3 +290,37 @@ it.skipIf(process.platform === "win32")(
   },
   900_000,
 );
+
+it.skipIf(process.platform === "win32")(
+  "deploys a migration with a higher release, and keeps every file if it also replaces every disk",
+  async () => {
+    const { cluster, nodes, guide, client, state, createFile } = await startRegistry();
+    const source = join(cluster.root, "registry.ts");
+    const rename = "({ epoch, entries }) => ({ epoch, artifacts: entries })";
+    const upgraded = fs
+      .readFileSync(source, "utf8")
+      .replaceAll("entries", "artifacts")
+      .replace("defineStateMachine({", `$& version: 2, release: 1, migrations: { 2: ${rename} },`);
+    fs.writeFileSync(source, upgraded);
+
+    const checksums: string[] = [];
+    for (const id of [1, 2, 3]) {
+      const { path, checksum } = createFile(`before-${id}`);
+      expect(await guide.publish(client, `before-${id}`, path, ttlMs)).toBe(true);
+      checksums.push(checksum);
+      // A node with another version than the state's must also fetch a file that it lacks.
+      for (const holder of [1, 2, 3]) {
+        const copy = nodes.locate(holder, "files", checksum);
+        await expect.poll(() => fs.existsSync(copy), eventually).toBe(true);
+        fs.rmSync(copy);
+        await expect.poll(() => fs.existsSync(copy), eventually).toBe(true);
+      }
+      await nodes.kill(id);
+      await nodes.startEmpty(id);
+      await nodes.waitUntilReady(id);
+      expect(checksums.map((name) => hashFile(nodes.locate(id, "files", name)))).toEqual(checksums);
+    }
+    await expect(state.list()).rejects.toMatchObject({ code: "OCTOPII_SCHEMA_MISMATCH" });
+  },
+  900_000,
+);
