@@ -8,6 +8,8 @@ export const deployDirectory: string = join(repositoryRoot, "deploy");
 
 export interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string };
+  readonly periodSeconds: number;
+  readonly failureThreshold?: number;
 }
 
 export interface Container {
@@ -17,6 +19,7 @@ export interface Container {
     readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
   }[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
+  readonly startupProbe: Probe;
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
   readonly securityContext: { readonly readOnlyRootFilesystem: boolean };

@@ -80,10 +80,15 @@ spec:
             {{ $liveness }}
             periodSeconds: 2
             failureThreshold: 300
+          # Allows two minutes without a response. A migration blocks the event loop, and a restart
+          # would only make the next leader repeat it. With the default requestTimeoutMs, a node can
+          # spend 30 s on the trial and 60 s on the real run, and must then apply the result.
           livenessProbe:
             {{ $liveness }}
+            periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
+            failureThreshold: 13
+          # Fails during a migration, which only keeps requests away from the blocked pod.
           readinessProbe:
             httpGet: { path: {{ quote $http.readinessPath }}, port: http }
             periodSeconds: 2

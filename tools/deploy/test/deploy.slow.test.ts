@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { resolveNodeOptions } from "../../../packages/core/src/options/resolve-options.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { deployDirectory, type PodSpec, renderChart } from "../manifest.js";
@@ -38,6 +39,26 @@ describe("the files in deploy/", () => {
     ];
     const closeTimeoutMs = Number(documented?.[1]?.replaceAll(",", ""));
     expect(Math.min(...seconds) * 1_000).toBeGreaterThan(closeTimeoutMs);
+  });
+
+  it("outlast the longest migration that the default options permit", (context) => {
+    const members = [{ id: 1, address: "127.0.0.1:7101" }];
+    const options = { cluster: "shop", id: 1, members, directory: "data" };
+    const { requestTimeoutMs } = resolveNodeOptions(options, true);
+    const trialMs = 3 * requestTimeoutMs;
+    const realRunMs = 2 * trialMs;
+    const applyMarginMs = 30_000;
+    const blockedMs = trialMs + realRunMs + applyMarginMs;
+
+    const [{ startupProbe, livenessProbe }] = renderPod(context).containers;
+    // The first probe can fail as soon as the block begins.
+    for (const { periodSeconds, failureThreshold = 3 } of [startupProbe, livenessProbe])
+      expect((failureThreshold - 1) * periodSeconds * 1_000).toBeGreaterThanOrEqual(blockedMs);
+    // Compose restarts no unhealthy container, but "up --wait" fails after the start period.
+    for (const folder of [".", "../examples/starter", "../examples/nextjs"]) {
+      const minutes = Number(/start_period: (\d+)m$/m.exec(read(`${folder}/compose.yaml`))?.[1]);
+      expect(minutes * 60_000, folder).toBeGreaterThanOrEqual(blockedMs);
+    }
   });
 
   it("run the image as the user of the StatefulSet", (context) => {
