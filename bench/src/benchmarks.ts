@@ -21,7 +21,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async (progress) => (await import("./libraries/libraries.js")).benchLibraries(progress),
   },
   typed: {
-    summary: "a million typed rows during snapshots and restarts, their heap, and scans",
+    summary: "a million typed rows in snapshots and restarts, their heap, scans and live queries",
     run: async (progress) => (await import("./typed/typed.js")).benchTyped(progress),
   },
   quiet: {

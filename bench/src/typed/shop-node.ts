@@ -3,6 +3,7 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode } from "@octopii/core";
 import { serveProbes } from "../cluster/serve-probes.js";
+import { time } from "../load/timing.js";
 import { type Scan, shopMachine, timeScan } from "./shop.js";
 
 const [options = "", port] = process.argv.slice(2);
@@ -26,6 +27,13 @@ const probes = {
   backup: (file: string) => node.backup(file),
   scan: ({ scan, durationMs }: { scan: Scan; durationMs: number }) =>
     timeScan(() => shop[scan](undefined, slow), durationMs),
+  async measureCpuPercent(durationMs: number) {
+    const before = process.cpuUsage();
+    const elapsedMs = await time(() => sleep(durationMs));
+    const { user, system } = process.cpuUsage(before);
+    const cpuMs = (user + system) / 1_000;
+    return (100 * cpuMs) / elapsedMs;
+  },
   measureHeapBytes() {
     globalThis.gc?.();
     return process.memoryUsage().heapUsed;

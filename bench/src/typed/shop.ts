@@ -14,7 +14,7 @@ type Shop = {
 };
 
 type ReadonlyShop = {
-  users: ReadonlyMap<string, unknown>;
+  users: ReadonlyMap<string, { visits: number }>;
   orders: ReadonlyMap<number, Order>;
   archive: readonly Order[];
 };
@@ -59,6 +59,7 @@ export const commands = {
 
 export const queries = {
   countUsers: ({ users }: ReadonlyShop) => users.size,
+  getVisits: ({ users }: ReadonlyShop, id: number) => users.get(`user-${id}`)?.visits,
   iterateMap: ({ orders }: ReadonlyShop) => countFirstLines(orders.values()),
   iterateArray: ({ archive }: ReadonlyShop) => countFirstLines(archive),
   findLast({ archive }: ReadonlyShop) {
@@ -75,7 +76,7 @@ export const shopMachine = defineStateMachine({
   queries,
 });
 
-export type Scan = "sweep" | Exclude<keyof typeof queries, "countUsers">;
+export type Scan = "sweep" | Exclude<keyof typeof queries, "countUsers" | "getVisits">;
 
 /** Repeats `scan` for `durationMs`. Returns its mean time, and its last result. */
 export async function timeScan(

@@ -2,6 +2,7 @@ import { isSelected } from "../cluster/settings.js";
 import type { Progress } from "../load/load-cluster.js";
 import type { Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
+import { measureLiveQueries } from "./live-queries.js";
 import { measureOperations } from "./operations.js";
 import { measureScans } from "./scans.js";
 
@@ -17,6 +18,10 @@ export async function benchTyped(progress: Progress): Promise<Row[]> {
     const scanned = Math.ceil(count / 10);
     progress(`typed: scans of ${scanned} rows`);
     rows.push(...(await withDirectory((path) => measureScans(path, scanned))));
+  }
+  if (isSelected("live")) {
+    progress("typed: live queries");
+    rows.push(...(await withDirectory(measureLiveQueries)));
   }
   return rows;
 }

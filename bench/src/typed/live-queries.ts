@@ -1,0 +1,134 @@
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createAuthority, issueClientCertificate } from "@octopii/certificates";
+import { type Client, connect, type NodeOptions } from "@octopii/core";
+import { findFreePort, loopback } from "../cluster/cluster.js";
+import { getScriptCommand } from "../cluster/contenders.js";
+import { createProbedNode, findLeader, ProbedMember } from "../cluster/probed-member.js";
+import { readSettings } from "../cluster/settings.js";
+import { time, waitFor } from "../load/timing.js";
+import { createRow, median, type Row } from "../row.js";
+import { planCluster } from "../store/cluster.js";
+import type { LiveProbes } from "./live-clients.js";
+import { shopMachine } from "./shop.js";
+import type { ShopProbes } from "./shop-node.js";
+
+interface Processes {
+  readonly node: ProbedMember<ShopProbes>;
+  /** Has its own process, so that its work does not delay the writer's event loop. */
+  readonly readers: ProbedMember<LiveProbes>;
+  readonly writer: Client;
+}
+
+interface Round {
+  readonly writeMs: number;
+  readonly delayMs: number;
+}
+
+const queryCounts = [100, 1_000, 10_000];
+const writesPerRound = 50;
+const writeIntervalMs = 20;
+/** Lets the node drop the previous live queries, and finish the first runs of the new ones. */
+const settleMs = 1_000;
+
+/** Measures what different live queries from clients cost the single node that serves them all. */
+export async function measureLiveQueries(directory: string): Promise<Row[]> {
+  const cluster = "bench";
+  const authority = await createAuthority({ cluster });
+  const [options] = (await planCluster(directory, 1, authority)) as [NodeOptions];
+  const issued = await issueClientCertificate(authority, { cluster, name: "client" });
+  const connectOptions = {
+    addresses: (options.members ?? []).map(({ address }) => address),
+    credentials: { ...issued, authorities: authority.certificate },
+  };
+  const node = await createProbedNode<ShopProbes>("../typed/shop-node.ts", options);
+  const port = await findFreePort();
+  const readers = new ProbedMember<LiveProbes>(
+    `${loopback.ip}:${port}`,
+    [...getScriptCommand("../typed/live-clients.ts", JSON.stringify(connectOptions)), String(port)],
+    join(directory, "readers.log"),
+  );
+  let writer: Client | undefined;
+  try {
+    node.start();
+    readers.start();
+    await findLeader([node]);
+    await node.call("fill", { command: "addUsers", count: Math.max(...queryCounts) });
+    await waitFor(() => readers.call("getArrivals").then(Boolean, () => false), 30_000);
+    writer = await connect(connectOptions);
+    const processes = { node, readers, writer };
+    return [...(await measureWrites(processes)), ...(await measureIdleCpu(processes))];
+  } finally {
+    await writer?.close();
+    await Promise.all([readers.stop("SIGTERM"), node.stop("SIGTERM")]);
+  }
+}
+
+async function measureWrites(processes: Processes): Promise<Row[]> {
+  const { rounds } = readSettings();
+  const baseline: number[] = [];
+  const series = queryCounts.map((count) => ({ count, results: [] as Round[] }));
+  // Warm up the compiler and the connections.
+  await runRound(processes, 1_000);
+  for (let round = 0; round < rounds; round++) {
+    baseline.push((await runRound(processes, 0)).writeMs);
+    for (const { count, results } of series) results.push(await runRound(processes, count));
+  }
+  return series.flatMap(({ count, results }) => [
+    createRow({
+      name: `typed/live/${count}-queries/median-write`,
+      unit: "ms",
+      better: "less",
+      samples: results.map(({ writeMs }) => writeMs),
+      peer: { name: "no live queries", samples: baseline },
+      goalRatio: 2,
+    }),
+    createRow({
+      name: `typed/live/${count}-queries/slowest-update`,
+      unit: "ms",
+      better: "less",
+      samples: results.map(({ delayMs }) => delayMs),
+      goal: 1_000,
+    }),
+  ]);
+}
+
+/** Each write changes another query's result, because a skipped result would hide its delay. */
+async function runRound({ readers, writer }: Processes, count: number): Promise<Round> {
+  await readers.call("follow", count);
+  await sleep(settleMs);
+  const shop = shopMachine.client(writer);
+  const writes: { id: number; sentAt: number; ms: number }[] = [];
+  for (let at = 0; at < writesPerRound; at++) {
+    // A prime step spreads the writes over the queries and the clients.
+    const id = (at * 7_919) % Math.max(count, writesPerRound);
+    writes.push({ id, sentAt: Date.now(), ms: await time(() => shop.visit(id)) });
+    await sleep(writeIntervalMs);
+  }
+  const followed = writes.filter(({ id }) => id < count);
+  const countArrivals = async () => Object.keys(await readers.call("getArrivals")).length;
+  await waitFor(async () => (await countArrivals()) === followed.length, 60_000);
+  const arrivals = await readers.call("getArrivals");
+  return {
+    writeMs: median(writes.map(({ ms }) => ms)),
+    delayMs: Math.max(0, ...followed.map(({ id, sentAt }) => (arrivals[id] as number) - sentAt)),
+  };
+}
+
+async function measureIdleCpu({ node, readers }: Processes): Promise<Row[]> {
+  // An idle node reruns many queries only every few seconds, so a short round could miss them.
+  const { roundMs } = readSettings({ roundMs: 12_000 });
+  async function measure(count: number): Promise<number> {
+    await readers.call("follow", count);
+    await sleep(settleMs);
+    return node.call("measureCpuPercent", roundMs);
+  }
+  const baseline = await measure(0);
+  const rows: Row[] = [];
+  for (const count of queryCounts) {
+    const name = `typed/live/${count}-queries/added-idle-cpu`;
+    const samples = [(await measure(count)) - baseline];
+    rows.push(createRow({ name, unit: "% of a core", better: "less", samples, goal: 10 }));
+  }
+  return rows;
+}
