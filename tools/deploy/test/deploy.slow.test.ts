@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { getMigrationLimits } from "../../../packages/core/src/cluster/leadership/leader-pause.js";
 import { resolveNodeOptions } from "../../../packages/core/src/options/resolve-options.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
@@ -45,10 +46,9 @@ describe("the files in deploy/", () => {
     const members = [{ id: 1, address: "127.0.0.1:7101" }];
     const options = { cluster: "shop", id: 1, members, directory: "data" };
     const { requestTimeoutMs } = resolveNodeOptions(options, true);
-    const trialMs = 3 * requestTimeoutMs;
-    const realRunMs = 2 * trialMs;
+    const { trialMs, runMs } = getMigrationLimits(requestTimeoutMs);
     const applyMarginMs = 30_000;
-    const blockedMs = trialMs + realRunMs + applyMarginMs;
+    const blockedMs = trialMs + runMs + applyMarginMs;
 
     const [{ startupProbe, livenessProbe }] = renderPod(context).containers;
     // The first probe can fail as soon as the block begins.
