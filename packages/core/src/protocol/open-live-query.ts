@@ -1,16 +1,48 @@
-import { aSignal, aString, checkOptions, copyBytes, onAbort, oneOf } from "@octopii/common";
+import {
+  aSignal,
+  aString,
+  checkOptions,
+  copyBytes,
+  onAbort,
+  oneOf,
+  orAborted,
+} from "@octopii/common";
+import type { Clock, Logger } from "@octopii/interfaces";
 import type { LiveOptions } from "../types/call-options.js";
 import { findBytesError, isCoreError } from "../types/errors.js";
-import { isRetryable } from "./error-mapping.js";
+import { getOutcome, isRetryable } from "./error-mapping.js";
+import { fingerprint, isUnansweredError } from "./query-metadata.js";
+import type { RetryTimers } from "./retry-timers.js";
 
-/** The signal aborts with the caller's, and at `return()`. */
-export type OpenLiveOptions = LiveOptions & { readonly signal: AbortSignal };
+const retryDelayMs = 50;
+
+/** A wait for a live query's next result. */
+export interface LiveRead {
+  readonly request: Uint8Array;
+  /** The signal aborts with the caller's, and at `return()`. */
+  readonly options: LiveOptions & { readonly signal: AbortSignal };
+  /** The fingerprint of the result to ignore, or empty. */
+  readonly known: string;
+  readonly isFirst: boolean;
+  /** Whether a member was lost since the last result, perhaps because of this query. */
+  readonly isResent: boolean;
+}
+
+/** A node or a client. */
+export interface LiveSource {
+  readonly clock: Clock;
+  readonly logger: Logger | undefined;
+  readonly retryTimers: RetryTimers;
+  readonly requestTimeoutMs: number;
+  isStopped(): boolean;
+}
 
 /** Checks and copies the arguments of a node's or a client's `live()`, and returns its iterator. */
 export function openLiveQuery(
   request: Uint8Array,
   options: LiveOptions,
-  generate: (request: Uint8Array, options: OpenLiveOptions) => AsyncGenerator<Uint8Array, void>,
+  source: LiveSource,
+  read: (next: LiveRead) => Promise<Uint8Array>,
 ): AsyncIterableIterator<Uint8Array> {
   checkOptions("live()", options, {
     signal: aSignal,
@@ -21,8 +53,46 @@ export function openLiveQuery(
   if (invalid !== null) throw invalid;
   // The generator starts at its first `next()`, when the caller may have reused the arguments.
   return abortOnReturn(options.signal, (signal) =>
-    generate(copyBytes(request), { ...options, signal }),
+    generateResults(copyBytes(request), { ...options, signal }, source, read),
   );
+}
+
+/**
+ * Reads only while the consumer waits for a result. A slow or abandoned consumer therefore holds no
+ * lock, listener or backlog. Retries without a deadline, and warns once after `requestTimeoutMs`.
+ */
+async function* generateResults(
+  request: Uint8Array,
+  options: LiveRead["options"],
+  { clock, logger, retryTimers, requestTimeoutMs, isStopped }: LiveSource,
+  read: (next: LiveRead) => Promise<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
+  let last = "";
+  let isResent = false;
+  let warnAt: number | null = null;
+  while (!isStopped()) {
+    options.signal.throwIfAborted();
+    try {
+      if (warnAt !== null) await retryTimers.sleep(retryDelayMs, options.signal);
+      // After an error, even an unchanged result is requested, because it shows the recovery.
+      const known = warnAt === null ? last : "";
+      const reading = read({ request, options, known, isFirst: last === "", isResent });
+      const result = await orAborted(reading, options.signal);
+      const previous = last;
+      last = fingerprint(result);
+      isResent = false;
+      warnAt = null;
+      if (last !== previous) yield copyBytes(result);
+    } catch (error) {
+      if (isStopped()) return;
+      if (!isTemporary(error)) throw error;
+      isResent ||= getOutcome(error) === "unknown" || isUnansweredError(error);
+      warnAt ??= clock.now() + requestTimeoutMs;
+      if (clock.now() < warnAt) continue;
+      warnAt = Infinity;
+      logger?.warn({ error }, "Live query cannot read the state; retrying");
+    }
+  }
 }
 
 /**
@@ -66,7 +136,7 @@ function abortOnReturn(
  * before an operator has skipped the entry. A live query therefore outlasts a halt, as it does an
  * outage. A joining node is not a member until it has applied its own addition.
  */
-export const isTemporary = (error: unknown): boolean =>
+const isTemporary = (error: unknown): boolean =>
   isRetryable(error, true) ||
   isCoreError(error, "OCTOPII_HALTED") ||
   isCoreError(error, "OCTOPII_NOT_MEMBER");

@@ -1,11 +1,12 @@
-import { copyBytes, onAbort, runDetached, withPromiseHook } from "@octopii/common";
+import { copyBytes, onAbort, orAborted, runDetached, withPromiseHook } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { Settings } from "../options/settings.js";
 import { toCallerError } from "../protocol/error-mapping.js";
+import type { LiveRead } from "../protocol/open-live-query.js";
 import { fingerprint } from "../protocol/query-metadata.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError } from "../types/errors.js";
-import { capture, type Settled } from "./query-guard.js";
+import { capture, type Settled, unwrap } from "./query-guard.js";
 import {
   expectRecovered,
   forwardRefusedQuery,
@@ -23,16 +24,12 @@ const maxSliceRuns = { typed: 256, handWritten: 16 };
 const minRefreshMs = 1_000;
 /** That time grows to this multiple of the time that the queries take. */
 const refreshFactor = 40;
+const maxKeyBytes = 1_024;
 
 type Context = Settings<"clock" | "scheduler"> & { readonly retryTimers: RetryTimers };
 
-interface Watcher {
-  /** The fingerprint of the watcher's result, or empty if it accepts any. */
-  readonly known: string;
-  /** Whether the query may have stopped another member. */
-  readonly isResent: boolean;
-  resolve(result: Uint8Array): void;
-  reject(error: unknown): void;
+interface Watcher extends Pick<LiveRead, "known" | "isResent"> {
+  settle(outcome: Settled<Uint8Array>): void;
 }
 
 /** The watchers of one request. A handler never learns its caller, so they share each run. */
@@ -79,7 +76,7 @@ export class LiveRunner {
    * the current state or a later one. Returns a function that ends the wait.
    */
   watch(request: Uint8Array, watcher: Watcher): () => void {
-    const key = fingerprint(request);
+    const key = fingerprint(request, maxKeyBytes);
     let query = this.#queries.get(key);
     if (query === undefined) {
       if (this.#queries.size === 0) this.enqueue(this.#startRound);
@@ -91,6 +88,15 @@ export class LiveRunner {
     query.isResent ||= watcher.isResent;
     if (query.last !== watcher.known) this.enqueue(query);
     return () => query.watchers.delete(watcher);
+  }
+
+  /** Like {@link watch}, for a live query of this node. */
+  async read({ request, options, known }: LiveRead): Promise<Uint8Array> {
+    let stop!: () => void;
+    const settled = new Promise<Settled<Uint8Array>>((settle) => {
+      stop = this.watch(request, { known, isResent: false, settle });
+    });
+    return unwrap(await orAborted(settled, options.signal).finally(stop));
   }
 
   /** Runs a job after those that are due now. */
@@ -133,7 +139,7 @@ export class LiveRunner {
     this.#isDraining = false;
   }
 
-  /** Calls the functions at the head of the queue. Of the returned queries, all or none are resent. */
+  /** Calls the functions at the head of the queue. The returned queries agree in `isResent`. */
   #findDue(): Query[] {
     const maxRuns = maxSliceRuns[this.#node.group.screen ? "typed" : "handWritten"];
     const due: Query[] = [];
@@ -176,7 +182,7 @@ export class LiveRunner {
       throw new CoreError("OCTOPII_CLOSED", "The node is closed.");
     expectRecovered(this.#node);
     group.expectConsistentLog();
-    // A typed state is immutable, so its queries need no lock, which a termination would leave held.
+    // A typed state is immutable, so a query needs no lock, which a termination would leave held.
     if (group.screen !== undefined) return group.stateMachine.query(request);
     const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
     return this.#runner.query(this.#node, copyBytes(request), { limits }, undefined, isResent);
@@ -187,23 +193,22 @@ export class LiveRunner {
     // A watcher that arrives during the run may know a later state, so it gets a run of its own.
     const watchers = [...query.watchers];
     query.last = null;
+    const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
+    let outcome: Settled<Uint8Array>;
     try {
-      const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
       const result = await ("result" in run
         ? run.result
         : forwardRefusedQuery(this.#node, run.error, query.request, limits));
       query.last = fingerprint(result);
       query.isResent = false;
-      for (const watcher of watchers) {
-        if (watcher.known === query.last || !query.watchers.has(watcher)) continue;
-        query.watchers.delete(watcher);
-        watcher.resolve(result);
-      }
+      outcome = { result };
     } catch (error) {
-      for (const watcher of watchers) {
-        if (query.watchers.has(watcher)) watcher.reject(toCallerError(error));
-        query.watchers.delete(watcher);
-      }
+      outcome = { error: toCallerError(error) };
+    }
+    for (const watcher of watchers) {
+      if (watcher.known === query.last || !query.watchers.has(watcher)) continue;
+      query.watchers.delete(watcher);
+      watcher.settle(outcome);
     }
   }
 }
