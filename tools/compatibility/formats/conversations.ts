@@ -160,7 +160,7 @@ export const coreLiveQuery: Format = defineConversation(async (world, tap) => {
     { ...getSystem(process), transport: tap(process.transport) },
   );
 
-  // A linearizable query follows the stale one, and finds its result unchanged.
+  // A poll follows the stale query, and waits for another result.
   const counts = counter.live(client, "read", undefined, { consistency: "stale" });
   assert.equal((await counts.next()).value, 1);
   const next = counts.next();

@@ -88,7 +88,7 @@ export interface NodeDependencies {
   /** Called up to once a second, for the alarm `memoryLow`. Default: measures this process. */
   readonly measureMemory?: () => MemoryUsage;
   /**
-   * Runs the typed handlers that need the guard, and throws if one exits or `timeoutMs`
+   * Runs the handlers that need the guard, and throws if one exits or `timeoutMs`
    * passes. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
    */
   readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;

@@ -7,12 +7,7 @@ import { fingerprint } from "../protocol/query-metadata.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError } from "../types/errors.js";
 import { capture, type Settled, unwrap } from "./query-guard.js";
-import {
-  expectRecovered,
-  forwardRefusedQuery,
-  type Parts,
-  type QueryRunner,
-} from "./query-runner.js";
+import { forwardRefusedQuery, type Parts, type QueryRunner } from "./query-runner.js";
 
 const sliceMs = 2;
 /** After a slice, other work gets this many times as long. */
@@ -34,7 +29,6 @@ interface Watcher extends Pick<LiveRead, "known" | "isResent"> {
 
 /** The watchers of one request. A handler never learns its caller, so they share each run. */
 interface Query {
-  readonly key: string;
   readonly request: Uint8Array;
   readonly watchers: Set<Watcher>;
   /** The fingerprint of the last result, which is not kept. Null during a run or after an error. */
@@ -50,10 +44,10 @@ interface Query {
 export class LiveRunner {
   /** Resolves when the queries that are running now have delivered their results. */
   currentSlice: Promise<unknown> = Promise.resolve();
+  readonly closed: AbortSignal;
   readonly #context: Context;
   readonly #node: Parts;
   readonly #runner: QueryRunner;
-  readonly #closed: AbortSignal;
   readonly #queries = new Map<string, Query>();
   /** Each job waits here at most once, so many changes lead to one run. */
   readonly #queue = new Set<Query | (() => void)>();
@@ -66,7 +60,7 @@ export class LiveRunner {
     this.#context = context;
     this.#node = node;
     this.#runner = runner;
-    this.#closed = closed;
+    this.closed = closed;
     node.group.stateMachine.onChange = this.#requestRound;
     onAbort(closed, this.#startRound);
   }
@@ -80,8 +74,7 @@ export class LiveRunner {
     let query = this.#queries.get(key);
     if (query === undefined) {
       if (this.#queries.size === 0) this.enqueue(this.#startRound);
-      const watchers = new Set<Watcher>();
-      query = { key, request: copyBytes(request), watchers, last: null, isResent: false };
+      query = { request: copyBytes(request), watchers: new Set(), last: null, isResent: false };
       this.#queries.set(key, query);
     }
     query.watchers.add(watcher);
@@ -116,7 +109,7 @@ export class LiveRunner {
     this.#previousRoundMs = this.#roundMs;
     this.#roundMs = 0;
     this.#refresh?.cancel();
-    if (this.#closed.aborted) return;
+    if (this.closed.aborted) return;
     const delayMs = Math.max(minRefreshMs, Math.ceil(refreshFactor * costMs));
     this.#refresh = this.#context.dependencies.scheduler.setTimer(delayMs, this.#requestRound);
   };
@@ -150,7 +143,7 @@ export class LiveRunner {
         job();
       } else if (job.watchers.size === 0) {
         this.#queue.delete(job);
-        this.#queries.delete(job.key);
+        this.#queries.delete(fingerprint(job.request, maxKeyBytes));
       } else if (due.length === maxRuns || due[0]?.isResent === !job.isResent) break;
       else due.push(job);
     }
@@ -177,10 +170,11 @@ export class LiveRunner {
   }
 
   #run({ request, isResent }: Query): Uint8Array | Promise<Uint8Array> {
-    const { group } = this.#node;
-    if (this.#closed.aborted || group.raft.stoppedBy !== null)
+    const { group, bootstrap } = this.#node;
+    if (this.closed.aborted || group.raft.stoppedBy !== null)
       throw new CoreError("OCTOPII_CLOSED", "The node is closed.");
-    expectRecovered(this.#node);
+    if (group.raft.isRecovering)
+      throw new CoreError("OCTOPII_UNAVAILABLE", bootstrap.describeWait());
     group.expectConsistentLog();
     // A typed state is immutable, so a query needs no lock, which a termination would leave held.
     if (group.screen !== undefined) return group.stateMachine.query(request);
