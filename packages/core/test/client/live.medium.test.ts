@@ -3,6 +3,7 @@ import {
   asNode,
   type ClusterSettings,
   createCluster,
+  defaultTiming,
   getSystem,
   members,
 } from "@octopii/test-helpers/simulated-cluster";
@@ -76,7 +77,7 @@ function collect<Value>(results: AsyncIterable<Value>) {
 }
 
 describe("a client's live query", () => {
-  it("yields only changed results, does not run while idle, and ends at close()", async () => {
+  it("yields only changed results, reruns once a second, and ends at close()", async () => {
     const { client, world, run, add } = await start();
     const { values, ended } = collect(counter.live(client, "read"));
     const constant = collect(counter.live(client, "release", undefined, { consistency: "stale" }));
@@ -87,7 +88,7 @@ describe("a client's live query", () => {
     let runs = 0;
     onQuery = () => void runs++;
     await world.runFor(15_000);
-    expect(runs).toBe(0);
+    expect(Math.abs(runs - 15)).toBeLessThanOrEqual(1);
     await run(client.close());
     expect(await run(ended)).toBeUndefined();
   });
@@ -191,7 +192,9 @@ describe("a client's live query", () => {
     const { client, world, run } = await start(createHandWritten);
     let runs = 0;
     onQuery = () => void runs++;
-    const all = Array.from({ length: 4_200 }, () => collect(client.live(request)));
+    const all = Array.from({ length: 4_200 }, (_, at) =>
+      collect(client.live(Buffer.from(`${at}`))),
+    );
     await world.runUntil(() => runs > 0);
     await run(client.propose(request));
     expect(runs).toBeLessThan(500);
@@ -261,8 +264,12 @@ describe.each(["query", "live"])("%s() on a member that goes silent", (method) =
     expect(outcome).toEqual({ result: "OCTOPII_HANDLER_FAILED", repeats: [true] });
   });
 
-  it("fails a hand-written query without running it again", async () => {
-    expect(await read(createHandWritten)).toEqual({ result: "OCTOPII_TIMEOUT", repeats: [] });
+  it("repeats a hand-written query only if it is live, under the guard", async () => {
+    expect(await read(createHandWritten)).toEqual(
+      method === "live"
+        ? { result: new Uint8Array(), repeats: [true] }
+        : { result: "OCTOPII_TIMEOUT", repeats: [] },
+    );
   });
 });
 
@@ -283,25 +290,107 @@ it("guards a query that a member forwards to the leader, but not an ordinary one
   expect([await cluster.run(newer.client(client).release()), guards]).toEqual([2, 1]);
 });
 
-it("runs a hanging query once on a member, and again after 10 seconds", async () => {
-  let stops = 0;
-  const guard = () => {
-    stops++;
-    throw new Error("Script execution timed out");
+it("guards only the first run after a member was lost, for three election timeouts", async () => {
+  const limits: number[] = [];
+  const runContained = (work: () => unknown, limitMs: number) => {
+    limits.push(limitMs);
+    return work();
   };
-  const { client, run, world } = await start(counter.create, {
-    dependencies: { runContained: guard },
+  const settings = { options: defaultTiming, dependencies: { runContained } };
+  const { client, world, run, add, isolateLeader } = await start(counter.create, settings);
+  const all = Array.from({ length: 20 }, () => collect(counter.live(client, "read")));
+  await add();
+  await world.runFor(2_200);
+  expect(limits).toEqual([]);
+  isolateLeader();
+  await world.runFor(5_000);
+  await run(counter.client(client).add());
+  await world.runFor(3_000);
+  expect(limits).toEqual([3_000]);
+  expect(all.map(({ values }) => values.at(-1))).toEqual(all.map(() => 2));
+});
+
+it("shares a run among equal queries, but not with a caller that has lost its permission", async () => {
+  let isAllowed = true;
+  const { client, world, add, leader } = await start(counter.create, {
+    dependencies: { authorize: (_peer, operation) => isAllowed || operation !== "query" },
   });
-  const follow = () =>
-    counter
-      .live(client, "read")
+  const all = [client, client, leader()].map((target) => collect(counter.live(target, "read")));
+  await world.runFor(200);
+  let runs = 0;
+  onQuery = () => void runs++;
+  await add();
+  await world.runFor(100);
+  expect(runs).toBe(1);
+  isAllowed = false;
+  await add();
+  await world.runFor(100);
+  expect(all.map(({ values }) => values.join())).toEqual(["0,1", "0,1", "0,1,2"]);
+});
+
+/** Starts a cluster whose state is the number of commands. */
+function startWithQuery(
+  query: (count: number, request: Uint8Array) => Uint8Array | Promise<Uint8Array>,
+  settings?: ClusterSettings,
+) {
+  const create = (): StateMachine => {
+    let count = 0;
+    return { apply: () => Uint8Array.of(++count), query: (bytes) => query(count, bytes) };
+  };
+  return start(create, settings);
+}
+
+it("follows a result that changes without a write, on a client and on a node", async () => {
+  let time = 0;
+  const { client, world, follower } = await startWithQuery(() => Uint8Array.of(time));
+  const all = [client, follower()].map((target) => collect(target.live(request)));
+  await world.runFor(5_000);
+  time = 1;
+  await world.runFor(1_100);
+  expect(all.map(({ values }) => values.join())).toEqual(["0,1", "0,1"]);
+});
+
+it("spends a quarter of the time on reruns under writes, and under 5 % without", async () => {
+  let spentMs = 0;
+  const cluster = await startWithQuery(async (count): Promise<Uint8Array> => {
+    spentMs += 100;
+    await cluster.sleep(100);
+    return Uint8Array.of(count);
+  });
+  const { client, world, run, leader } = cluster;
+  collect(client.live(request));
+  for (const endsAt = world.now() + 4_000; world.now() < endsAt; await world.runFor(20))
+    await run(leader().propose(request));
+  expect(spentMs).toBeLessThanOrEqual(1_100);
+  await world.runFor(3_000);
+  spentMs = 0;
+  await world.runFor(20_000);
+  expect(spentMs).toBeGreaterThan(0);
+  expect(spentMs).toBeLessThan(1_000);
+});
+
+it("answers an asynchronous query that takes longer than a poll", async () => {
+  const cluster = await startWithQuery(async (count): Promise<Uint8Array> => {
+    await cluster.sleep(5_000);
+    return Uint8Array.of(count);
+  });
+  const { values } = collect(cluster.client.live(request));
+  await cluster.world.runFor(5_200);
+  expect(values.join()).toBe("0");
+});
+
+it("spreads large results over several polls, and fails only one that is too large", async () => {
+  const { client, run } = await startWithQuery((_, [size = 0]) => new Uint8Array(size * 1_000), {
+    options: { maxEntryBytes: 65_536 },
+  });
+  const sizes = [60, 61, 200, 62, 63].map((size) =>
+    client
+      .live(Uint8Array.of(size))
       .next()
-      .catch((error) => error.code);
-  const codes = await run(Promise.all(Array.from({ length: 20 }, follow)));
-  expect(new Set(codes)).toEqual(new Set(["OCTOPII_HANDLER_FAILED"]));
-  expect(stops).toBeLessThanOrEqual(3);
-  stops = 0;
-  await world.runFor(10_000);
-  await run(follow());
-  expect(stops).toBe(1);
+      .then(
+        ({ value }) => value.length / 1_000,
+        ({ code }) => code,
+      ),
+  );
+  expect(await run(Promise.all(sizes))).toEqual([60, 61, "OCTOPII_TOO_LARGE", 62, 63]);
 });

@@ -36,7 +36,7 @@ function collect<Value>(results: AsyncIterable<Value>) {
   return { values, ended: consume() };
 }
 
-it("yields only changed results, runs no query while idle, and ends at close()", async () => {
+it("yields only changed results, reruns once a second, and ends at close()", async () => {
   const { run, world, leader, follower } = await startCluster(lists.create);
   const node = follower();
   const { values, ended } = collect(lists.live(node, "get", "a"));
@@ -49,7 +49,7 @@ it("yields only changed results, runs no query while idle, and ends at close()",
   await world.runFor(100);
   queryCount = 0;
   await world.runFor(1_000);
-  expect(queryCount).toBe(0);
+  expect(queryCount).toBe(1);
   await run(Promise.all([node.close(), ended]));
   expect(values).toEqual([[], [1]]);
   expect((await run(lists.live(node, "size").next())).done).toBe(true);
@@ -281,7 +281,9 @@ it("runs commands between the queries of many consumers, which all reach the las
   const create = () => createRegister(() => queryCount++);
   const { run, world, leader } = await startCluster(create, { size: 1 });
   const node = leader();
-  const consumers = Array.from({ length: 500 }, () => collect(node.live(new Uint8Array())));
+  const consumers = Array.from({ length: 500 }, (_, at) =>
+    collect(node.live(Buffer.from(`${at}`))),
+  );
   const reach = (state: number) =>
     world.runUntil(() => consumers.every(({ values }) => values.at(-1)?.[0] === state));
   await reach(0);

@@ -6,12 +6,12 @@ import { defineStateMachine } from "../../src/index.js";
  * Returns a node's dependency `runContained` as `guard`, and whether the caller runs under it.
  * @param limitMs - Replaces the node's time limit.
  */
-export function createGuardSpy(limitMs?: number) {
+export function createGuardSpy(limitMs = 1_000) {
   let isGuarded = false;
-  const guard = vi.fn((work: () => unknown, timeoutMs: number) => {
+  const guard = vi.fn((work: () => unknown) => {
     isGuarded = true;
     try {
-      return runContained(work, limitMs ?? timeoutMs);
+      return runContained(work, limitMs);
     } finally {
       isGuarded = false;
     }

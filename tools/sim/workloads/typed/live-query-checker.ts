@@ -1,5 +1,4 @@
 import { isCoreError } from "../../../../packages/core/src/index.js";
-import { isUnansweredError } from "../../../../packages/core/src/protocol/query-metadata.js";
 import { sleep } from "../../../../packages/internal/common/src/index.js";
 import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.js";
 import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
@@ -41,14 +40,13 @@ export class LiveQueryChecker implements SideTask {
     await this.#following;
   }
 
-  /** Starts again after the two errors that deploys and faults are documented to cause. */
+  /** Starts again after the one error that a deploy is documented to cause. */
   async #follow(): Promise<void> {
     for (let version = 1; ; ) {
       try {
         return await this.#followAs(version);
       } catch (error) {
         if (isCoreError(error, "OCTOPII_SCHEMA_MISMATCH")) version++;
-        else if (isUnansweredError(error)) this.#run.mark("live query: unanswered three times");
         else throw error;
       }
     }
