@@ -1,9 +1,9 @@
 import { expect, it, vi } from "vitest";
-import { extendJobTimeouts } from "../../../internal/common/src/io/is-debugging.js";
 import { defineStore } from "../src/index.js";
+import { extendJobTimeouts } from "../src/node/io/development.js";
 import { completeOptions } from "../src/node/io/environment.js";
 
-vi.mock("../src/node/io/development.js", async (original) => ({
+vi.mock("../../../internal/common/src/io/is-debugging.js", async (original) => ({
   ...(await original<object>()),
   isDebugging: () => true,
 }));
