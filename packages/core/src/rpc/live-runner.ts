@@ -103,12 +103,16 @@ export class LiveRunner {
   };
 
   readonly #startRound = (): void => {
+    this.#refresh?.cancel();
     for (const query of this.#queries.values()) this.enqueue(query);
+    this.enqueue(this.#endRound);
+  };
+
+  readonly #endRound = (): void => {
     // A pause of the process makes one round look costly, so the cheaper of the last two counts.
     const costMs = Math.min(this.#roundMs, this.#previousRoundMs);
     this.#previousRoundMs = this.#roundMs;
     this.#roundMs = 0;
-    this.#refresh?.cancel();
     if (this.closed.aborted) return;
     const delayMs = Math.max(minRefreshMs, Math.ceil(refreshFactor * costMs));
     this.#refresh = this.#context.dependencies.scheduler.setTimer(delayMs, this.#requestRound);

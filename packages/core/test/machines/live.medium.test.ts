@@ -305,3 +305,23 @@ it("ends a typed live query at return() while it waits for a change", async () =
   await run(lists.client(leader()).push(["a", 1]));
   expect((await run(pending)).done).toBe(true);
 });
+
+it("reruns once a second again after the first fast round", async () => {
+  const { run, world, getProcess, startNode } = await startCluster(lists.create, { size: 1 });
+  let slowRuns = Infinity;
+  queryCount = 0;
+  // Each slow run takes a second by the node's clock, as when it waits for a migrating leader.
+  const clock = {
+    now: () => getProcess(1).clock.now() + 1_000 * Math.min(queryCount, slowRuns),
+    wallTime: () => getProcess(1).clock.wallTime(),
+  };
+  const node = await startNode(1, { dependencies: { clock } });
+  const { push } = lists.client(node);
+  await run(push(["a", 1]));
+  collect(lists.live(node, "get", "a"));
+  await world.runFor(10_000);
+  slowRuns = queryCount;
+  await run(push(["a", 2]));
+  await world.runFor(3_500);
+  expect(queryCount - slowRuns).toBe(4);
+});
