@@ -104,7 +104,49 @@ it.each(["leader", "follower"])("drops the result if the new %s is closing", asy
     dependencies: { beforeClose: (): Promise<void> => bank.sleep(500) },
   });
   await bank.beginMigration((id) => void bank.node(role === "leader" ? id : 3 - id).close());
+  // An earlier query could read version 1 although the result is about to be committed.
+  await bank.world.runFor(3_000);
   expect(await bank.getVersion()).toBe(1);
+});
+
+it("raises no alarm while the other voter of the new version may still run its trial", async () => {
+  const bank = await startBank();
+  await bank.upgrade(1);
+  await bank.run(bank.node(2).close());
+  bank.node(3).setElectionEnabled(false);
+  if (!bank.node(1).isLeader) await bank.run(bank.node(3).transferLeadership(1));
+  await bank.world.runFor(12_000);
+  expect(bank.node(1).status().alarms).toEqual([]);
+  await bank.world.runFor(18_000);
+  expect(JSON.stringify(bank.node(1).status().alarms)).toContain("node 2 does not respond");
+});
+
+it("raises the alarm if the migration has run but cannot be committed", async () => {
+  const bank = await startBank();
+  await bank.beginMigration((id) => {
+    for (const follower of [3 - id, 3]) bank.getProcess(follower).disk.stall(40_000);
+  });
+  const leader = bank.leader();
+  await bank.world.runFor(30_000);
+  const alarm = { type: "deployStuck", message: expect.stringContaining("cannot commit it") };
+  expect(leader.isLeader).toBe(true);
+  expect(leader.status().alarms).toContainEqual(expect.objectContaining(alarm));
+  await bank.world.runFor(12_000);
+  expect([await bank.getVersion(), leader.status().alarms]).toEqual([2, []]);
+});
+
+it("keeps the result if a command of an expired session fails during the second poll", async () => {
+  const bank = await startBank();
+  await bank.beginMigration((id) => {
+    if (bank.migrators.length === 1) bank.getProcess(3 - id).pause();
+  });
+  const leader = bank.leader();
+  const session = await bank.run(leader.openSession());
+  await bank.run(session.close());
+  await expect(bank.run(old.client(session).open([1]))).rejects.toThrow("expired");
+  bank.getProcess(3 - leader.id).resume();
+  await bank.world.runFor(3_000);
+  expect([await bank.getVersion(), bank.migrators]).toEqual([2, [leader.id]]);
 });
 
 it.each([
