@@ -109,6 +109,17 @@ it.each(["leader", "follower"])("drops the result if the new %s is closing", asy
   expect(await bank.getVersion()).toBe(1);
 });
 
+it("keeps a node unready after a slow trial until it has caught up again", async () => {
+  const bank = await startBank();
+  await bank.upgrade(1);
+  for (const id of [2, 3]) bank.getProcess(id).pause();
+  await bank.world.runFor(3_000);
+  expect(bank.node(1).status().cannotUseState).toBe(true);
+  for (const id of [2, 3]) bank.getProcess(id).resume();
+  await bank.world.runFor(3_000);
+  expect(bank.node(1).status().cannotUseState).toBeUndefined();
+});
+
 it("raises no alarm while the other voter of the new version may still run its trial", async () => {
   const bank = await startBank();
   await bank.upgrade(1);
