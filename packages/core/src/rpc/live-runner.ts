@@ -104,6 +104,7 @@ export class LiveRunner {
 
   readonly #startRound = (): void => {
     this.#refresh?.cancel();
+    this.#roundMs = 0;
     for (const query of this.#queries.values()) this.enqueue(query);
     this.enqueue(this.#endRound);
   };
@@ -112,7 +113,6 @@ export class LiveRunner {
     // A pause of the process makes one round look costly, so the cheaper of the last two counts.
     const costMs = Math.min(this.#roundMs, this.#previousRoundMs);
     this.#previousRoundMs = this.#roundMs;
-    this.#roundMs = 0;
     if (this.closed.aborted) return;
     const delayMs = Math.max(minRefreshMs, Math.ceil(refreshFactor * costMs));
     this.#refresh = this.#context.dependencies.scheduler.setTimer(delayMs, this.#requestRound);
