@@ -338,4 +338,12 @@ export interface EmbeddedNode extends Node {
     isEligible: (voter: NodeId) => boolean,
     onTransfer: (target: NodeId) => void,
   ): Promise<void>;
+  /** For how long a migration may block a starting node's trial, and the leader. */
+  readonly migrationLimits: { readonly trialMs: number; readonly runMs: number };
+  /**
+   * Runs `work`, which may block this leader and then propose, while the voters start no election.
+   * The pause lasts at most three times `expectedMs`. Calls must not overlap.
+   * @throws {CoreError} `UNAVAILABLE`, without running `work`, unless a majority accepts the pause.
+   */
+  runWithPause<Result>(expectedMs: number, work: () => Promise<Result>): Promise<Result>;
 }

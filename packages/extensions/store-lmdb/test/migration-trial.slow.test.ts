@@ -34,9 +34,9 @@ function hang(): never {
 it("tries migrations on LMDB without keeping their writes", { timeout: 300_000 }, async () => {
   const real = await createRealCluster();
   const running = new Map<number, { close(): Promise<void> }>();
-  async function deploy(id: number, code: ReturnType<typeof define>) {
+  async function deploy(id: number, code: ReturnType<typeof define>, requestTimeoutMs = 60_000) {
     await running.get(id)?.close();
-    const options = { ...(await real.getOptions(id)), requestTimeoutMs: eventually.timeout };
+    const options = { ...(await real.getOptions(id)), requestTimeoutMs };
     const node = createStoreNode(code, { ...options, engine: lmdbEngine() });
     running.set(id, node);
     onTestFinished(() => node.close());
@@ -46,7 +46,8 @@ it("tries migrations on LMDB without keeping their writes", { timeout: 300_000 }
     return { node, isReady, readAlarm };
   }
   async function expectStuck(code: ReturnType<typeof define>, cause: string): Promise<void> {
-    const { isReady, readAlarm } = await deploy(3, code);
+    // The trial of a hanging step takes three times this timeout.
+    const { isReady, readAlarm } = await deploy(3, code, 1_000);
     await expect.poll(() => readAlarm()?.message ?? "", eventually).toContain(cause);
     expect(isReady()).toBe(false);
   }

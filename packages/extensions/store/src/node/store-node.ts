@@ -45,9 +45,9 @@ export interface StoreNodeDependencies
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
   readonly wrapStateMachine?: (machine: EmbeddedStateMachine) => EmbeddedStateMachine;
   /**
-   * Runs a handler that another node may have died with, and throws if it exits or runs for more
-   * than `timeoutMs`. A simulator replaces it, and false turns the time limits of handlers off, for
-   * a debugger. Default: `node:vm`'s timeout, in real time.
+   * Runs a migration, or a handler that another node may have died with, and throws if it exits or
+   * runs for more than `timeoutMs`. A simulator replaces it, and false turns the time limits of
+   * handlers off, for a debugger. Default: `node:vm`'s timeout, in real time.
    */
   readonly runContained?: ((run: () => unknown, timeoutMs: number) => unknown) | false;
   /** Wraps each synchronous call of a handler, so that `testStore` can set its `Date`. */

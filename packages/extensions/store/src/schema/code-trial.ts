@@ -1,18 +1,24 @@
-import { isObject } from "@octopii/common";
 import { maxEntryHeaderBytes, transactionHeaderBytes } from "../data/machine/entry.js";
 import { isExpiryBacklog, type StoreError } from "../definition/errors.js";
 import { Overlay } from "../execution/executor/overlay.js";
 import { OverlayTransaction } from "../execution/executor/transaction.js";
-import { createMigrationError, MigrationRun } from "./migration-run.js";
+import { createMigrationError, MigrationRun, StepTimeoutError } from "./migration-run.js";
 import type { StoreParts } from "./store-parts.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /** How often a failed step is tried again, since a command may have corrected the data. */
 const retryIntervalMs = 10_000;
+/**
+ * A node neither votes nor reports its alarms while a step blocks it. After a failed step, it
+ * therefore waits this many times the step's duration before it runs another.
+ */
+const backoffFactor = 10;
 
-/** Whether the watchdog of `node:vm` has caused an error. */
-const hasTimedOut = (error: unknown): boolean =>
-  isObject(error) && (error.code === "ERR_SCRIPT_EXECUTION_TIMEOUT" || hasTimedOut(error.cause));
+interface Failure {
+  readonly error: StoreError;
+  readonly failedAt: number;
+  readonly backoffMs: number;
+}
 
 /**
  * Checks that the code of a starting node can use the stored data, or run the next step of its
@@ -24,11 +30,13 @@ const hasTimedOut = (error: unknown): boolean =>
  * be ready before replacing it.
  */
 export class CodeTrial {
+  /** How long the last trial took. Null if none has run. */
+  durationMs: number | null = null;
   readonly #parts: StoreParts;
   /** A node that replays its log passes through old versions, which rolled-back code could use. */
   #hasCaughtUp = false;
   #hasPassed = false;
-  #failure: { readonly message: string; readonly retryAt: number } | null = null;
+  #failure: Failure | null = null;
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
@@ -39,7 +47,14 @@ export class CodeTrial {
   }
 
   get isDue(): boolean {
-    return !this.#hasPassed && this.#parts.clock.now() >= (this.#failure?.retryAt ?? -Infinity);
+    const retryAt = (this.#failure?.failedAt ?? -Infinity) + retryIntervalMs;
+    return !this.#hasPassed && !this.isBackingOff && this.#parts.clock.now() >= retryAt;
+  }
+
+  /** Whether it is too early to repeat a failed step, even for the log. */
+  get isBackingOff(): boolean {
+    const failure = this.#failure;
+    return failure !== null && this.#parts.clock.now() < failure.failedAt + failure.backoffMs;
   }
 
   /** Call it when the node has caught up. Passes the trial if the data needs no migration. */
@@ -50,25 +65,20 @@ export class CodeTrial {
 
   /** Like {@link checkVersion}, and also tries the migration if that is due. */
   run(): void {
-    const { handlers, logger } = this.#parts;
+    const { logger } = this.#parts;
     this.checkVersion();
     if (!this.isDue) return;
     const stored = this.#readMismatch();
     if (!stored || this.#describeVersionGap(stored) !== null) return;
-    const { refusedAccesses } = handlers;
     try {
       this.#tryStep(stored);
       this.#hasPassed = true;
     } catch (cause) {
-      // The real migration has no time limit, and deletes a backlog of expired rows first. A trial
-      // that fails for either reason proves nothing, so it passes unless an earlier one has failed.
-      // After the time limit, a slow step gets an error from its next use of a table. A step that
-      // the watchdog had to terminate no longer used its tables, and so counts as hanging.
-      const hasHung = hasTimedOut(cause);
-      const isSlow = !hasHung && handlers.refusedAccesses > refusedAccesses;
+      // The real migration deletes a backlog of expired rows first. A trial that fails because of
+      // one proves nothing, so it passes unless an earlier trial has failed.
       const error = createMigrationError(stored.version + 1, cause);
-      if (this.#failure !== null || !(isSlow || isExpiryBacklog(cause)))
-        return this.recordFailure(error);
+      if (this.#failure !== null || !isExpiryBacklog(cause))
+        return this.recordFailure(error, this.durationMs ?? 0);
       logger.warn({ error }, "Trial of the migration was cut short; assuming that it works");
       this.#hasPassed = true;
     }
@@ -80,12 +90,13 @@ export class CodeTrial {
   }
 
   /** Takes the error of a step, whether it ran as a trial or for the log. */
-  recordFailure(error: StoreError): void {
-    const { clock, logger } = this.#parts;
-    if (error.message !== this.#failure?.message) logger.error({ error }, "Migration failed");
+  recordFailure(error: StoreError, durationMs: number): void {
+    const { clock, cluster, logger } = this.#parts;
+    if (error.message !== this.#failure?.error.message) logger.error({ error }, "Migration failed");
     this.#hasCaughtUp = true;
     this.#hasPassed = false;
-    this.#failure = { message: error.message, retryAt: clock.now() + retryIntervalMs };
+    const backoffMs = backoffFactor * Math.min(durationMs, cluster.migrationLimits.trialMs);
+    this.#failure = { error, failedAt: clock.now(), backoffMs };
   }
 
   /** Why the trial cannot pass, or null. Omits a migration's error, which may quote rows. */
@@ -95,7 +106,12 @@ export class CodeTrial {
     if (!stored) return null;
     const gap = this.#describeVersionGap(stored);
     if (gap !== null || this.#failure === null) return gap;
-    return `The migration to schema version ${stored.version + 1} failed. See "Migration failed" in this node's log, and deploy a corrected migration.`;
+    const { cause } = this.#failure.error;
+    const advice =
+      cause instanceof StepTimeoutError
+        ? cause.message
+        : `See "Migration failed" in this node's log, and deploy a corrected migration.`;
+    return `The migration to schema version ${stored.version + 1} failed. ${advice}`;
   }
 
   /** Returns the stored schema, null if it matches this code, or undefined if rows are damaged. */
@@ -120,15 +136,16 @@ export class CodeTrial {
 
   /** Runs a step on an overlay of its own, so that no write reaches the engine or the log. */
   #tryStep({ version, cursor }: StoredSchema): void {
-    const { machine, executor, definition, handlers } = this.#parts;
+    const { machine, executor, cluster, clock } = this.#parts;
     const maxBytes = executor.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
     const revision = machine.head.revision + 1;
     const tx = new OverlayTransaction(new Overlay(machine), executor.now(), revision, maxBytes);
+    const startedAt = clock.now();
     try {
-      const run = new MigrationRun(tx, version + 1, definition, handlers);
-      // Without the guard, a step that exits or hangs would stop every node that has this code.
-      handlers.guard(() => run.step(tx, cursor, () => undefined));
+      const run = new MigrationRun(tx, version + 1, this.#parts, cluster.migrationLimits.trialMs);
+      run.step(tx, cursor, () => undefined);
     } finally {
+      this.durationMs = clock.now() - startedAt;
       tx.close();
     }
   }

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { formatValue, getErrorMessage } from "@octopii/common";
+import { formatValue, getErrorMessage, isObject } from "@octopii/common";
+import type { Clock } from "@octopii/interfaces";
 import { decodeValue, encodeValue } from "../data/encoding/values.js";
 import { updateCatalog } from "../data/tables/row-access.js";
 import type { Migration, StoreDefinition } from "../definition/definition.js";
@@ -38,47 +39,76 @@ const getProgress = (tx: Transaction) => tx.table<Progress>("$migration");
 class NoProgressError extends Error {}
 const rollBack = Symbol("roll back");
 
+/** A step has reached its time limit. The message quotes no rows, so an alarm may include it. */
+export class StepTimeoutError extends Error {
+  constructor(limitMs: number) {
+    super(
+      `A step did not return within ${limitMs} ms. Look for an endless loop, use smaller pages, or raise requestTimeoutMs.`,
+    );
+  }
+}
+
+/** Whether the watchdog of `node:vm` has caused an error. */
+const hasTimedOut = (error: unknown): boolean =>
+  isObject(error) && (error.code === "ERR_SCRIPT_EXECUTION_TIMEOUT" || hasTimedOut(error.cause));
+
+interface Parts {
+  readonly definition: StoreDefinition;
+  readonly handlers: Handlers;
+  readonly clock: Clock;
+}
+
 /** Runs the steps of one migration on one leader, and fails those that would repeat without end. */
 export class MigrationRun {
   readonly version: number;
+  /** Whether an earlier leader has begun this migration, and may have been deposed by a step. */
+  readonly isResumed: boolean;
+  /** The duration of the longest step so far. Null before the first. */
+  longestMs: number | null = null;
   readonly #definition: StoreDefinition;
   readonly #migration: Migration;
   readonly #handlers: Handlers;
-  #interruptions: number;
+  readonly #clock: Clock;
+  readonly #limitMs: number;
+  readonly #interruptions: number;
+  #deadline = 0;
 
   /**
    * Records the attempt in `tx`, which must commit before the first step. If a step crashes the
    * leader, the next leader starts with that step, so repeated crashes are counted here.
+   * @param limitMs - The time limit of each call of {@link step}.
    */
-  constructor(tx: Transaction, version: number, definition: StoreDefinition, handlers: Handlers) {
-    const migration = definition.migrations[version] as Migration;
+  constructor(tx: Transaction, version: number, parts: Parts, limitMs: number) {
+    const migration = parts.definition.migrations[version] as Migration;
     this.version = version;
-    this.#definition = definition;
+    this.#definition = parts.definition;
     this.#migration = migration;
-    this.#handlers = handlers;
+    this.#handlers = parts.handlers;
+    this.#clock = parts.clock;
+    this.#limitMs = limitMs;
     this.#interruptions = beginAttempt(tx, attemptName, hash(`${version} ${migration}`));
+    this.isResumed = this.#interruptions > 0 || getProgress(tx).get("") !== undefined;
   }
 
   /**
    * Runs one step, and calls `save` with the cursor of the next, or with undefined at the end.
-   * @throws if the step fails or makes no progress. It has then changed no row of the application.
+   * @throws if the step fails, times out or makes no progress. It has then changed no row of the
+   *   application.
    */
   step(tx: Transaction, cursor: unknown, save: (next: unknown) => void): void {
     if (this.#interruptions >= maxInterruptions)
       throw new Error(
         `${maxInterruptions} leaders in a row stopped in this step, so it may end or block the process. It runs again when the text of the migration function changes.`,
       );
-    // If an earlier leader stopped during this step, the step may have crashed or blocked it.
-    // `guard` turns an endless loop or a `process.exit()` into an error, but is slow.
-    const isSuspect = this.#interruptions > 0;
-    const run = () => tx.attempt(() => save(this.#runChecked(tx, cursor)));
-    // If the step throws, `tx` still commits, with only this first `endAttempt`. An exception is
-    // thus not counted as a crash, but a step that failed under the guard stays guarded.
-    endAttempt(tx, attemptName, isSuspect);
-    if (isSuspect) this.#handlers.guard(run);
-    else run();
+    // If the step throws, `tx` still commits this write, so an exception is not counted as a crash.
     endAttempt(tx, attemptName);
-    this.#interruptions = 0;
+    const startedAt = this.#clock.now();
+    this.#deadline = startedAt + this.#limitMs;
+    try {
+      tx.attempt(() => save(this.#runChecked(tx, cursor)));
+    } finally {
+      this.longestMs = Math.max(this.longestMs ?? 0, this.#clock.now() - startedAt);
+    }
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
@@ -96,14 +126,11 @@ export class MigrationRun {
   #run(tx: Transaction, previous: unknown): unknown {
     // Hash it first, because the step may modify its cursor and return it.
     const previousHash = hashCursor(previous);
-    const subject = `Migration ${this.version}`;
-    // The table schemas describe only the newest version, so only its writes are validated.
-    const isLast = this.version === this.#definition.version;
     const keys: string[] = [];
     const cursor = tx.observe(
       // Ignore system tables. New timers and jobs have random keys, which would look like progress.
       (key) => key[0] !== "$" && keys.push(key),
-      () => this.#handlers.runMigration(tx, subject, this.#migration, previous, isLast),
+      () => this.#runGuarded(tx, previous),
     );
     if (cursor === undefined || cursor === null) return void getProgress(tx).delete("");
     const before = getProgress(tx).get("") ?? { steps: 0, cursors: [], rows: "", repeats: 0 };
@@ -125,22 +152,47 @@ export class MigrationRun {
     return cursor;
   }
 
+  /** Without the guard, a step that exits or hangs would stop its node and raise no alarm. */
+  #runGuarded(tx: Transaction, cursor: unknown): unknown {
+    const handlers = this.#handlers;
+    const subject = `Migration ${this.version}`;
+    // The table schemas describe only the newest version, so only its writes are validated.
+    const isLast = this.version === this.#definition.version;
+    const run = () => handlers.runMigration(tx, subject, this.#migration, cursor, isLast);
+    const remainingMs = Math.max(0, Math.ceil(this.#deadline - this.#clock.now()));
+    const { refusedAccesses } = handlers;
+    try {
+      const next = handlers.guard(run, remainingMs);
+      // A step that catches the guard's errors has skipped rows, so it must not commit.
+      if (handlers.refusedAccesses === refusedAccesses) return next;
+    } catch (error) {
+      if (handlers.refusedAccesses === refusedAccesses && !hasTimedOut(error)) throw error;
+    }
+    throw new StepTimeoutError(this.#limitMs);
+  }
+
   /**
    * Runs the following steps for as long as they access the same rows, and then rolls them back. A
    * stuck migration thus fails before it commits the same change to those rows many times.
    */
   #lookAhead(tx: Transaction, next: unknown): void {
+    const isRepeating = (): boolean => (getProgress(tx).get("")?.repeats ?? 0) > 1;
+    let mayBeStuck = isRepeating();
     try {
       tx.attempt(() => {
         let cursor = decodeValue(encodeValue(next));
-        do cursor = this.#run(tx, cursor);
-        while ((getProgress(tx).get("")?.repeats ?? 0) > 1);
+        do {
+          cursor = this.#run(tx, cursor);
+          mayBeStuck = isRepeating();
+        } while (mayBeStuck);
         throw rollBack;
       });
     } catch (error) {
+      if (error instanceof NoProgressError) throw error;
+      // Slow steps that repeat their rows reach the time limit before `maxRepeatedSteps`.
+      if (error instanceof StepTimeoutError && mayBeStuck) throw error;
       // Ignore other errors. They either recur when that step really runs, or were caused by
       // running several steps in one transaction.
-      if (error instanceof NoProgressError) throw error;
     }
   }
 }

@@ -37,15 +37,12 @@ export interface CodeReport extends VoterCode {
   readonly isBlocked?: boolean;
 }
 
-interface Parts
-  extends Pick<
-    StoreParts,
-    "definition" | "cluster" | "executor" | "handlers" | "scheduler" | "logger"
-  > {
+interface Parts extends StoreParts {
   readonly release: Release;
   readonly engine: CheckedRows;
 }
 
+type StepResult = "more" | "done" | MigrationRun | StoreError;
 type Announcement = readonly [report: CodeReport, manifest: Manifest, keepsNewer: boolean];
 
 export const codeService: Service<{
@@ -63,6 +60,8 @@ const pollMs = 500;
 const minPollsBeforeMismatch = 4;
 /** The delay before retrying a leadership transfer, because each attempt suspends commands. */
 const transferBackoffMs = 5_000;
+/** Shorter steps cannot cause an election, so they skip the round trips of an announced pause. */
+const minPausedStepMs = 50;
 
 /**
  * Moves leadership to the newest code that can use the stored data, and runs migrations.
@@ -98,11 +97,11 @@ export class SchemaMigrator {
   #reportedRelease: string | null = null;
 
   constructor(parts: StoreParts, recorder: ManifestRecorder) {
-    const { definition, cluster, executor, handlers, scheduler, logger } = parts;
+    const { definition, cluster, scheduler } = parts;
     const { machine, reads, releaseGate, keepsNewerReleases } = parts;
     const { release } = releaseGate;
     const engine = machine.rows;
-    this.#parts = { definition, cluster, executor, handlers, scheduler, logger, release, engine };
+    this.#parts = { ...parts, release, engine };
     this.trial = new CodeTrial(parts);
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
@@ -322,11 +321,16 @@ export class SchemaMigrator {
 
   /** Runs the remaining steps, and returns false if one throws. */
   async #migrate(signal: AbortSignal): Promise<boolean> {
-    const { executor, logger } = this.#parts;
+    const { logger } = this.#parts;
+    if (this.#migrationError !== null && this.trial.isBackingOff) return false;
     if (this.#migrationError === null) logger.info({ version: this.#version }, "Migration started");
     let run: MigrationRun | undefined;
     while (!signal.aborted) {
-      const result = await executor.submit((tx) => this.#step(tx, run));
+      const result = await this.#submitStep(run);
+      if (result === null) {
+        await this.#sleep(signal);
+        continue;
+      }
       if (result instanceof MigrationRun) {
         run = result;
         continue;
@@ -338,12 +342,45 @@ export class SchemaMigrator {
         this.trial.recordSuccess();
       } else if (isExpiryBacklog(result.cause)) await this.deleteBacklog(signal);
       else {
-        this.trial.recordFailure(result);
+        this.trial.recordFailure(result, run?.longestMs ?? 0);
         this.#migrationError = result;
         return false;
       }
     }
     return true;
+  }
+
+  /**
+   * Commits the next step. A slow step would depose this leader before it could commit, and so
+   * would each repetition. The leader therefore announces a pause if it expects a slow step.
+   * @returns Null if no majority has accepted the pause. The caller then retries with the same
+   *   `run`, because a new one would count as a crash.
+   */
+  async #submitStep(run: MigrationRun | undefined): Promise<StepResult | null> {
+    const { cluster, executor } = this.#parts;
+    let hasStarted = false;
+    const submit = (): Promise<StepResult> => {
+      hasStarted = true;
+      return executor.submit((tx) => this.#step(tx, run));
+    };
+    const expectedMs = run === undefined ? 0 : this.#estimateStepMs(run);
+    if (expectedMs < minPausedStepMs) return submit();
+    try {
+      return await cluster.runWithPause(expectedMs, submit);
+    } catch (error) {
+      if (hasStarted) throw error;
+      return null;
+    }
+  }
+
+  /**
+   * A pause delays the replacement of a leader that is lost silently, so it follows the measured
+   * steps. A step that takes far longer deposes this leader, and the next one expects the limit.
+   */
+  #estimateStepMs(run: MigrationRun): number {
+    const { runMs } = this.#parts.cluster.migrationLimits;
+    if (run.longestMs !== null) return run.longestMs;
+    return run.isResumed ? runMs : (this.trial.durationMs ?? runMs);
   }
 
   /**
@@ -364,12 +401,13 @@ export class SchemaMigrator {
    * Runs one step of `run`. If `run` is missing or has finished its version, returns a new run for
    * the next version instead, which the caller passes to the next call.
    */
-  #step(tx: Transaction, run?: MigrationRun): "more" | "done" | MigrationRun | StoreError {
-    const { definition, handlers } = this.#parts;
+  #step(tx: Transaction, run?: MigrationRun): StepResult {
+    const { definition, cluster } = this.#parts;
     const stored = getSchema(tx) as StoredSchema;
     const target = stored.version + 1;
     if (definition.migrations[target] === undefined) return "done";
-    if (run?.version !== target) return new MigrationRun(tx, target, definition, handlers);
+    if (run?.version !== target)
+      return new MigrationRun(tx, target, this.#parts, cluster.migrationLimits.runMs);
     try {
       run.step(tx, stored.cursor, (cursor) => {
         const progress =

@@ -115,9 +115,9 @@ it.each([1, 10])(
 );
 
 describe.each([
-  { how: "exit", calls: 1, timers: 1, attempts: 3, elections: 1 },
-  { how: "abort", calls: 2, timers: 11, attempts: 10, elections: 10 },
-] as const)("a handler that calls $how()", ({ how, calls, timers, attempts, elections }) => {
+  { how: "exit", calls: 1, timers: 1, attempts: 3, elections: 1, steps: 0 },
+  { how: "abort", calls: 2, timers: 11, attempts: 10, elections: 10, steps: 10 },
+] as const)("a handler that calls $how()", ({ how, calls, timers, attempts, elections, steps }) => {
   const code = how === "exit" ? "OCTOPII_HANDLER_FAILED" : "OCTOPII_UNAVAILABLE";
 
   it.each(["commands", "queries"] as const)(
@@ -163,7 +163,7 @@ describe.each([
     });
     await deploy(() => defineStore({ ...parts, migrations: { 2: () => null } }));
     await world.runFor(2_000);
-    expect([await run(queries.notes()), state.deaths]).toEqual([[], elections]);
+    expect([await run(queries.notes()), state.deaths]).toEqual([[], steps]);
   });
 });
 

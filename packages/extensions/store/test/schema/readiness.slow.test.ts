@@ -15,10 +15,10 @@ const old = defineLedger(1);
 const correct = defineLedger(2, { 2: scale() });
 const faulty = defineLedger(2, { 2: scale(fail) });
 
-async function start(size = 3) {
+async function start(size = 3, requestTimeoutMs = 10_000) {
   const cluster = await startCluster(old, {
     size,
-    options: { tickMs: 100 } as never,
+    options: { tickMs: 100, requestTimeoutMs } as never,
     simulation: { transport: {} },
   });
   const { node, world, run, leader } = cluster;
@@ -43,11 +43,12 @@ describe("the readiness of a starting node", () => {
   it.each([
     ["throws", faulty, /version 2 failed/],
     ["exits", defineLedger(2, { 2: () => process.exit(1) }), /version 2 failed/],
-    ["hangs", defineLedger(2, { 2: hang }), /version 2 failed/],
+    ["hangs", defineLedger(2, { 2: hang }), /version 2 failed.*endless loop/],
     ["makes no progress", defineLedger(2, { 2: () => "again" }), /version 2 failed/],
     ["is missing", defineLedger(3, { 3: scale() }), /no migrations\[2\]/],
   ])("stops a deploy whose migration %s, until it is corrected", async (_, code, cause) => {
-    const { deploy, readAlarm, readTotal } = await start();
+    // The trial of a hanging step takes three times this timeout, in real time.
+    const { deploy, readAlarm, readTotal } = await start(3, 1_000);
     expect(await deploy(3, code)).toBe(false);
     expect(readAlarm(3)).toMatch(cause);
     expect(readAlarm(3)).not.toContain("hunter2");
@@ -58,10 +59,10 @@ describe("the readiness of a starting node", () => {
   });
 
   it.each([
-    ["passes a slow step that the time limit interrupts", scale(), true],
+    ["passes a slow step within the time limit", scale(), true],
     ["fails a slow step that throws by itself", fail, false],
   ])("%s", async (_, step, isReady) => {
-    const { deploy, getProcess, logs } = await start();
+    const { deploy, getProcess } = await start();
     let hasStalled = false;
     const slow = defineLedger(2, {
       2(...call) {
@@ -73,7 +74,6 @@ describe("the readiness of a starting node", () => {
       },
     });
     expect(await deploy(3, slow)).toBe(isReady);
-    expect(logs.join().includes("cut short")).toBe(isReady);
   });
 
   it("tries one step once, and keeps none of its writes", async () => {
@@ -126,6 +126,8 @@ describe("the readiness of a starting node", () => {
     expect(await deploy(1, late)).toBe(false);
     expect(await deploy(1, old)).toBe(false);
     expect(await deploy(1, correct)).toBe(true);
+    // The failed leader finds the corrected node with its next poll.
+    await world.runFor(600);
     expect(await readTotal(1)).toEqual({ version: 2, total: 7 });
   });
 

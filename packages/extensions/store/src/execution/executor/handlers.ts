@@ -2,6 +2,7 @@ import {
   describeCause,
   forbidPromises,
   keepWrite,
+  maxTimerMs,
   runDetached,
   type WriteKeeper,
   withPromiseHook,
@@ -80,7 +81,8 @@ export class Handlers {
   readonly #features: ContextFeatures;
   readonly #builtIns: BuiltIns = { commands: {}, queries: {} };
   readonly #dependencies: GuardDependencies;
-  #isGuarding = false;
+  /** The time limit of each handler. Null outside {@link guard}. */
+  #limitMs: number | null = null;
   #isGuardingQueries = false;
   #isSharingWatchdog = false;
   /** Whether a handler is running under a shared watchdog, or was when that terminated it. */
@@ -118,18 +120,18 @@ export class Handlers {
    * runs too long or calls `process.exit()`. Without it, a retry would carry such a handler from
    * node to node.
    *
-   * The time limit has two stages. After `maxGuardedMs`, the handler's next access to a table
-   * throws. After twice that time, the watchdog, a thread of `node:vm`, terminates it at any
+   * The time limit has two stages. After `limitMs`, the handler's next access to a table
+   * throws. After another second, the watchdog, a thread of `node:vm`, terminates it at any
    * statement. Starting that thread is slow, so a call's first attempt is not guarded. The guard is
    * mainly for retries of work during which another node stopped responding.
    */
-  guard<T>(work: () => T): T {
-    const wasGuarding = this.#isGuarding;
-    this.#isGuarding = true;
+  guard<T>(work: () => T, limitMs: number = maxGuardedMs): T {
+    const outerLimitMs = this.#limitMs;
+    this.#limitMs = limitMs;
     try {
       return work();
     } finally {
-      this.#isGuarding = wasGuarding;
+      this.#limitMs = outerLimitMs;
     }
   }
 
@@ -350,7 +352,8 @@ export class Handlers {
         : handler.run(context, validate(subject, handler.input, input) as never);
     const { runHandler } = this.#dependencies;
     const run = runHandler ? () => runHandler(invoke) : invoke;
-    const contained = this.#isGuarding ? () => this.#contain(tx, run) : run;
+    const limitMs = this.#limitMs;
+    const contained = limitMs === null ? run : () => this.#contain(tx, run, limitMs);
     limitReads(tx, this.#maxReadRows);
     tx.waitError = undefined;
     // Only a command's context has `enqueue`. A command may copy a row with fields that another
@@ -392,20 +395,21 @@ export class Handlers {
     );
   }
 
-  #contain(tx: ReadTransaction, run: () => unknown): unknown {
+  #contain(tx: ReadTransaction, run: () => unknown, limitMs: number): unknown {
     if (this.#termination !== null) throw this.#termination.cause;
     const { clock, runContained } = this.#dependencies;
     if (!runContained) return run();
-    const deadline = clock.now() + maxGuardedMs;
+    const deadline = clock.now() + limitMs;
+    const watchdogMs = Math.min(limitMs + maxGuardedMs, maxTimerMs);
     // The watchdog can terminate a handler in the middle of a write, so it is the last resort. A
-    // slow handler that accesses its tables gets an ordinary exception after half of that time.
+    // slow handler that accesses its tables gets an ordinary exception before that.
     const checkDeadline = (): void => {
       if (clock.now() <= deadline) return;
       this.refusedAccesses++;
-      throw new Error(`It did not return within ${maxGuardedMs} ms`);
+      throw new Error(`It did not return within ${limitMs} ms`);
     };
     if (!this.#isSharingWatchdog)
-      return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
+      return tx.observe(checkDeadline, () => runContained(run, watchdogMs));
     const wasInHandler = this.#isInHandler;
     this.#isInHandler = true;
     try {

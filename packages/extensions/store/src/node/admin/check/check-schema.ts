@@ -243,14 +243,15 @@ async function migrate(
       throw new Error(`It did not finish within ${maxMigrationMs} ms.`);
   };
   const readCursor = () => readSchema(copy.view().reader)?.cursor;
+  const parts = { definition, handlers, clock };
   let steps = 0;
   for (let version = from + 1; version <= definition.version; version++) {
-    const run = await copy.submit((tx) => new MigrationRun(tx, version, definition, handlers));
+    const run = await copy.submit((tx) => new MigrationRun(tx, version, parts, maxMigrationMs));
     do {
       const step = copy.submit((tx) => {
         const save = (cursor: unknown) =>
           setSchema(tx, cursor === undefined ? { version } : { version: version - 1, cursor });
-        handlers.guard(() => run.step(tx, readCursor(), save));
+        run.step(tx, readCursor(), save);
       });
       await step.finally(checkDeadline);
       steps++;
