@@ -394,3 +394,17 @@ it("spreads large results over several polls, and fails only one that is too lar
   );
   expect(await run(Promise.all(sizes))).toEqual([60, 61, "OCTOPII_TOO_LARGE", 62, 63]);
 });
+
+it("yields no result of a member that lags behind an acknowledged write", async () => {
+  const { world, add, follower, nodes } = await start();
+  const { id } = follower();
+  const others = nodes.filter((node) => node.id !== id).map((node) => `n${node.id}`);
+  const client = createClient({ addresses: [`n${id}:7000`] }, getSystem(world.process("pinned")));
+  world.network.partition([`n${id}`], others);
+  await add();
+  const { values } = collect(counter.live(client, "read"));
+  await world.runFor(500);
+  world.network.heal();
+  await world.runUntil(() => values.length > 0);
+  expect(values).toEqual([1]);
+});
