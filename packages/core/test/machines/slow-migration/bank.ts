@@ -1,4 +1,4 @@
-import { defineStateMachine } from "../../../src/index.js";
+import { defineStateMachine } from "@octopii/core";
 
 /**
  * Defines a bank whose account N holds N dollars. Version 2 stores cents.

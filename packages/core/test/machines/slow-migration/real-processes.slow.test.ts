@@ -5,7 +5,6 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connect } from "../../../src/index.js";
@@ -13,7 +12,6 @@ import { defineBank } from "./bank.js";
 
 const isLong = Boolean(process.env.OCTOPII_TEST_LONG);
 const patient = { timeoutMs: 60_000 };
-const tsconfig = fileURLToPath(new URL("../../../../../tsconfig.sources.json", import.meta.url));
 const timeout = 400_000;
 const waitUntil = (condition: () => unknown) =>
   vi.waitUntil(condition, { timeout: 100_000, interval: 100 });
@@ -42,7 +40,6 @@ async function startBank(size: number, rows = 1_000) {
       id,
       { transport: "auto", ...settings },
       {
-        env: { ...process.env, TSX_TSCONFIG_PATH: tsconfig },
         stdio: ["ignore", "pipe", process.env.SHOW_NODE_LOGS ? "inherit" : "ignore", "ipc"],
       },
     );
