@@ -7,7 +7,12 @@ import { fingerprint } from "../protocol/query-metadata.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError } from "../types/errors.js";
 import { capture, type Settled, unwrap } from "./query-guard.js";
-import { forwardRefusedQuery, type Parts, type QueryRunner } from "./query-runner.js";
+import {
+  expectRecovered,
+  forwardRefusedQuery,
+  type Parts,
+  type QueryRunner,
+} from "./query-runner.js";
 
 const sliceMs = 2;
 /** After a slice, other work gets this many times as long. */
@@ -174,11 +179,10 @@ export class LiveRunner {
   }
 
   #run({ request, isResent }: Query): Uint8Array | Promise<Uint8Array> {
-    const { group, bootstrap } = this.#node;
+    const { group } = this.#node;
     if (this.closed.aborted || group.raft.stoppedBy !== null)
       throw new CoreError("OCTOPII_CLOSED", "The node is closed.");
-    if (group.raft.isRecovering)
-      throw new CoreError("OCTOPII_UNAVAILABLE", bootstrap.describeWait());
+    expectRecovered(this.#node);
     group.expectConsistentLog();
     // A typed state is immutable, so a query needs no lock, which a termination would leave held.
     if (group.screen !== undefined) return group.stateMachine.query(request);

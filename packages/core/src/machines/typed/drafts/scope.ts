@@ -20,7 +20,7 @@ import { TableDraft } from "./table-draft.js";
  */
 export type Access = "command" | "query" | "testQuery";
 
-/** Creates the views for one call of a handler. */
+/** Creates the views for one command, or for consecutive queries of one state. */
 export class Scope implements DraftOwner {
   hasWritten = false;
   readonly #access: Access;
