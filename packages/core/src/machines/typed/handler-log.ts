@@ -1,5 +1,6 @@
 import { objectOrEmpty } from "@octopii/common";
 import type { ScreenHost } from "../../types/screened.js";
+import { allowPatches } from "./protect-built-ins.js";
 
 const errorIntervalMs = 1_000;
 const warningIntervalMs = 60_000;
@@ -26,6 +27,7 @@ export class HandlerLog {
     this.#errors.set(handler, { at: clock.now(), suppressed: 0 });
     // The default logger shows only the message of an error.
     const { stack } = objectOrEmpty(error);
+    allowPatches();
     logger.error({ error, stack, handler, suppressed: last?.suppressed ?? 0 }, "Handler failed");
   }
 
@@ -45,6 +47,7 @@ export class HandlerLog {
     const warnedAt = this.#warnedAt.get(handler);
     if (warnedAt !== undefined && now - warnedAt < warningIntervalMs) return;
     this.#warnedAt.set(handler, now);
+    allowPatches();
     this.#host.logger.warn(
       { handler, durationMs: Math.round(now - startedAt) },
       "A slow handler blocked the event loop; look rows up by key, or work in batches",

@@ -78,6 +78,25 @@ const listProtected = {
 const baselines = new Map<Protection, Baseline[]>();
 /** The baselines of the handler that is running, or that was terminated. */
 let unchecked: readonly Baseline[] | null = null;
+/** The baselines of the batch's last handler, until other code of the application runs. */
+let checked: readonly Baseline[] | null = null;
+let isInBatch = false;
+
+/** During `work`, the check after one handler also serves as the check before the next. */
+export function runBatch<Result>(work: () => Result): Result {
+  isInBatch = true;
+  try {
+    return work();
+  } finally {
+    isInBatch = false;
+    checked = null;
+  }
+}
+
+/** Call it before a logger runs, whose patches must not count as those of the next handler. */
+export function allowPatches(): void {
+  checked = null;
+}
 
 /** Each chain of keys from plain data to a shared prototype has one of these names. */
 const prototypeKeys = ["__proto__", "constructor"].map((key) => Buffer.from(key));
@@ -93,7 +112,8 @@ export function chooseProtection(call: Uint8Array): Protection {
  * @throws {TypeError} if there were any, in place of the handler's own result or error.
  */
 export function protectBuiltIns(name: string, protection: Protection, run: () => unknown): unknown {
-  const expected = baselines.get(protection)?.map(refresh) ?? listProtected[protection]();
+  let expected = baselines.get(protection) ?? listProtected[protection]();
+  if (expected !== checked) expected = expected.map(refresh);
   baselines.set(protection, expected);
   unchecked = expected;
   try {
@@ -117,6 +137,7 @@ function undoChanges(name: string, expected: readonly Baseline[]): void {
     hasChanged = true;
   }
   unchecked = null;
+  if (isInBatch) checked = expected;
   if (hasChanged)
     throw new TypeError(
       `${name}() changed a built-in object that the whole process shares, which has been undone. A key such as "__proto__" or "constructor" leads from a plain object to one. Use a Map for keys that callers choose.`,
