@@ -43,6 +43,10 @@ export class RetryTimers {
     });
   }
 
+  get isClosed(): boolean {
+    return this.#ended !== null;
+  }
+
   /** The number of sleeps in progress. */
   get size(): number {
     return this.#waiting.size;

@@ -14,7 +14,7 @@ import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
 
-const callRules: Rules<QueryOptions> = {
+export const callRules: Rules<QueryOptions> = {
   signal: aSignal,
   timeoutMs: anything,
   consistency: oneOf("linearizable", "lease", "stale"),
@@ -32,13 +32,23 @@ export const maxCallTimeoutMs: number = 2 ** 31 - 1;
 export const noOptions: CallOptions = Object.freeze({});
 
 /** Returns the error that a call with these options rejects with, or null if they are valid. */
-export function findCallOptionsError(options: CallOptions): Error | null {
+export function findCallOptionsError(
+  options: CallOptions,
+  rules: Rules<QueryOptions> = callRules,
+): Error | null {
   if (options === noOptions) return null;
-  const wrong = findOptionsError("Invalid call", options, callRules);
+  const wrong = findOptionsError("Invalid call", options, rules);
   if (wrong !== null || isDuration(options.timeoutMs ?? 0)) return wrong;
   return new RangeError(
     `timeoutMs must be a finite number of at least 0, got ${formatValue(options.timeoutMs)}.`,
   );
+}
+
+/** Throws if the options are invalid or their signal has aborted. */
+export function checkCallOptions(options: CallOptions, rules?: Rules<QueryOptions>): void {
+  const invalid = findCallOptionsError(options, rules);
+  if (invalid !== null) throw invalid;
+  options.signal?.throwIfAborted();
 }
 
 /**
@@ -157,7 +167,7 @@ export class RetryContext {
         }
       }
     } catch (error) {
-      throw isCoreError(error) ? withOutcome(error, state.outcome) : error;
+      throw state.mayHaveRun ? withOutcome(error, "unknown") : error;
     } finally {
       pending?.end();
     }
@@ -199,8 +209,9 @@ export function deadlineError(last: unknown, outcome: Outcome = "failed"): unkno
   return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause: last });
 }
 
-function withOutcome(error: CoreError, outcome: Outcome): CoreError {
+/** Replaces the outcome of a `CoreError`. Other errors pass through. */
+export function withOutcome(error: unknown, outcome: Outcome): unknown {
+  if (!isCoreError(error) || error.outcome === outcome) return error;
   const { code, message, details } = error;
-  if (outcome === "failed" || error.outcome === outcome) return error;
   return new CoreError(code, message, { outcome, cause: error, details });
 }

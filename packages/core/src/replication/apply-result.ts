@@ -3,7 +3,7 @@ import { maxResults } from "../protocol/pending-commands.js";
 import { CoreError } from "../types/errors.js";
 import { type Halt, haltedError } from "../types/state-machine.js";
 import { damagedError } from "./damage.js";
-import { type CachedResult, maxResultBytes, type SessionError } from "./session-table.js";
+import type { CachedResult, SessionError } from "./session-table.js";
 
 /**
  * The outcome of one command: a result, a rejection, a session error, the refusal of an orphan (see
@@ -35,7 +35,13 @@ function toSessionError(rejection: SessionError): CoreError {
     case "expired":
       return new CoreError(
         "OCTOPII_CORE_SESSION_EXPIRED",
-        "The session is unknown or has expired. Open a new one.",
+        "The session was closed, evicted or lost in a restore. Query the state before a retry.",
+      );
+    case "dropped":
+      return new CoreError(
+        "OCTOPII_CORE_SESSION_EXPIRED",
+        "The command was applied, but its result is no longer kept. Do not repeat it.",
+        { outcome: "unknown", details: { limit: "result" } },
       );
     case "evicted":
       // The client has already declared that it no longer waits for this response.
@@ -46,13 +52,10 @@ function toSessionError(rejection: SessionError): CoreError {
           outcome: "unknown",
         },
       );
-    case "limitExceeded": {
-      const limits = `${maxResults} results or ${maxResultBytes} bytes`;
+    case "limitExceeded":
       return new CoreError(
         "OCTOPII_BUSY",
-        `The session has more than ${limits} unacknowledged. Send fewer commands at once.`,
-        { details: { limit: "session" } },
+        `The session has ${maxResults} unacknowledged results. Send fewer commands at once.`,
       );
-    }
   }
 }

@@ -55,7 +55,7 @@ export class CommandApplier {
   readonly lock: MachineLock = new MachineLock();
   readonly revoked: RevokedCertificates = new RevokedCertificates();
   readonly nonces: BackupNonces = new BackupNonces();
-  readonly sessions: SessionTable = new SessionTable();
+  readonly sessions: SessionTable;
   readonly skipped: SkippedEntries = new SkippedEntries();
   readonly hashes: ResultHashes = new ResultHashes();
   readonly digests: DigestSamples;
@@ -77,6 +77,7 @@ export class CommandApplier {
   constructor(machine: StateMachine, damage: Damage, onHalt: (halt: Halt, error: unknown) => void) {
     this.#machine = machine;
     this.#hooks = getScreenHooks(machine);
+    this.sessions = new SessionTable(this.#hooks?.isFailure);
     this.#damage = damage;
     this.#onHalt = onHalt;
     this.digests = new DigestSamples(machine);
@@ -193,9 +194,13 @@ export class CommandApplier {
         );
         return typeof outcome === "string" ? { sessionError: outcome } : outcome;
       }
-      case "open":
-        this.sessions.open(envelope.base + entry.index);
-        return { result: new TextEncoder().encode(String(envelope.base + entry.index)) };
+      case "open": {
+        const id = this.sessions.open(envelope.base + entry.index);
+        return { result: new TextEncoder().encode(String(id)) };
+      }
+      case "purge":
+        this.sessions.dropResults();
+        return emptyResult;
       case "close":
         this.sessions.close(envelope.session);
         return emptyResult;

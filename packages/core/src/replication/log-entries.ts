@@ -7,7 +7,7 @@ import { decodeEnvelope } from "../protocol/envelope.js";
  * - `command`: a proposed command.
  * - `noop`: appended by a new leader.
  * - `membership`: a change of members or their addresses.
- * - `session`: opens or closes a session.
+ * - `session`: opens or closes a session, or drops the kept results for a purge.
  * - `skip`: an operator's decision to skip an entry.
  * - `revoke`: revokes a certificate.
  * - `backup`: appended by a leader before it uploads to a continuous backup, or to turn it off.
@@ -84,6 +84,7 @@ function toLogEntry({ index, term, kind, data }: Entry): LogEntry {
     }
     case "open":
     case "close":
+    case "purge":
       return { ...entry, kind: "session" };
     case "skip":
       return { ...entry, kind: "skip", skips: envelope.index };

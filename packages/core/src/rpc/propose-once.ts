@@ -1,7 +1,6 @@
-import type { RaftMember } from "@octopii/raft-server/internal";
 import type { RpcContext } from "@octopii/rpc";
 import type { Settings } from "../options/settings.js";
-import { decodeEnvelope, encodeOpenInCluster, isOpen } from "../protocol/envelope.js";
+import { decodeEnvelope, encodeRandomOpen, isOpen } from "../protocol/envelope.js";
 import { toCallerError } from "../protocol/error-mapping.js";
 import { proposeMethod } from "../protocol/methods.js";
 import { type AttemptLimits, RetryContext, RetryState } from "../protocol/retry.js";
@@ -12,9 +11,8 @@ import { CoreError, findCommandError, isCoreError } from "../types/errors.js";
 import { isRejection, type Rejection } from "../types/state-machine.js";
 import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.js";
 
-interface Parts {
+export interface ProposeParts {
   readonly group: RaftGroup;
-  readonly bootstrap: RaftMember["bootstrap"];
   readonly retryTimers: RetryTimers;
   readonly diskMonitor: DiskMonitor;
   readonly forwarder: Forwarder;
@@ -26,22 +24,21 @@ interface Parts {
  * @param context - The call, if the entry came from another process.
  */
 export function proposeOnce(
-  settings: Settings<"clock">,
-  parts: Parts,
+  settings: Settings<"clock" | "random">,
+  parts: ProposeParts,
   data: Uint8Array,
   limits: AttemptLimits,
   context: RpcContext | undefined,
 ): Promise<Uint8Array> {
-  const { group, diskMonitor, bootstrap, forwarder } = parts;
+  const { group, diskMonitor, forwarder } = parts;
   group.expectWorking();
   diskMonitor.checkEntry(data);
   const call: LeaderCall<Uint8Array, Uint8Array> = {
     method: proposeMethod,
     request: data,
-    // The leader adds the cluster ID to an entry that opens a session, so that two clusters
-    // restored from one backup do not issue the same session IDs.
+    // The leader chooses the ID of a session, so that a client cannot reopen another one's.
     runHere: (left) =>
-      group.propose(isOpen(data) ? encodeOpenInCluster(bootstrap.clusterId) : data, left),
+      group.propose(isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data, left),
     onForwarded: (response, left) => waitUntilApplied(settings, parts, response, left),
     context,
     onLeaderChange: "drain",
@@ -55,7 +52,7 @@ export function proposeOnce(
  */
 async function waitUntilApplied(
   { dependencies: { clock } }: Settings<"clock">,
-  { group, retryTimers }: Parts,
+  { group, retryTimers }: ProposeParts,
   response: Promise<Uint8Array>,
   limits: AttemptLimits,
 ): Promise<Uint8Array> {
@@ -92,6 +89,7 @@ export function validateRemoteEntry(
     );
   const envelope = decodeEnvelope(data);
   const { kind } = envelope;
+  if (kind === "purge" && isMembersOwn) return;
   if ("command" in envelope) {
     const rejection = findCommandError(envelope.command, config.maxEntryBytes);
     if (rejection !== null) throw rejection;

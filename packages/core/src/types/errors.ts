@@ -64,8 +64,9 @@ export type CallErrorCode =
  *   Resolve the reason in the message, and retry.
  * - `OCTOPII_CORE_TRANSFER_FAILED`: The target did not become the leader. Remedy: Retry with an
  *   up-to-date voter.
- * - `OCTOPII_CORE_SESSION_EXPIRED`: The session or the retried command's result was evicted.
- *   Remedy: Check `outcome`, and open a new session.
+ * - `OCTOPII_CORE_SESSION_EXPIRED`: The session was closed, or a resent command's session or result
+ *   is gone. If `details.limit` is `result`, the command was applied. Remedy: Check `outcome`, and
+ *   query the state before a retry.
  * - `OCTOPII_CORE_SNAPSHOT_FAILED`: A snapshot failed. No data is lost. Remedy: Check the disk
  *   space and `snapshot()`.
  * - `OCTOPII_CORE_BACKUP_FAILED`: A backup could not be produced or written. Remedy: Fix `cause`,
@@ -99,6 +100,9 @@ export const CoreError: CodedErrorClass<CoreError> = defineError("CoreError", {
 
 /** Tests for a {@link CoreError}, optionally with a given code. Works across package copies. */
 export const isCoreError: CodedErrorGuard<CoreError> = defineErrorGuard("CoreError");
+
+export const closedNodeError = (outcome: Outcome = "failed"): CoreError =>
+  new CoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });
 
 /** Creates one `CONFIGURATION_INVALID` error that lists all `problems`. */
 export function configurationError(problems: readonly string[], cause?: unknown): CoreError {

@@ -1,3 +1,4 @@
+import type { ProposeOptions } from "../../protocol/session-call.js";
 import type { CallOptions, Replicated } from "../../types/call-options.js";
 import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
 
@@ -22,6 +23,8 @@ export async function callByName(
   options?: CallOptions,
 ): Promise<unknown> {
   const { queries } = await listHandlers(target, options);
-  const method = queries.includes(name) ? "query" : "propose";
-  return decodeResult(await target[method](encodeCall({ name, input, release: null }), options));
+  const request = encodeCall({ name, input, release: null });
+  if (queries.includes(name)) return decodeResult(await target.query(request, options));
+  const proposeOptions: ProposeOptions = { ...options, inSession: true };
+  return decodeResult(await target.propose(request, proposeOptions));
 }

@@ -58,6 +58,8 @@ export function decodeCall(request: Uint8Array): Call {
 /** Starts no CBOR item, and so no result. */
 const failureMark = 0xff;
 
+export const isFailure = (result: Uint8Array): boolean => result[0] === failureMark;
+
 export const encodeResult = (result: unknown): Uint8Array => codec.encode(result);
 
 /**
@@ -69,7 +71,7 @@ export const encodeFailure = (code: CoreErrorCode, message: string): Uint8Array 
 
 /** @throws {CoreError} if `response` is that of {@link encodeFailure}. */
 export function decodeResult(response: Uint8Array): unknown {
-  if (response[0] !== failureMark) return codec.decode(response);
+  if (!isFailure(response)) return codec.decode(response);
   const [code, message] = codec.decode(response.subarray(1)) as [CoreErrorCode, string];
   throw new CoreError(code, message);
 }

@@ -50,8 +50,6 @@ export function inspectNode(
  *   `octopii recover`, this function does not compare the node with it.
  * - Old members are rejected if they return, but a quorum of them would form a separate cluster.
  *   Make sure they never run again.
- * - Restart programs that had open sessions, because the cluster may reuse the ID of a lost
- *   session.
  *
  * The errors below leave the data unchanged. After any other failure, call this function again.
  * @returns The log that was kept.

@@ -1,6 +1,7 @@
 import { entryTopic, memberGroup, type RaftMember } from "@octopii/raft-server/internal";
 import type { Settings } from "../../options/settings.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
+import { encodePurge } from "../../protocol/envelope.js";
+import type { AttemptLimits, RetryContext } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
 import type { BackupReport } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
@@ -23,13 +24,18 @@ export interface PurgeParts extends SpaceParts {
 export async function purgeLogOnRequest(
   context: PurgeSettings,
   running: PurgeParts,
-  limits: AttemptLimits,
+  retries: RetryContext,
+  propose: (entry: Uint8Array, limits: AttemptLimits) => Promise<unknown>,
 ): Promise<number> {
   if (running.walrus === null)
     throw configurationError([
       `purging the log needs Walrus, but node ${context.config.id} has the dependency openLog. Take a snapshot, and erase the dropped entries with that log's own tools`,
     ]);
-  return purgeLog(context, running, limits);
+  const { raft, stateMachine } = running.group;
+  await raft.readIndex(retries.limits);
+  // Every snapshot has the results that the sessions keep, and a result may quote a deleted value.
+  if (stateMachine.sessions.size > 0) await propose(encodePurge(), retries.limits);
+  return purgeLog(context, running, retries.limits);
 }
 
 /**

@@ -1,0 +1,83 @@
+import { anything, boolean } from "@octopii/common";
+import type { CallOptions } from "../types/call-options.js";
+import { isCoreError } from "../types/errors.js";
+import { isRejection } from "../types/state-machine.js";
+import { maxEnvelopeOverheadBytes } from "./envelope.js";
+import type { PendingCommands } from "./pending-commands.js";
+import { type AttemptLimits, callRules, checkCallOptions, RetryState } from "./retry.js";
+
+/** Options of a typed command, or of any command in a session. */
+export interface SessionCallOptions extends CallOptions {
+  /**
+   * The error of an earlier call with the same command.
+   * - If its `outcome` is `unknown`, this call is a retry: the command is applied only if it was
+   *   not before, and the original result is returned.
+   * - If its `outcome` is `failed`, or `again` is undefined, this is a new command.
+   * - A `Rejection` is the command's result and is thrown again.
+   */
+  readonly again?: unknown;
+}
+
+/** The options that a typed client passes to `propose`. */
+export interface ProposeOptions extends SessionCallOptions {
+  /**
+   * Makes a node or a client use its own session. This is plain data, so that it passes through an
+   * application's wrapper, a message port, and another copy of this package.
+   */
+  readonly inSession?: boolean;
+}
+
+const proposeRules = { ...callRules, again: anything, inSession: boolean };
+
+/** Throws if the options are invalid, their signal has aborted, or `again` is a final result. */
+export function checkProposeOptions(options: ProposeOptions): void {
+  checkCallOptions(options, proposeRules);
+  if (isRejection(options.again)) throw options.again;
+}
+
+/** Whether the call repeats a command that may have run. */
+export const isRetry = ({ again }: SessionCallOptions): boolean =>
+  again !== undefined && !(isCoreError(again) && again.outcome === "failed");
+
+/** One command of a session, across its attempts. */
+export class SessionCall extends RetryState {
+  /** A copy of the command, after room for its header. */
+  readonly envelope: Uint8Array;
+  readonly deadline: number;
+  readonly signal: AbortSignal | undefined;
+  readonly stateMachine: string | undefined;
+  readonly retry: boolean;
+  /** The owner of {@link sequence}. Null while the call has no place in a window. */
+  commands: PendingCommands | null = null;
+  sequence = 0;
+  wasSent = false;
+
+  constructor(envelope: Uint8Array, options: CallOptions, deadline: number) {
+    super(true);
+    this.envelope = envelope;
+    this.deadline = deadline;
+    this.signal = options.signal;
+    this.stateMachine = options.stateMachine;
+    this.retry = options.retry ?? true;
+  }
+
+  get commandBytes(): number {
+    return this.envelope.length - maxEnvelopeOverheadBytes;
+  }
+
+  getLimits(now: number): AttemptLimits {
+    const timeoutMs = Math.max(0, this.deadline - now);
+    return this.signal === undefined ? { timeoutMs } : { timeoutMs, signal: this.signal };
+  }
+
+  begin(commands: PendingCommands): void {
+    this.commands = commands;
+    this.sequence = commands.begin(this.commandBytes);
+  }
+
+  /** Each attempt gets all the remaining time, so a command is never resent for being slow. */
+  override recordFailure(error: unknown): number | null {
+    const delayMs = super.recordFailure(error);
+    return isCoreError(error, "OCTOPII_TIMEOUT") ? null : delayMs;
+  }
+}
