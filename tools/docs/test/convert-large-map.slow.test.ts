@@ -105,7 +105,7 @@ async function startBank(size: number, version: number, backup?: string) {
 
 /** Runs `work` while callers write and read rows all over the map, and update `balances`. */
 async function underLoad(client: Client, balances: number[], work: () => Promise<void>) {
-  const bank = oldCaller.client(await client.openSession(patient));
+  const bank = oldCaller.client(client);
   const options = isLong ? {} : patient;
   let isDone = false;
   // Each caller keeps to the IDs with its remainder modulo 4.
@@ -149,7 +149,7 @@ it("converts every row under load, and restores a backup from each step", async 
     await client.backup(file);
     backups.push({ file, balances: [...balances], isRefused });
   }
-  const filler = oldCaller.client(await client.openSession(patient));
+  const filler = oldCaller.client(client);
   for (const ids of pages) await filler.deposit({ ids, dollars: 2.5 }, patient);
   balances.fill(2.5);
   await backUp(true);
