@@ -57,6 +57,9 @@ it.each([
     [
       "typed: migrated",
       "typed: migration failed",
+      "typed: unknown outcome resolved",
+      "typed: session evicted",
+      "typed: result dropped",
       "typed: older caller served",
       "typed: newer caller served",
       "deploy: node stayed unready",

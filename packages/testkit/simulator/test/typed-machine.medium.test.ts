@@ -1,5 +1,5 @@
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
-import { defineStateMachine, Rejection, type Replicated } from "@octopii/core";
+import { defineStateMachine, isCoreError, Rejection, type Replicated } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { simulate, testStateMachine } from "../src/index.js";
 
@@ -73,3 +73,35 @@ describe.each(Object.entries(runners))("%s of a typed machine", { timeout: 60_00
     await expect(run(1, write)).rejects.toThrow("planted bug");
   });
 });
+
+it.each([
+  ["nodes", 0],
+  ["clients", 3],
+])(
+  "resolves unknown outcomes of typed commands on %s",
+  { timeout: 60_000 },
+  async (_, remoteClients) => {
+    let resolved = 0;
+    const call: Write = async (target, number) => {
+      const { issue } = client(target);
+      try {
+        await issue(number, { timeoutMs: 1 + (number % 20) });
+      } catch (error) {
+        await issue(number, { again: error });
+        if (isCoreError(error) && error.outcome === "unknown") resolved++;
+      }
+    };
+    for (let seed = 1; seed <= 10 && resolved === 0; seed++) {
+      const { failure } = await simulate({
+        seed,
+        nodes: 3,
+        operations: 40,
+        plan: { clients: 3, remoteClients },
+        stateMachine: create,
+        workload: { next: ({ number }) => number, call },
+      });
+      expect(failure).toBeNull();
+    }
+    expect(resolved).toBeGreaterThan(0);
+  },
+);

@@ -12,9 +12,13 @@ export interface RemoteClient {
 }
 
 /** Creates a client on its own machine, with the addresses of the current members. */
-export function connectClient({ world, fleet, oracle }: RunContext, name: string): RemoteClient {
+export function connectClient(
+  { world, fleet, oracle }: RunContext,
+  name: string,
+  role: "read-write" | "admin" = "read-write",
+): RemoteClient {
   const process = world.process(name, {
-    identity: { name, cluster: "simulated", nodeId: null, role: "read-write" },
+    identity: { name, cluster: "simulated", nodeId: null, role },
   });
   const { clock, scheduler, random, transport, fileSystem } = process;
   const addresses = random.shuffle(fleet.members.map(({ address }) => address));

@@ -178,8 +178,9 @@ export class Operations {
 
   #recordError(error: unknown, process: number, input: unknown, calls: Calls): Completion {
     if (error instanceof OracleViolation) this.#deps.record(error);
-    // A run has too few sessions for eviction, and never closes one that is in use.
-    if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED"))
+    // A run has too few sessions for eviction, and never closes one that is in use. A purge or
+    // large results can drop a result, however.
+    if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED") && error.details.limit !== "result")
       this.#deps.violate("session", `the session of process ${process} expired: ${error.message}`);
     // Any other error is a bug in the workload and must not pass as an unknown outcome.
     if (!isRejection(error) && !isCoreError(error))

@@ -1,20 +1,29 @@
 import {
   type CallOptions,
   type Client,
+  type CoreError,
   isCoreError,
   type QueryOptions,
   type Replicated,
   type Session,
+  type SessionCallOptions,
 } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
 
 /** Deadline of a session command. Leaves time for retries after a first attempt of one second. */
 export const sessionTimeoutMs = 4_000;
 
+/** Whether `again` can resolve the outcome of the command that ended with `error`. */
+export const canRetry = (error: unknown): error is CoreError =>
+  isCoreError(error) &&
+  error.outcome === "unknown" &&
+  error.code !== "OCTOPII_CORE_SESSION_EXPIRED";
+
 /**
  * A remote client that writes through sessions. It resends commands with an unknown outcome,
  * possibly to another member, and they must still be applied exactly once. It occasionally closes
- * its session and opens a new one.
+ * its session and opens a new one. Typed commands use the client's own session, as they do in an
+ * application.
  */
 export class SessionClient implements Replicated {
   readonly #client: Client;
@@ -28,6 +37,7 @@ export class SessionClient implements Replicated {
   }
 
   async propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+    if ("inSession" in options) return this.#proposeIn(this.#client, command, options);
     this.#proposing++;
     try {
       const session = await this.#open();
@@ -45,7 +55,7 @@ export class SessionClient implements Replicated {
 
   /** Makes either one call, or two shorter calls of which the second retries with `again`. */
   async #proposeIn(
-    session: Session,
+    session: Replicated<SessionCallOptions>,
     command: Uint8Array,
     options: CallOptions,
   ): Promise<Uint8Array> {
@@ -54,7 +64,7 @@ export class SessionClient implements Replicated {
     try {
       return await session.propose(command, { ...options, timeoutMs: timeoutMs / 2 });
     } catch (error) {
-      if (!isCoreError(error) || error.outcome !== "unknown") throw error;
+      if (!canRetry(error)) throw error;
       return session.propose(command, { ...options, timeoutMs: timeoutMs / 2, again: error });
     }
   }

@@ -1,4 +1,10 @@
-import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
+import {
+  isCoreError,
+  isRejection,
+  type Replicated,
+  type SessionCallOptions,
+  type StateMachine,
+} from "@octopii/core";
 import { getScreenHooks } from "@octopii/core/embedding";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
@@ -62,9 +68,12 @@ export class ServiceGuard {
   cluster(cluster: Replicated): Replicated {
     return {
       query: (request, options) => cluster.query(request, options),
-      propose: async (bytes, options) => {
+      propose: async (bytes, options?: SessionCallOptions) => {
         const command = quoteBytes(bytes);
-        this.#commands.proposed(command);
+        // A retry is the same command. Counting it again would hide a second application.
+        const again = options?.again;
+        const isNew = again === undefined || (isCoreError(again) && again.outcome === "failed");
+        if (isNew) this.#commands.proposed(command);
         try {
           const result = await cluster.propose(bytes, options);
           runCheck(this.#record, () =>

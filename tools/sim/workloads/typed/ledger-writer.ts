@@ -1,0 +1,66 @@
+import { isCoreError, type Replicated } from "../../../../packages/core/src/index.js";
+import { isDefiniteFailure } from "../../../../packages/testkit/simulator/src/cluster/calls.js";
+import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import { type Build, defineLedger, type Ledger } from "./define-ledger.js";
+
+/** Short enough that a deadline often passes while its command is in flight. */
+const maxShortTimeoutMs = 40;
+
+/** Runs between an unknown outcome and its retry, with the ID of the command's session. */
+export type BeforeRetry = (session: number) => Promise<unknown>;
+
+/** Sends writes with the default call, and compares their outcomes with the final state. */
+export class LedgerWriter {
+  /** The result of each acknowledged write. */
+  readonly receipts = new Map<number, string>();
+  /** The writes with the outcome `failed`, which includes rejections. */
+  readonly #failed = new Set<number>();
+  /** The writes that were reported as applied, but without a result. */
+  readonly #dropped = new Set<number>();
+  readonly #extraItems: number;
+
+  constructor(extraItems: number) {
+    this.#extraItems = extraItems;
+  }
+
+  /** Every fifth write, and any with `beforeRetry`, has a short deadline and one retry. */
+  async write(cluster: Replicated, caller: Build, number: number, beforeRetry?: BeforeRetry) {
+    const { write } = defineLedger(caller).client(cluster);
+    const input = { caller, number, extraItems: this.#extraItems };
+    const retry = async (error: unknown): Promise<string> => {
+      if (!canRetry(error)) throw error;
+      await beforeRetry?.(error.details.session as number);
+      const receipt = await write(input, { again: error });
+      sometimes("typed: unknown outcome resolved");
+      return receipt;
+    };
+    const isShort = number % 5 === 0 || beforeRetry !== undefined;
+    const timeoutMs = 1 + (number % maxShortTimeoutMs);
+    try {
+      const receipt = await (isShort ? write(input, { timeoutMs }).catch(retry) : write(input));
+      this.receipts.set(number, receipt);
+    } catch (error) {
+      if (isDefiniteFailure(error)) this.#failed.add(number);
+      if (isCoreError(error) && error.details.limit === "result") this.#dropped.add(number);
+      throw error;
+    }
+  }
+
+  /** @throws {OracleViolation} if the state contradicts an outcome. */
+  check({ receipts }: Ledger): void {
+    for (const [number, receipt] of this.receipts)
+      if (receipts.get(number) !== receipt)
+        throw new OracleViolation(
+          "acknowledged write",
+          `write ${number} has lost its receipt ${receipt}`,
+        );
+    for (const number of this.#dropped)
+      if (!receipts.has(number))
+        throw new OracleViolation("acknowledged write", `write ${number} was not applied`);
+    for (const number of this.#failed)
+      if (receipts.has(number))
+        throw new OracleViolation("failed write", `write ${number} failed, but has a receipt`);
+  }
+}

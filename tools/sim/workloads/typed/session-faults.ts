@@ -1,0 +1,83 @@
+import { isCoreError, isRejection, type Replicated } from "../../../../packages/core/src/index.js";
+import { sleep } from "../../../../packages/internal/common/src/index.js";
+import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import type {
+  SideTask,
+  SideTaskContext,
+} from "../../../../packages/testkit/simulator/src/service/service.js";
+import { connectClient, type RemoteClient } from "./connect-client.js";
+import type { BeforeRetry } from "./ledger-writer.js";
+
+const maxPauseMs = 1_000;
+
+type Write = (cluster: Replicated, beforeRetry?: BeforeRetry) => Promise<unknown>;
+
+/**
+ * Writes from a client whose session is evicted, or whose results are purged, while an outcome is
+ * unknown. The usual checks apply to its writes, and one must succeed on the healed cluster.
+ */
+export class SessionFaults implements SideTask {
+  readonly #write: Write;
+  #run!: SideTaskContext;
+  #remote!: RemoteClient;
+  #writing: Promise<void> | undefined;
+  #isFaultPhase = true;
+
+  constructor(write: Write) {
+    this.#write = write;
+  }
+
+  start(run: SideTaskContext): void {
+    this.#run = run;
+    this.#remote = connectClient(run, "evicted", "admin");
+    this.#writing = this.#writeAll().catch((error) => run.violate("session", getStack(error)));
+  }
+
+  stop(): void {
+    this.#isFaultPhase = false;
+  }
+
+  async finish(): Promise<void> {
+    await this.#writing;
+    let isDone = !this.#remote.knowsMember();
+    while (!isDone) isDone = await this.#tryWrite();
+    await this.#remote.client.close();
+  }
+
+  async #writeAll(): Promise<void> {
+    while (this.#isFaultPhase) await this.#tryWrite((session) => this.#injectFault(session));
+  }
+
+  /** Returns whether it has succeeded. */
+  async #tryWrite(beforeRetry?: BeforeRetry): Promise<boolean> {
+    const { client, process } = this.#remote;
+    const { guard, mark } = this.#run;
+    await sleep(process.scheduler, process.random.between(1, maxPauseMs));
+    try {
+      await this.#write(guard?.cluster(client) ?? client, beforeRetry);
+      return true;
+    } catch (error) {
+      if (!isCoreError(error) && !isRejection(error)) throw error;
+      if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED"))
+        mark(error.details.limit === "result" ? "typed: result dropped" : "typed: session evicted");
+      return false;
+    }
+  }
+
+  async #injectFault(session: number): Promise<void> {
+    const { client, process } = this.#remote;
+    const { random } = process;
+    try {
+      if (random.chance(1, 3)) await client.purgeLogAt(random.pick(client.addresses));
+      else await this.#evict(session);
+    } catch (error) {
+      if (!isCoreError(error)) throw error;
+    }
+  }
+
+  /** An eviction takes thousands of sessions. Closing it through another has the same effect. */
+  async #evict(id: number): Promise<void> {
+    const other = await this.#remote.client.openSession();
+    await Object.assign(other, { id }).close();
+  }
+}
