@@ -59,13 +59,13 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
     : (found ?? inspectNode(node)));
   const rejoin =
     discovery === undefined
-      ? "To add nodes, list it and all of them in members, on this node and on each new one. Start it, have them join with empty directories and new IDs"
+      ? "To add nodes, list it and all of them in members, on this node and on each new one. Start it, and have them join with empty directories and new IDs"
       : "Stop every other replica and empty its directory, even if it was just replaced. Then start all replicas";
   const claim = backup
     ? ' It uploads no backup, and raises an alarm, until you run "octopii backup claim".'
     : "";
   const nextSteps = recovered
-    ? `It is now the only member of cluster ${cluster}. ${rejoin}, and restart clients that had open sessions.${claim}\n`
+    ? `It is now the only member of cluster ${cluster}. ${rejoin}.${claim}\n`
     : `Nothing was changed. With --yes, node ${id} becomes the only member of cluster ${cluster} and all these entries count as committed. ${found ? "The continuous backup has nothing more" : "No backup was compared"}.\n`;
   const oldState = log.stateBackups
     ? `A recovery rebuilds the state, and keeps its old files in ${log.stateBackups.join(" and ")}. They may hold lost writes.\n`
