@@ -21,7 +21,8 @@ export class SessionFaults implements SideTask {
   #run!: SideTaskContext;
   #remote!: RemoteClient;
   #writing: Promise<void> | undefined;
-  #isFaultPhase = true;
+  /** Aborts the last write, which must not be acknowledged during the final checks. */
+  readonly #faultPhase = new AbortController();
 
   constructor(write: Write) {
     this.#write = write;
@@ -34,23 +35,34 @@ export class SessionFaults implements SideTask {
   }
 
   stop(): void {
-    this.#isFaultPhase = false;
+    this.#faultPhase.abort();
   }
 
   async finish(): Promise<void> {
     await this.#writing;
     let isDone = !this.#remote.knowsMember();
-    while (!isDone) isDone = await this.#tryWrite();
+    while (!isDone) isDone = await this.#tryWrite(this.#remote.client);
     await this.#remote.client.close();
   }
 
   async #writeAll(): Promise<void> {
-    while (this.#isFaultPhase) await this.#tryWrite((session) => this.#injectFault(session));
+    const { client } = this.#remote;
+    const { signal } = this.#faultPhase;
+    const abortable: Replicated = {
+      propose: (command, options) => client.propose(command, { ...options, signal }),
+      query: (request, options) => client.query(request, options),
+    };
+    try {
+      while (!signal.aborted)
+        await this.#tryWrite(abortable, (session) => this.#injectFault(session));
+    } catch (error) {
+      if (error !== signal.reason) throw error;
+    }
   }
 
   /** Returns whether it has succeeded. */
-  async #tryWrite(beforeRetry?: BeforeRetry): Promise<boolean> {
-    const { client, process } = this.#remote;
+  async #tryWrite(client: Replicated, beforeRetry?: BeforeRetry): Promise<boolean> {
+    const { process } = this.#remote;
     const { guard, mark } = this.#run;
     await sleep(process.scheduler, process.random.between(1, maxPauseMs));
     try {
