@@ -140,7 +140,7 @@ describe("the CA recorded in a data directory", () => {
     const harness = new Harness();
     await harness.startWriteAndClose(a);
     expect(harness.recorded).toMatchObject({
-      format: 1,
+      format: 2,
       cluster: "dev",
       nodeId: 1,
       authorities: [fingerprint],

@@ -4,7 +4,7 @@ import { RaftServerError } from "../errors.js";
 
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
-const formatVersion = 1;
+const formatVersion = 2;
 /** Enough for any valid file, even with the maximum number of authorities and peers. */
 const maxIdentityBytes = 64 * 1024;
 /** The contents of `node.json` from the start of a restore until its last step replaces it. */
