@@ -206,6 +206,40 @@ export const coreMutants: readonly Mutant[] = [
     profile: "swarm",
   },
   {
+    name: "move a command that may have run to another session",
+    file: "packages/core/src/protocol/session.ts",
+    patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
+    tests: ["protocol/session-rules"],
+  },
+  {
+    name: "keep the sequence of a refused command",
+    file: "packages/core/src/protocol/session.ts",
+    patches: [
+      {
+        find: "if (call.mayHaveRun) throw error;",
+        replace: "if (call.mayHaveRun || !hasExpired) throw error;",
+      },
+    ],
+    tests: ["protocol/session-rules"],
+  },
+  {
+    name: "forget that a command ran when its result is dropped",
+    file: "packages/core/src/replication/session-table.ts",
+    patches: [
+      {
+        find: 'session.results.set(sequence, isApplied ? "applied" : "rejected");',
+        replace: "session.results.delete(sequence);",
+      },
+    ],
+    tests: ["replication/session-table"],
+  },
+  {
+    name: "evict sessions before dropping large results",
+    file: "packages/core/src/replication/session-table.ts",
+    patches: [{ find: "this.dropResults(bytes, shrunkBytes);", replace: "void bytes;" }],
+    tests: ["replication/session-table"],
+  },
+  {
     name: "invert the result of a delete",
     file: "packages/core/src/machines/key-value/key-value-store.ts",
     patches: [

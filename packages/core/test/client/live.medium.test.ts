@@ -315,6 +315,7 @@ it("shares a run among equal queries, but not with a caller that has lost its pe
   const { client, world, add, leader } = await start(counter.create, {
     dependencies: { authorize: (_peer, operation) => isAllowed || operation !== "query" },
   });
+  await add();
   const all = [client, client, leader()].map((target) => collect(counter.live(target, "read")));
   await world.runFor(200);
   let runs = 0;
@@ -325,7 +326,7 @@ it("shares a run among equal queries, but not with a caller that has lost its pe
   isAllowed = false;
   await add();
   await world.runFor(100);
-  expect(all.map(({ values }) => values.join())).toEqual(["0,1", "0,1", "0,1,2"]);
+  expect(all.map(({ values }) => values.join())).toEqual(["1,2", "1,2", "1,2,3"]);
 });
 
 /** Starts a cluster whose state is the number of commands. */

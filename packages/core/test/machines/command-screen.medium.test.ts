@@ -22,8 +22,7 @@ const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
 
 it("screens a command that follows an aborted one", async () => {
   const { run, leader } = await startCluster(stack.create);
-  const client = stack.client(leader());
-  await run(client.all());
+  const client = stack.client(await run(leader().openSession()));
   const controller = new AbortController();
   const calls = [client.push("a", { signal: controller.signal }), client.pop()];
   // Both commands are screened in a microtask, and Raft takes them in the next turn.
@@ -34,8 +33,7 @@ it("screens a command that follows an aborted one", async () => {
 
 it("does not run a command that is aborted before it is screened", async () => {
   const { run, leader } = await startCluster(stack.create);
-  const client = stack.client(leader());
-  await run(client.all());
+  const client = stack.client(await run(leader().openSession()));
   const controller = new AbortController();
   const calls = [client.push("a", { signal: controller.signal }), client.push("b")];
   controller.abort({ code: "aborted" });
@@ -44,8 +42,7 @@ it("does not run a command that is aborted before it is screened", async () => {
 
 it("gives each of the calls that are screened together its own deadline", async () => {
   const { run, leader, world, isolateLeader } = await startCluster(stack.create);
-  const client = stack.client(leader());
-  await run(client.all());
+  const client = stack.client(await run(leader().openSession()));
   isolateLeader();
   const expired: unknown[] = [];
   for (const timeoutMs of [50, 10, 30])
@@ -121,8 +118,7 @@ it("runs a session's forwarded command once on the copy, however often it is sen
 
 it("keeps a command whose caller times out at once", async () => {
   const { run, leader, world, isolateLeader } = await startCluster(stack.create);
-  const client = stack.client(leader());
-  await run(client.all());
+  const client = stack.client(await run(leader().openSession()));
   // A deadline is rounded up to a millisecond, which is longer than a simulated commit.
   isolateLeader();
   const calls = Array.from({ length: 200 }, () => [
@@ -137,8 +133,7 @@ it("keeps a command whose caller times out at once", async () => {
 
 it("applies no command that depends on one that was too large", async () => {
   const { run, leader } = await startCluster(stack.create, { options: { maxEntryBytes: 2048 } });
-  const client = stack.client(leader());
-  await run(client.all());
+  const client = stack.client(await run(leader().openSession()));
   const calls = [client.push("a".repeat(4096)), client.pop()];
   expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_HANDLER_FAILED");
   expect(await run(client.all())).toEqual([]);

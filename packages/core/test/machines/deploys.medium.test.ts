@@ -78,7 +78,7 @@ it("migrates nothing for a minority, whose calls wait", async () => {
   const { lastIndex } = leader().status();
   const waiting = migrated.client(node(2)).deposit(1, { timeoutMs: 1_000 });
   await expect(run(waiting)).rejects.toThrow("when a majority of the voters runs version 2");
-  expect(leader().status().lastIndex).toBe(lastIndex);
+  expect(await run(leader().logEntries(lastIndex + 1))).toMatchObject([{ kind: "session" }]);
   await expect(run(migrated.client(node(2)).read())).rejects.toThrow("when a majority");
   expect(await run(first.client(await restart(2)).read())).toBe(11);
 });

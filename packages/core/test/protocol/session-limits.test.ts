@@ -27,7 +27,7 @@ it.each([
       const envelope = decodeEnvelope(bytes);
       if (envelope.kind !== "command") return { result: new TextEncoder().encode("7") };
       if (++sent <= lost)
-        throw new CoreError("OCTOPII_TIMEOUT", "Timed out.", { outcome: "unknown" });
+        throw new CoreError("OCTOPII_UNAVAILABLE", "Connection lost.", { outcome: "unknown" });
       const outcome = table.apply(envelope, () => ({
         result: new Uint8Array(resultBytes).fill(++applied),
       }));

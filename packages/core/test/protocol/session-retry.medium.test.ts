@@ -168,7 +168,7 @@ describe("retrying with `again`", () => {
     expect(link.applied).toBe(0);
   });
 
-  it("evicts the oldest command after 128 later results, without blocking the session", async () => {
+  it("evicts the oldest command after 4,096 later ones, without blocking the session", async () => {
     const {
       session,
       link,
@@ -177,17 +177,17 @@ describe("retrying with `again`", () => {
     const oldest = await proposeAndLoseResponse("a");
     await session.propose(bytes("c"));
     const second = await proposeAndLoseResponse("b");
-    for (let i = 0; i < 127; i++) await session.propose(bytes("c"));
+    for (let i = 0; i < maxResults - 2; i++) await session.propose(bytes("c"));
     expect(await expectError(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
       resultEvicted,
     );
     expect(await session.propose(bytes("b"), { again: second })).toEqual(new Uint8Array([3]));
     await proposeAndLoseResponse("d");
     for (let i = 0; i < 2 * maxResults; i++) await session.propose(bytes("e"));
-    expect(link.applied).toBe(131 + 2 * maxResults);
+    expect(link.applied).toBe(2 + 3 * maxResults);
   });
 
-  it("evicts the oldest command earlier if its results reach the size limit", async () => {
+  it("reports that the oldest command was applied if its large result was dropped", async () => {
     const {
       session,
       link,
@@ -198,44 +198,10 @@ describe("retrying with `again`", () => {
     const second = await proposeAndLoseResponse("b");
     link.resultBytes = 1;
     expect(await session.propose(bytes("c"))).toEqual(new Uint8Array([3]));
-    expect(await expectError(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
-      resultEvicted,
-    );
+    expect(await expectError(session.propose(bytes("a"), { again: oldest }))).toMatchObject({
+      ...resultEvicted,
+      details: { limit: "result" },
+    });
     expect((await session.propose(bytes("b"), { again: second })).length).toBe(9 * 1024 * 1024);
   });
-});
-
-it("scales the attempt timeout with the number of bytes in flight", async () => {
-  const timeoutsInSeconds: number[] = [];
-  const waiting: (() => void)[] = [];
-  const send = async (
-    data: Uint8Array,
-    { timeoutMs = 0 }: { readonly timeoutMs?: number },
-  ): Promise<Uint8Array> => {
-    if (decodeEnvelope(data).kind !== "command") return bytes("7");
-    timeoutsInSeconds.push(Math.round(timeoutMs / 1_000));
-    await new Promise<void>((resolve) => waiting.push(resolve));
-    return bytes("done");
-  };
-  const dependencies = {
-    clock: { now: () => 0 } as never,
-    scheduler: {} as never,
-    retryTimers: new RetryTimers({} as never),
-    requestTimeoutMs: 60_000,
-  };
-  const session = await openSession(
-    { ...dependencies, findCommandError: () => null, send, query: async (request) => request },
-    {},
-  );
-  const sent = [0, 5_000_000, 5_000_000, 60_000_000].map((length) =>
-    session.propose(new Uint8Array(length)),
-  );
-  // One second, plus one second per million bytes in flight, capped at the request timeout.
-  expect(timeoutsInSeconds).toEqual([1, 6, 11, 60]);
-  for (const response of waiting) response();
-  await Promise.all(sent);
-  const last = session.propose(new Uint8Array(0));
-  waiting.at(-1)?.();
-  await last;
-  expect(timeoutsInSeconds.at(-1)).toBe(1);
 });

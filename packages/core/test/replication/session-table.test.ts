@@ -4,8 +4,8 @@ import {
   decodeEnvelope,
   encodeClose,
   encodeOpen,
-  encodeOpenInCluster,
   encodePlain,
+  encodeRandomOpen,
   encodeSessionCommand,
 } from "../../src/protocol/envelope.js";
 import { maxResults } from "../../src/protocol/pending-commands.js";
@@ -32,7 +32,7 @@ async function copyThroughSnapshot(table: SessionTable): Promise<SessionTable> {
       })(),
     ),
   );
-  expect([...copy.encode()]).toEqual(chunks);
+  expect(Buffer.concat([...copy.encode()]).equals(Buffer.concat(chunks))).toBe(true);
   return copy;
 }
 
@@ -90,32 +90,66 @@ describe("SessionTable", () => {
     expect(table.apply(command(1, 1), never)).toBe("expired");
   });
 
-  it("limits the results per session and the total result bytes", () => {
+  it("limits the results per session", () => {
     const table = new SessionTable();
     table.open(1);
     for (let i = 0; i < maxResults; i++)
       expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
     expect(table.apply(command(1, maxResults + 1), never)).toBe("limitExceeded");
     expect(table.apply(command(1, maxResults + 1, 2), () => result(0))).toEqual(result(0));
-    const half = maxResultBytes / 2;
-    for (const id of [2, 3, 4]) {
-      table.open(id);
-      table.apply(command(id, 1), () => ({ result: new Uint8Array(half - 1_000) }));
+  });
+
+  it("drops large results before any session, and the same ones after a restore", async () => {
+    const table = new SessionTable();
+    const large = { result: new Uint8Array(maxResultBytes / 4) };
+    for (const id of [1, 2]) table.open(id);
+    table.apply(command(1, 1), () => result(1));
+    for (const sequence of [3, 1, 2]) table.apply(command(2, sequence), () => large);
+    for (const one of [table, await copyThroughSnapshot(table)]) {
+      expect(one.apply(command(2, 4), () => large) === large).toBe(true);
+      const dropped = [1, 2, 3, 4].filter((at) => one.apply(command(2, at), never) === "dropped");
+      expect(dropped).toEqual([1, 3]);
+      expect(one.apply(command(1, 1), never)).toEqual(result(1));
     }
-    expect(table.apply(command(1, 1), never)).toBe("expired");
-    expect(table.apply(command(2, 1), never)).toBe("expired");
-    expect(table.apply(command(4, 2), () => ({ result: new Uint8Array(half + 2_000) }))).toBeTypeOf(
-      "object",
-    );
-    expect(table.apply(command(4, 3), never)).toBe("limitExceeded");
-    expect(table.size).toBe(1);
+  });
+
+  it("evicts the least recently used sessions if small results fill the table", () => {
+    const table = new SessionTable();
+    const small = { result: new Uint8Array(256) };
+    for (let id = 1; id <= 14; id++) {
+      table.open(id);
+      for (let at = 0; at < maxResults; at++) table.apply(command(id, at), () => small);
+      expect(table.apply(command(1, 0), never)).toEqual(small);
+    }
+    expect(table.apply(command(2, 0), never)).toBe("expired");
+  });
+
+  it("remembers whether a command was applied after its result is dropped", async () => {
+    const table = new SessionTable(([first]) => first === 255);
+    table.open(1);
+    const outcomes = [{ result: Buffer.from("secret") }, { rejection: "secret" }, result(255)];
+    for (const [at, outcome] of outcomes.entries()) table.apply(command(1, at), () => outcome);
+    table.dropResults();
+    expect(Buffer.concat([...table.encode()]).includes("secret")).toBe(false);
+    const rejected = { rejection: expect.stringContaining("was rejected") };
+    for (const one of [table, await copyThroughSnapshot(table)])
+      expect([0, 1, 2].map((at) => one.apply(command(1, at), never))).toEqual([
+        "dropped",
+        rejected,
+        rejected,
+      ]);
+  });
+
+  it("never gives a new session the ID of an open one", () => {
+    const table = new SessionTable();
+    expect([7, 7, 7].map((id) => table.open(id))).toEqual([7, 8, 9]);
   });
 
   // Any difference in size would make replicas evict different sessions.
   it("restores results from a snapshot exactly", async () => {
     const table = new SessionTable();
     table.open(1);
-    const long = { result: new Uint8Array(maxResultBytes + 1) };
+    const long = { result: new Uint8Array(maxResultBytes - 64) };
     table.apply(command(1, 1), () => long);
     const other = new SessionTable();
     const chunks = table.encode();
@@ -127,7 +161,7 @@ describe("SessionTable", () => {
       ),
     );
     expect((other.apply(command(1, 1), never) as typeof long).result.length).toBe(
-      maxResultBytes + 1,
+      maxResultBytes - 64,
     );
     table.apply(command(1, 2, 2), () => ({ rejection: "\uFEFFno" }));
     expect((await copyThroughSnapshot(table)).apply(command(1, 2), never)).toEqual({
@@ -137,8 +171,8 @@ describe("SessionTable", () => {
 
   it.each<[string, Uint8Array, RegExp]>([
     ["with an unknown format", new Uint8Array([9, 0, 0, 0, 0]), /format 9/],
-    ["with too many sessions", new Uint8Array([1, 255, 255, 255, 255]), /4294967295 sessions/],
-    ["that is truncated", new Uint8Array([1, 1, 0, 0, 0, 7]), /ends/],
+    ["with too many sessions", new Uint8Array([2, 255, 255, 255, 255]), /4294967295 sessions/],
+    ["that is truncated", new Uint8Array([2, 1, 0, 0, 0, 7]), /ends/],
   ])("rejects a snapshot %s", async (_what, bytes, message) => {
     const chunks = (async function* () {
       yield bytes;
@@ -160,8 +194,11 @@ describe("the command envelope", () => {
     };
     expect(decodeEnvelope(encodeSessionCommand(whole))).toEqual({ kind: "command", ...whole });
     expect(decodeEnvelope(encodeOpen())).toEqual({ kind: "open", base: 0 });
-    const base = 2 ** 52 - 2 ** 20;
-    expect(decodeEnvelope(encodeOpenInCluster(2 ** 32 - 1))).toEqual({ kind: "open", base });
+    const base = 2 ** 52 - 1;
+    expect(decodeEnvelope(encodeRandomOpen({ uint32: () => 2 ** 32 - 1 } as never))).toEqual({
+      kind: "open",
+      base,
+    });
     expect(decodeEnvelope(encodeClose(5))).toEqual({ kind: "close", session: 5 });
   });
 

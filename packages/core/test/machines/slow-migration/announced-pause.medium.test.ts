@@ -1,6 +1,7 @@
 import { runContained } from "@octopii/common";
 import { type ClusterSettings, startCluster } from "@octopii/test-helpers/simulated-cluster";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { SessionTable } from "../../../src/replication/session-table.js";
 import { defineBank } from "./bank.js";
 
 const old = defineBank(1);
@@ -152,9 +153,12 @@ it("keeps the result if a command of an expired session fails during the second 
     if (bank.migrators.length === 1) bank.getProcess(3 - id).pause();
   });
   const leader = bank.leader();
+  const open = vi.spyOn(SessionTable.prototype, "open").mockReturnValue(1);
   const session = await bank.run(leader.openSession());
-  await bank.run(session.close());
-  await expect(bank.run(old.client(session).open([1]))).rejects.toThrow("expired");
+  open.mockRestore();
+  const call = old.client(session).open([1], { retry: false });
+  await expect(bank.run(call)).rejects.toMatchObject({ outcome: "failed" });
+  expect(session.id).not.toBe(1);
   bank.getProcess(3 - leader.id).resume();
   await bank.world.runFor(3_000);
   expect([await bank.getVersion(), bank.migrators]).toEqual([2, [leader.id]]);
