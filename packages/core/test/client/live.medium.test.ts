@@ -370,6 +370,24 @@ it("spends a quarter of the time on reruns under writes, and under 5 % without",
   expect(spentMs).toBeLessThan(1_000);
 });
 
+it("delivers a result before a long round has ended, and starves no query", async () => {
+  const cluster = await startWithQuery(async (count): Promise<Uint8Array> => {
+    await cluster.sleep(20);
+    return Uint8Array.of(count);
+  });
+  const { client, world, run, leader } = cluster;
+  const queries = Array.from({ length: 160 }, (_, id) => collect(client.live(Uint8Array.of(id))));
+  const countUpdated = () => queries.filter(({ values }) => values.length > 1).length;
+  await world.runFor(3_000);
+  await run(leader().propose(request));
+  await world.runFor(300);
+  expect(countUpdated()).toBeGreaterThan(0);
+  expect(countUpdated()).toBeLessThan(160);
+  for (const endsAt = world.now() + 2_000; world.now() < endsAt; await world.runFor(20))
+    await run(leader().propose(request));
+  expect(countUpdated()).toBe(160);
+});
+
 it("answers an asynchronous query that takes longer than a poll", async () => {
   const cluster = await startWithQuery(async (count): Promise<Uint8Array> => {
     await cluster.sleep(5_000);
