@@ -1,7 +1,8 @@
 import { defineStateMachine } from "@octopii/core";
 
 /**
- * Defines a bank whose account N holds N dollars. Version 2 stores cents.
+ * Defines a bank whose account N holds N dollars. Version 2 stores cents. `open` adds to the
+ * balance, so a command that is applied twice leaves a wrong one.
  * @param onMigration - Runs at the start of the migration.
  */
 export function defineBank(version: number, onMigration: () => void = () => undefined) {
@@ -19,11 +20,15 @@ export function defineBank(version: number, onMigration: () => void = () => unde
     state,
     commands: {
       open(accounts, ids: number[]) {
-        for (const id of ids) accounts.set(id, { balance: id * unit });
+        for (const id of ids) {
+          const balance = accounts.get(id)?.balance ?? 0;
+          accounts.set(id, { balance: balance + id * unit });
+        }
       },
     },
     queries: {
       getVersion: () => version,
+      countOpenings: (accounts, id: number) => (accounts.get(id)?.balance ?? 0) / (id * unit),
       findWrong: (accounts, ids: number[]) =>
         ids.filter((id) => accounts.get(id)?.balance !== id * unit),
     },

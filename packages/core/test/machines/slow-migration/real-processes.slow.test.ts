@@ -62,6 +62,7 @@ async function startBank(size: number, rows = 1_000) {
   const opened = Array.from({ length: rows }, (_, id) => id);
   for (let at = 0; at < rows; at += 1_000) await bank.open(opened.slice(at, at + 1_000), patient);
   const writtenAt = [performance.now()];
+  const failures: { id: number; outcome: string }[] = [];
   let isWriting = true;
   onTestFinished(() => {
     isWriting = false;
@@ -69,19 +70,24 @@ async function startBank(size: number, rows = 1_000) {
   });
   void (async () => {
     for (let id = rows; isWriting; id++) {
-      const [{ status }] = await Promise.allSettled([bank.open([id]), sleep(50)]);
-      if (status === "rejected") continue;
+      const [call] = await Promise.allSettled([bank.open([id]), sleep(50)]);
+      if (call.status === "rejected") {
+        failures.push({ id, outcome: call.reason.outcome });
+        continue;
+      }
       opened.push(id);
       writtenAt.push(performance.now());
     }
   })();
 
-  /** Waits until `version` serves writes, and checks every acknowledged one. */
+  /** Waits until `version` serves writes, and checks how often each one was applied. */
   async function expectServing(version: number) {
     await waitUntil(async () => (await bank.getVersion().catch(() => null)) === version);
     const { length } = opened;
     await waitUntil(() => opened.length > length + 5);
     expect(await bank.findWrong([...opened], patient)).toEqual([]);
+    for (const { id, outcome } of failures)
+      expect(outcome === "failed" ? [0] : [0, 1]).toContain(await bank.countOpenings(id, patient));
   }
   /** Upgrades nodes 1 and 2 of three, and returns the one that has begun the real migration. */
   async function beginMigration(settings: object): Promise<number> {
