@@ -122,7 +122,7 @@ describe("retrying with `again`", () => {
     } = await openTestSession(new SessionTable());
     const first = await proposeAndLoseResponse("a");
     const second = await proposeAndLoseResponse("a", first);
-    expect(second).toMatchObject({ outcome: "unknown", details: { session: 7, sequence: 1 } });
+    expect(second).toMatchObject({ outcome: "unknown", details: { sequence: 1 } });
     expect(await session.propose(bytes("a"), { again: second })).toEqual(new Uint8Array([1]));
     expect(link.applied).toBe(1);
     expect(await expectError(session.propose(bytes("a"), { again: first }))).toMatchObject(

@@ -8,8 +8,8 @@ import { type Build, defineLedger, type Ledger } from "./define-ledger.js";
 /** Short enough that a deadline often passes while its command is in flight. */
 const maxShortTimeoutMs = 40;
 
-/** Runs between an unknown outcome and its retry, with the ID of the command's session. */
-export type BeforeRetry = (session: number) => Promise<unknown>;
+/** Runs between an unknown outcome and its retry. */
+export type BeforeRetry = () => Promise<unknown>;
 
 /** Sends writes with the default call, and compares their outcomes with the final state. */
 export class LedgerWriter {
@@ -31,7 +31,7 @@ export class LedgerWriter {
     const input = { caller, number, extraItems: this.#extraItems };
     const retry = async (error: unknown): Promise<string> => {
       if (!canRetry(error)) throw error;
-      await beforeRetry?.(error.details.session as number);
+      await beforeRetry?.();
       const receipt = await write(input, { again: error });
       sometimes("typed: unknown outcome resolved");
       return receipt;

@@ -1,4 +1,9 @@
-import { isCoreError, isRejection, type Replicated } from "../../../../packages/core/src/index.js";
+import {
+  isCoreError,
+  isRejection,
+  type Replicated,
+  type Session,
+} from "../../../../packages/core/src/index.js";
 import { sleep } from "../../../../packages/internal/common/src/index.js";
 import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
 import type {
@@ -20,6 +25,8 @@ export class SessionFaults implements SideTask {
   readonly #write: Write;
   #run!: SideTaskContext;
   #remote!: RemoteClient;
+  /** Opened explicitly, because the ID of a client's own session is hidden. */
+  #session: Session | undefined;
   #writing: Promise<void> | undefined;
   /** Aborts the last write, which must not be acknowledged during the final checks. */
   readonly #faultPhase = new AbortController();
@@ -41,32 +48,34 @@ export class SessionFaults implements SideTask {
   async finish(): Promise<void> {
     await this.#writing;
     let isDone = !this.#remote.knowsMember();
-    while (!isDone) isDone = await this.#tryWrite(this.#remote.client);
+    while (!isDone) isDone = await this.#tryWrite();
     await this.#remote.client.close();
   }
 
   async #writeAll(): Promise<void> {
-    const { client } = this.#remote;
     const { signal } = this.#faultPhase;
-    const abortable: Replicated = {
-      propose: (command, options) => client.propose(command, { ...options, signal }),
-      query: (request, options) => client.query(request, options),
-    };
     try {
-      while (!signal.aborted)
-        await this.#tryWrite(abortable, (session) => this.#injectFault(session));
+      while (!signal.aborted) await this.#tryWrite(signal);
     } catch (error) {
       if (error !== signal.reason) throw error;
     }
   }
 
-  /** Returns whether it has succeeded. */
-  async #tryWrite(client: Replicated, beforeRetry?: BeforeRetry): Promise<boolean> {
-    const { process } = this.#remote;
+  /** Returns whether it has succeeded. Injects faults if it has the fault phase's `signal`. */
+  async #tryWrite(signal?: AbortSignal): Promise<boolean> {
+    const { client, process } = this.#remote;
     const { guard, mark } = this.#run;
     await sleep(process.scheduler, process.random.between(1, maxPauseMs));
     try {
-      await this.#write(guard?.cluster(client) ?? client, beforeRetry);
+      const limits = signal ? { signal } : {};
+      this.#session ??= await client.openSession(limits);
+      const session = this.#session;
+      const target: Replicated = {
+        propose: (command, options) => session.propose(command, { ...options, ...limits }),
+        query: (request, options) => session.query(request, options),
+      };
+      const beforeRetry = signal && (() => this.#injectFault(session.id));
+      await this.#write(guard?.cluster(target) ?? target, beforeRetry);
       return true;
     } catch (error) {
       if (!isCoreError(error) && !isRejection(error)) throw error;
