@@ -6,7 +6,6 @@ import {
   type QueryOptions,
   type Replicated,
   type Session,
-  type SessionCallOptions,
 } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
 
@@ -55,7 +54,7 @@ export class SessionClient implements Replicated {
 
   /** Makes either one call, or two shorter calls of which the second retries with `again`. */
   async #proposeIn(
-    session: Replicated<SessionCallOptions>,
+    session: Pick<Session, "propose">,
     command: Uint8Array,
     options: CallOptions,
   ): Promise<Uint8Array> {

@@ -1,10 +1,5 @@
-import {
-  isCoreError,
-  isRejection,
-  type Replicated,
-  type SessionCallOptions,
-  type StateMachine,
-} from "@octopii/core";
+import { objectOrEmpty } from "@octopii/common";
+import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
 import { getScreenHooks } from "@octopii/core/embedding";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
@@ -68,10 +63,10 @@ export class ServiceGuard {
   cluster(cluster: Replicated): Replicated {
     return {
       query: (request, options) => cluster.query(request, options),
-      propose: async (bytes, options?: SessionCallOptions) => {
+      propose: async (bytes, options) => {
         const command = quoteBytes(bytes);
         // A retry is the same command. Counting it again would hide a second application.
-        const again = options?.again;
+        const { again } = objectOrEmpty(options);
         const isNew = again === undefined || (isCoreError(again) && again.outcome === "failed");
         if (isNew) this.#commands.proposed(command);
         try {
