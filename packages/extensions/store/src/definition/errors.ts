@@ -29,8 +29,8 @@ import type { Key } from "./table.js";
  *   Give each operation its own key.
  * - `OCTOPII_STORE_REVISION_UNAVAILABLE`: A watch's revision has left the history, precedes a
  *   migration, or does not exist. Remedy: Read the rows again, and watch from there.
- * - `OCTOPII_STORE_MIGRATION_FAILED`: A migration threw `cause`, and no node can serve. Remedy:
- *   Deploy a corrected migration.
+ * - `OCTOPII_STORE_MIGRATION_FAILED`: A migration threw `cause` or timed out, and no node can
+ *   serve. Remedy: Deploy a corrected migration.
  * - `OCTOPII_STORE_UNSUPPORTED_RUNTIME`: The runtime is not supported. Remedy: Use a supported
  *   version of Node.js or Bun.
  */
