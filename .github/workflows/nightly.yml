@@ -63,6 +63,7 @@ jobs:
           - backup-2
           - tutorial
           - large-map
+          - slow-migrations
           - without-quic
           - frameworks
           - model
