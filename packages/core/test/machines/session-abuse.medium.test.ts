@@ -85,3 +85,19 @@ it("keeps the session's ID out of an error, which applications log and pass on",
   await run(list.client(session).push("a", { again }));
   expect(await run(list.client(session).all())).toEqual(["a"]);
 });
+
+it("refuses `again` after a wrapper has sent the command without its options", async () => {
+  const { run, world, client, slowDownDisks } = await start();
+  await run(list.client(client).push("first"));
+  const calls = list.client({
+    propose: (command) => client.propose(command, { timeoutMs: 30 }),
+    query: (request) => client.query(request),
+  });
+  slowDownDisks(50);
+  const again = await run(settle(calls.push("once")));
+  expect(again).toMatchObject({ outcome: "unknown" });
+  const refusal = await run(settle(calls.push("once", { again })));
+  await world.runFor(500);
+  expect(await run(calls.all())).toEqual(["first", "once"]);
+  expect(refusal).toMatchObject({ code: "OCTOPII_CORE_SESSION_EXPIRED", outcome: "unknown" });
+});
