@@ -66,7 +66,7 @@ export interface BackupHead extends Omit<HistoryEnd, "index"> {
 /** How often an idle owner writes the head, which advances `completeAt`. */
 export const renewalIntervalMs = 10_000;
 
-const headFormat = 1;
+const headFormat = 2;
 
 /** The head is two lines of text: JSON, and its CRC-32. */
 export function encodeHead(head: BackupHead): Uint8Array {

@@ -24,7 +24,7 @@ import { CoreError } from "../../types/errors.js";
  * A backup is a snapshot file (see snapshot-format.ts) with one more chunk at the start:
  * `OCTOBKUP`, this version as a little-endian u32, and the {@link Manifest} as JSON.
  */
-const formatVersion = 1;
+const formatVersion = 2;
 const magic = "OCTOBKUP";
 const manifestOffset = magic.length + 4;
 /** The range of an ECMAScript time value. */

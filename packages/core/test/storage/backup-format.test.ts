@@ -1,0 +1,12 @@
+import { readU32 } from "@octopii/common";
+import { expect, it } from "vitest";
+import { SessionTable } from "../../src/replication/session-table.js";
+import { encodeManifest, type Manifest } from "../../src/storage/backup/backup-format.js";
+
+// Verifying or restoring a backup does not decode its sessions. If only their format changed, both
+// would accept a backup from which no node can start. Change a continuous backup's format too.
+it("changes the format of backups together with that of their sessions", () => {
+  const [sessions] = new SessionTable().encode();
+  const backup = readU32(encodeManifest({} as Manifest), "OCTOBKUP".length);
+  expect({ sessions: sessions?.[0], backup }).toEqual({ sessions: 2, backup: 2 });
+});
