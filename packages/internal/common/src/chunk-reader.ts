@@ -63,7 +63,7 @@ export class ChunkReader {
     const [version] = await this.expect(1);
     if (version === expected) return;
     throw new Error(
-      `The snapshot's ${items} have format ${version}, but this release reads format ${expected}. Run the release that wrote it, or a newer one.`,
+      `The snapshot's ${items} have format ${version}, but this release reads format ${expected}. Run the release that wrote it.`,
     );
   }
 

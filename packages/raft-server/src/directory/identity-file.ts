@@ -68,7 +68,7 @@ export async function readIdentity(
   const isOtherFormat = typeof value.format === "number" && value.format !== formatVersion;
   if (isOtherFormat && (isIntact || checksum === undefined)) {
     throw mismatchError(
-      `${path} has format ${value.format}, but this release reads format ${formatVersion}. Run the release that wrote it, or a newer one.`,
+      `${path} has format ${value.format}, but this release reads format ${formatVersion}. Run the release that wrote it.`,
     );
   }
   if (!isIntact) return "corrupt";
