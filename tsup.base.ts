@@ -20,6 +20,7 @@ export const base: Options = {
     "@octopii/dashboard",
     "@octopii/system",
     "@octopii/transport-common",
+    "@octopii/typed-state",
   ],
 };
 

@@ -8,15 +8,7 @@ import {
   encodeFailure,
   encodeResult,
 } from "../../../packages/core/src/machines/typed/call-codec.js";
-import { describeInitial } from "../../../packages/core/src/machines/typed/drafts/find-delta.js";
 import { ReplicatedState } from "../../../packages/core/src/machines/typed/replicated-state.js";
-import { recordChanges } from "../../../packages/core/src/machines/typed/run-handler.js";
-import {
-  applyDelta,
-  type Delta,
-  unchanged,
-} from "../../../packages/core/src/machines/typed/state/delta.js";
-import { absent, hashState } from "../../../packages/core/src/machines/typed/state/stored-value.js";
 import {
   decodeSnapshot,
   type Effect,
@@ -27,6 +19,19 @@ import {
 } from "../../../packages/core/src/machines/typed/stored-format.js";
 import { encodeRejection } from "../../../packages/core/src/protocol/encode-rejection.js";
 import { Rejection } from "../../../packages/core/src/types/state-machine.js";
+import {
+  describeInitial,
+  recordChanges,
+} from "../../../packages/internal/typed-state/src/drafts/find-delta.js";
+import {
+  applyDelta,
+  type Delta,
+  unchanged,
+} from "../../../packages/internal/typed-state/src/state/delta.js";
+import {
+  absent,
+  hashState,
+} from "../../../packages/internal/typed-state/src/state/stored-value.js";
 import type { Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples, type Sample } from "../samples.js";
 

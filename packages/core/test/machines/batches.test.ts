@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Table } from "../../src/machines/typed/state/table.js";
+import { Table } from "../../../internal/typed-state/src/state/table.js";
 import { ScriptedReplica } from "../support/typed-replica.js";
 
 it("fails only the command of a batch that changes a built-in, and keeps other patches", async () => {

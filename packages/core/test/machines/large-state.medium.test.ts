@@ -4,12 +4,12 @@ import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
 import { describe, expect, it } from "vitest";
+import { cloneState } from "../../../internal/typed-state/src/drafts/clone-state.js";
+import { applyDelta, operations } from "../../../internal/typed-state/src/state/delta.js";
+import type { List } from "../../../internal/typed-state/src/state/list.js";
+import { PartJoiner } from "../../../internal/typed-state/src/state/snapshot-parts.js";
+import { absent, kinds } from "../../../internal/typed-state/src/state/stored-value.js";
 import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
-import { cloneState } from "../../src/machines/typed/drafts/clone-state.js";
-import { applyDelta, operations } from "../../src/machines/typed/state/delta.js";
-import type { List } from "../../src/machines/typed/state/list.js";
-import { PartJoiner } from "../../src/machines/typed/state/snapshot-parts.js";
-import { absent, kinds } from "../../src/machines/typed/state/stored-value.js";
 import { describeExactly, separate } from "../support/random-handler.js";
 import { copySnapshot, readChunks, ScriptedReplica } from "../support/typed-replica.js";
 

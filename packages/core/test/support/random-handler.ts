@@ -5,7 +5,7 @@ import {
   maxNativeSize,
   maxNativeTextLength,
   maxNativeWeight,
-} from "../../src/machines/typed/state/stored-value.js";
+} from "../../../internal/typed-state/src/state/stored-value.js";
 
 type Entry = [key: unknown, value: unknown];
 type Keyed = Map<unknown, unknown> | Set<unknown>;

@@ -1,7 +1,7 @@
 // The "fields" of a state are the properties of the plain objects in its initial value.
-import { cloneState } from "./drafts/clone-state.js";
 import {
   absent,
+  cloneState,
   countChildren,
   forEachChild,
   getChild,
@@ -9,7 +9,7 @@ import {
   isCollection,
   isRecordKind,
   type Kind,
-} from "./state/stored-value.js";
+} from "@octopii/typed-state";
 import type { Fields } from "./stored-format.js";
 
 const isRecord = (value: unknown): value is Record<string, unknown> => isRecordKind(getKind(value));

@@ -3,11 +3,7 @@ import { addNativeChild, createNative } from "../state/native-collection.js";
 import { absent, forEachChild, getKind, isCollection, kinds } from "../state/stored-value.js";
 import { findDraft } from "./scope.js";
 
-/**
- * Returns a deep, mutable copy of any part of the state of `defineStateMachine`. Use it in a
- * handler, where `structuredClone` throws because the state consists of views. Changes to the copy
- * and to the original do not affect each other.
- */
+/** Returns a deep, mutable copy of a view, a stored value or plain data. */
 export function cloneState<Value>(value: Value): Value {
   if (!isCollection(value)) return value;
   const kind = getKind(value);

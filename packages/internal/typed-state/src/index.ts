@@ -1,0 +1,16 @@
+export { cloneState } from "./drafts/clone-state.js";
+export { DeltaTooLargeError, describeInitial, recordChanges } from "./drafts/find-delta.js";
+export { Scope } from "./drafts/scope.js";
+export { applyDelta, type Delta, expectWellFormed, hasMoves } from "./state/delta.js";
+export { PartJoiner, splitIntoParts } from "./state/snapshot-parts.js";
+export {
+  absent,
+  countChildren,
+  forEachChild,
+  getChild,
+  getKind,
+  hashState,
+  isCollection,
+  isRecordKind,
+  type Kind,
+} from "./state/stored-value.js";
