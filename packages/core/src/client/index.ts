@@ -10,6 +10,7 @@
 export { readCertificateDirectory, withCertificateReload } from "@octopii/certificates";
 export { keyValueClient } from "../machines/key-value/key-value-client.js";
 export { defineStateMachine } from "../machines/typed/define-state-machine.js";
+export { listKeys } from "../machines/typed/list-keys.js";
 export { cloneState } from "../machines/typed/state-helpers.js";
 export { createTransport } from "../network/transport/create-transport.js";
 export {

@@ -1,6 +1,7 @@
 // The views of a Map and of a Set. They are subclasses, because libraries recognize these types
 // with `util.types`, which a proxy does not satisfy.
 import { inspect, isDeepStrictEqual } from "node:util";
+import { createKeyTree, type KeyTree } from "../state/key-tree.js";
 import { upsertMethods } from "../state/native-collection.js";
 import { absent, kinds } from "../state/stored-value.js";
 import { type Selection, type TableDraft, TableIterator } from "./table-draft.js";
@@ -158,3 +159,6 @@ export function createKeyedView(draft: TableDraft, isQuery: boolean): object {
 
 export const findKeyedDraft = (value: object): TableDraft | undefined =>
   MapView.findDraft(value) ?? SetView.findDraft(value);
+
+export const sortKeys = (collection: { keys(): Iterable<unknown> }): KeyTree =>
+  findKeyedDraft(collection)?.sortKeys() ?? createKeyTree(collection.keys());
