@@ -106,6 +106,23 @@ describe("cborCodec", () => {
     expect(() => small.decode(codec.encode([1, 2, 3]))).toThrow("more than 3 items (maxItems)");
   });
 
+  it.each<[string, (rows: object[]) => unknown]>([
+    ["Map", (rows) => new Map(rows.entries())],
+    ["Set", (rows) => new Set(rows)],
+    ["object", (rows) => ({ ...rows })],
+    ["array of few rows", (rows) => rows.slice(0, 95)],
+  ])("refuses an oversized %s before it has read most rows", (_, collect) => {
+    let reads = 0;
+    const rows = Array.from({ length: 200 }, () => ({
+      get id() {
+        reads++;
+        return 1;
+      },
+    }));
+    expect(() => cborCodec({ maxItems: 100 }).encode(collect(rows))).toThrow("(maxItems)");
+    expect(reads).toBeLessThan(5);
+  });
+
   it("prevents prototype pollution", () => {
     const decoded = codec.decode(hex("a1 69 5f5f70726f746f5f5f a1 61 78 01")) as Record<
       string,

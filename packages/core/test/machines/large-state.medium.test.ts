@@ -245,3 +245,17 @@ it("warns about a handler that takes over 100 ms, once a minute", async () => {
     { handler: "read", durationMs: 200 },
   ]);
 });
+
+it("returns 250,000 values, and names the limit and listKeys for more", async () => {
+  const replica = new ScriptedReplica(createState(100));
+  const message = /more than 250000 values.*listKeys/;
+  expect(await replica.read(() => Array(249_999).fill(0))).toHaveLength(249_999);
+  await expect(replica.read(() => Array(250_000).fill(0))).rejects.toThrow(message);
+  await expect(replica.write(({ map }) => Array(1_000).fill(map))).rejects.toThrow(message);
+});
+
+it("refuses an oversized result before it lists the keys of a large object", async () => {
+  const ownKeys = () => expect.unreachable();
+  const query = ({ byId }: State) => [Array(249_500).fill(0), new Proxy(byId, { ownKeys })];
+  await expect(new ScriptedReplica(createState(300)).read(query)).rejects.toThrow("listKeys");
+});

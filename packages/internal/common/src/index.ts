@@ -71,6 +71,7 @@ export { runContained } from "./io/run-contained.js";
 export { isObject, objectOrEmpty } from "./is-object.js";
 export { JsonScanner } from "./json-scanner.js";
 export { keepWrite, type WriteKeeper } from "./keep-write.js";
+export { keyCountKey } from "./key-count.js";
 export {
   type LiveBudget,
   type LiveOutcome,

@@ -3,9 +3,10 @@ import { type Codec, cborCodec } from "@octopii/rpc";
 import { CoreError, type CoreErrorCode } from "../../types/errors.js";
 import { Rejection } from "../../types/state-machine.js";
 
-const codec: Codec<unknown> = cborCodec();
+const maxItems = 250_000;
+const codec: Codec<unknown> = cborCodec({ maxItems });
 /** Also accepts the DTOs that a framework builds from a request. */
-const inputCodec: Codec<unknown> = cborCodec({ dataClasses: true });
+const inputCodec: Codec<unknown> = cborCodec({ maxItems, dataClasses: true });
 
 /** The code of a caller or a node. */
 export interface CallRelease extends Release {
@@ -60,7 +61,17 @@ const failureMark = 0xff;
 
 export const isFailure = (result: Uint8Array): boolean => result[0] === failureMark;
 
-export const encodeResult = (result: unknown): Uint8Array => codec.encode(result);
+export function encodeResult(result: unknown): Uint8Array {
+  try {
+    return codec.encode(result);
+  } catch (cause) {
+    if (!(cause instanceof TypeError && cause.message.includes("(maxItems)"))) throw cause;
+    throw new RangeError(
+      `The result has more than ${maxItems} values, counting keys. Return it in pages, with listKeys() of @octopii/core or slice().`,
+      { cause },
+    );
+  }
+}
 
 /**
  * Encodes the error of a command in place of its result. The command ran on a state that may never
