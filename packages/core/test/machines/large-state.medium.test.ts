@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { format, inspect, isDeepStrictEqual } from "node:util";
+import { format, inspect, isDeepStrictEqual, types } from "node:util";
 import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
@@ -258,4 +258,23 @@ it("refuses an oversized result before it lists the keys of a large object", asy
   const ownKeys = () => expect.unreachable();
   const query = ({ byId }: State) => [Array(249_500).fill(0), new Proxy(byId, { ownKeys })];
   await expect(new ScriptedReplica(createState(300)).read(query)).rejects.toThrow("listKeys");
+});
+
+it.each<[string, unknown]>([
+  ["a long text", "x".repeat(2_049)],
+  ["large collections", createState(65)],
+])("gives all queries one frozen copy of a row with %s, until it changes", async (_, value) => {
+  const model = { row: { count: 0, value } };
+  const [leader, follower] = [new ScriptedReplica(model), new ScriptedReplica(model)];
+  const seen = new Set<typeof model.row>();
+  for (let round = 0; round < 3; round++) {
+    // A follower applies the second entry to its tables in place.
+    for (let step = 0; step < 2; step++) {
+      await leader.write(({ row }) => row.count++);
+      await follower.apply(leader.entry);
+    }
+    for (let step = 0; step < 2; step++) await follower.read(({ row }) => void seen.add(row));
+  }
+  expect([...seen].map(cloneState)).toEqual([2, 4, 6].map((count) => ({ count, value })));
+  for (const row of seen) expect([types.isProxy(row), Object.isFrozen(row)]).toEqual([false, true]);
 });

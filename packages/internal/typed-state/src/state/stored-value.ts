@@ -30,6 +30,8 @@ export type VisitChild = (child: unknown, key: unknown) => void;
 
 /** A large collection. It keeps its measures up to date, so reading one takes constant time. */
 export abstract class Tree {
+  /** What queries see of this tree. A tree never changes once a query can reach it. */
+  queried: object | undefined;
   abstract readonly kind: Kind;
   abstract get size(): number;
   /** The sum of {@link weighChild} over the children. */
