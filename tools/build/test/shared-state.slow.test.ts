@@ -132,7 +132,8 @@ const moduleState =
 it("finds no module state in a private package that is neither shared nor listed", () => {
   const found: string[] = [];
   for (const { folder, directory, manifest } of listPackages(repositoryRoot)) {
-    if (!manifest.private) continue;
+    // Only core bundles typed-state, and its entry points share that copy.
+    if (!manifest.private || folder === "typed-state") continue;
     const files = readdirSync(join(directory, "src"), { recursive: true, encoding: "utf8" });
     for (const file of files.filter((name) => name.endsWith(".ts"))) {
       const source = readFileSync(join(directory, "src", file), "utf8");

@@ -1,8 +1,12 @@
 import { Readable } from "node:stream";
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
+import {
+  describeExactly,
+  RandomHandler,
+  separate,
+} from "../../../internal/typed-state/test/support/random-handler.js";
 import { decodeResult } from "../../src/machines/typed/call-codec.js";
-import { describeExactly, RandomHandler, separate } from "../support/random-handler.js";
 import { readChunks, ScriptedReplica } from "../support/typed-replica.js";
 
 /** To try other seeds, set this variable to a range such as `100-2000`. */

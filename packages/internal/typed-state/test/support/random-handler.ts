@@ -5,7 +5,7 @@ import {
   maxNativeSize,
   maxNativeTextLength,
   maxNativeWeight,
-} from "../../../internal/typed-state/src/state/stored-value.js";
+} from "../../src/state/stored-value.js";
 
 type Entry = [key: unknown, value: unknown];
 type Keyed = Map<unknown, unknown> | Set<unknown>;
