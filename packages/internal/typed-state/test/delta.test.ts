@@ -17,7 +17,9 @@ it.each<[string, unknown[]]>([
   ["a range of items", [[operations.editItems, 0, 2e9]]],
   ["an object as a key", [[kinds.map, [], 1]]],
   ["a key without a value", [[kinds.object, "a"]]],
-  ["a date", [[kinds.array, new Date(0)]]],
+  ["an invalid date", [[kinds.array, new Date(Number.NaN)]]],
+  ["a date as a key", [[kinds.map, new Date(0), 1]]],
+  ["a byte array", [[kinds.array, Uint8Array.of(1)]]],
   ["endless nesting", Array(300).fill([-1, 0, kinds.array])],
 ])("refuses a snapshot with %s", (_, parts) => {
   const joiner = new PartJoiner();

@@ -6,6 +6,7 @@
 // This code runs while built-ins may be damaged. It therefore uses only syntax, functions that it
 // has saved, and `Reflect`, which no chain of keys reaches.
 import { isObject } from "@octopii/common";
+import { NativeDate } from "@octopii/typed-state";
 
 const { keys: listEnumerableKeys } = Object;
 
@@ -66,7 +67,18 @@ function findReachable(roots: readonly object[], depth: number): Baseline[] {
   return Array.from(found, (target) => new Baseline(target));
 }
 
-const dataClasses = [Object, Function, Array, Map, Set, String, Number, Boolean, BigInt];
+const dataClasses = [
+  Object,
+  Function,
+  Array,
+  Map,
+  Set,
+  NativeDate,
+  String,
+  Number,
+  Boolean,
+  BigInt,
+];
 
 /** `common` is what any object inherits, and takes about 3 µs to check. `all` takes 100 µs. */
 export type Protection = "common" | "all";

@@ -1,10 +1,12 @@
 import { types } from "node:util";
 import { addNativeChild, createNative } from "../state/native-collection.js";
+import { copyDate, isPlainDate } from "../state/stored-date.js";
 import { absent, forEachChild, getKind, isCollection, kinds } from "../state/stored-value.js";
 import { findDraft } from "./scope.js";
 
 /** Returns a deep, mutable copy of a view, a stored value or plain data. */
 export function cloneState<Value>(value: Value): Value {
+  if (isPlainDate(value)) return copyDate(value) as Value;
   if (!isCollection(value)) return value;
   const kind = getKind(value);
   if (kind === undefined) return cloneInstance(value) as Value;
@@ -20,7 +22,7 @@ export function cloneState<Value>(value: Value): Value {
   return copy as Value;
 }
 
-/** The state holds no instances of classes, but a command's input can have dates and bytes. */
+/** The state holds no instances of classes, but a handler's own values can. */
 function cloneInstance(instance: object): object {
   if (types.isDate(instance) || ArrayBuffer.isView(instance)) return structuredClone(instance);
   return Object.setPrototypeOf(cloneState({ ...instance }), Object.getPrototypeOf(instance));

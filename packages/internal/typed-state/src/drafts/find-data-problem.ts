@@ -8,9 +8,11 @@ export const holesProblem = "is an array with holes or named properties. Use a M
  * @returns Why the log cannot preserve it, as the rest of a sentence that starts with its path.
  */
 export function findDataProblem(value: object, kind: Kind | undefined): string | null {
+  if (kind === undefined && types.isDate(value))
+    return "is a subclass of Date, or a date with properties. Store new Date(value)";
   if (kind === undefined)
-    return types.isDate(value) || ArrayBuffer.isView(value)
-      ? "is a date or a byte array, which cannot be frozen. Store a number or a string"
+    return ArrayBuffer.isView(value)
+      ? "is a byte array, which cannot be frozen. Store a string"
       : `is an instance of ${value.constructor?.name}, or has inherited properties. Store plain data`;
   if (kind === kinds.array) {
     // Unlike a loop over the indexes, this does not visit the holes of `items[2e9] = item`.

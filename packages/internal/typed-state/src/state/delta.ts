@@ -1,5 +1,6 @@
 import { CollectionBuilder, toStored } from "./collection-builder.js";
 import { List, ListBuilder } from "./list.js";
+import { isPlainDate, StoredDate } from "./stored-date.js";
 import {
   absent,
   countChildren,
@@ -16,7 +17,7 @@ import { type Item, Table } from "./table.js";
 /**
  * Turns an old stored value into a new one, including the order of its keys. It is one of these:
  *
- * - A primitive, which stands for itself.
+ * - A primitive or a date, which stands for itself.
  * - `[kind, key, delta, ...]`: a new collection. An array lists no keys.
  * - `[keep]`: the old value.
  * - `[editKeys, removedKeys, key, delta, ...]`: the old object, Map or Set, after deleting some
@@ -61,7 +62,10 @@ export function applyDelta(
   owner?: object,
 ): unknown {
   if (!isCollection(delta)) return delta;
-  expectWellFormed(Array.isArray(delta), "a value that is not plain data");
+  if (!Array.isArray(delta)) {
+    expectWellFormed(isPlainDate(delta) && !Number.isNaN(delta.getTime()), "an invalid value");
+    return new StoredDate(delta.getTime());
+  }
   const tag: unknown = delta[0];
   if (isKind(tag)) return addChildren(new CollectionBuilder(tag), delta, root).finish();
   if (tag === operations.move && Array.isArray(delta[1]))

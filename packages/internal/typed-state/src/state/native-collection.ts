@@ -1,3 +1,4 @@
+import { refuseChange } from "./refuse-change.js";
 import { type Kind, kinds } from "./stored-value.js";
 
 const inheritedKeys = new Set<unknown>(Object.getOwnPropertyNames(Object.prototype));
@@ -28,12 +29,6 @@ export const describeProperty = (value: unknown): PropertyDescriptor => ({
   enumerable: true,
   configurable: true,
 });
-
-export function refuseChange(): never {
-  throw new TypeError(
-    "The state is read-only in a query, and after its command has returned. Change a copy from cloneState(), or send a command.",
-  );
-}
 
 const refusal = { value: refuseChange };
 const mapRefusals: PropertyDescriptorMap = { set: refusal, delete: refusal, clear: refusal };

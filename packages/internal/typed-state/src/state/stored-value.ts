@@ -4,6 +4,7 @@
 import { types } from "node:util";
 import { crc32 } from "node:zlib";
 import { hashText, hashWord } from "@octopii/common";
+import { StoredDate } from "./stored-date.js";
 
 /**
  * A collection is a tree if it exceeds one limit, or contains a tree. Trees have other hashes
@@ -45,7 +46,7 @@ export abstract class Tree {
 }
 
 export const isCollection = (value: unknown): value is object =>
-  typeof value === "object" && value !== null;
+  typeof value === "object" && value !== null && !(value instanceof StoredDate);
 
 /** Returns undefined for a primitive, and for an object that is not plain data. */
 export function getKind(value: unknown): Kind | undefined {
@@ -139,6 +140,7 @@ export function hashState(stored: unknown): number {
     const number = stored as number;
     return hashWord(hashWord(3, number | 0), Math.floor(number / 2 ** 32));
   }
+  if (stored instanceof StoredDate) return hashWord(4, hashState(stored.getTime()));
   if (!isCollection(stored)) return hashText(typeof stored === "bigint" ? 1 : 2, String(stored));
   if (stored instanceof Tree) return stored.hash;
   let hash = getKind(stored) as number;

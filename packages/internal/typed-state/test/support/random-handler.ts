@@ -15,8 +15,9 @@ const isKeyed = (value: unknown): value is Keyed => value instanceof Map || valu
 const listEntries = (value: object): Entry[] =>
   isKeyed(value) ? [...value.entries()] : Object.entries(value);
 
-/** Returns a new collection of the same kind as `like`. */
+/** Returns a new collection of the same kind as `like`, or a copy of a date. */
 function rebuild(like: object, entries: Entry[]): object {
+  if (like instanceof Date) return new Date(like);
   if (like instanceof Map) return new Map(entries);
   if (like instanceof Set) return new Set(entries.map(([key]) => key));
   if (Array.isArray(like)) return entries.map(([, value]) => value);
@@ -41,6 +42,7 @@ export function describeExactly(value: unknown, seen: Map<object, number> = new 
   if (!isObject(value)) return `${(typeof value)[0]}${String(value)}`;
   if (seen.has(value)) return `#${seen.get(value)}`;
   seen.set(value, seen.size);
+  if (value instanceof Date) return value.toISOString();
   const describeEntry = (entry: Entry) => entry.map((one) => describeExactly(one, seen)).join(":");
   return `${Object.getPrototypeOf(value)?.constructor.name}(${listEntries(value).map(describeEntry)})`;
 }
@@ -60,6 +62,7 @@ const primitives = [
   null,
   undefined,
 ];
+const times = [0, -1, 1_000, 1_700_000_000_123];
 const sizes = [0, 1, 2, 3, 5, maxNativeSize - 1, maxNativeSize, maxNativeSize + 1, 150];
 const samples: object[] = [{}, Object.create(null), new Map(), new Set(), [], []];
 
@@ -84,7 +87,8 @@ export class RandomHandler {
     for (let left = this.#random.between(1, 4); left > 0; left--) {
       const target = this.#descend(state);
       for (let edits = this.#random.between(1, 4); edits > 0; edits--) {
-        if (target === state || this.#random.chance(1, 8)) this.#replaceChild(target);
+        if (target instanceof Date) this.#observe(this.#editDate(target));
+        else if (target === state || this.#random.chance(1, 8)) this.#replaceChild(target);
         else
           this.#observe(Array.isArray(target) ? this.#editArray(target) : this.#editKeys(target));
         if (this.#random.chance(1, 3)) this.#observe(this.#read(target));
@@ -150,6 +154,7 @@ export class RandomHandler {
     // Eight such strings weigh exactly as much as native data may.
     if (level < 3 && random.chance(1, 20))
       return Array(8).fill("x".repeat(4 * maxNativeWeight - 1));
+    if (random.chance(1, 6)) return new Date(random.pick(times));
     if (level > 3 || random.chance(1, 2)) return random.pick(primitives);
     const size = level < 2 ? random.pick(sizes) : random.below(3);
     return this.#createCollection(random.pick(samples), size, level);
@@ -180,6 +185,15 @@ export class RandomHandler {
         entries.map(([old, one]) => [old, isObject(one) ? rebuild(one, listEntries(one)) : one]),
     ]);
     set(target, key, rebuild(child, change()));
+  }
+
+  #editDate(date: Date): unknown[] {
+    const time = this.#random.pick(times);
+    return this.#random.pick([
+      () => [date.setTime(time)],
+      () => [date.setUTCDate(date.getUTCDate() + 1)],
+      () => [Date.prototype.setTime.call(date, time)],
+    ])();
   }
 
   #editArray(items: unknown[]): unknown[] {
@@ -245,6 +259,7 @@ export class RandomHandler {
   }
 
   #read(target: object): unknown[] {
+    if (target instanceof Date) return [Number(target), target.getUTCDay(), target.toJSON()];
     const random = this.#random;
     const key = this.#pickKey(target);
     const child = get(target, key);

@@ -1,0 +1,36 @@
+import { expect, expectTypeOf, it } from "vitest";
+import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
+import { copySnapshot, ScriptedReplica } from "../support/typed-replica.js";
+
+it("passes dates through migrations, new fields, inputs and results", async () => {
+  const client = defineStateMachine({
+    name: "dates",
+    version: 2,
+    state: { due: new Date(0), added: new Date(1) },
+    migrations: { 2: (old) => ({ due: new Date(old.due) }) },
+    commands: { postpone: (state, due: Date) => Object.assign(state, { due }) },
+    queries: { getDue: (state) => state.due },
+  }).testClient({ version: 1, state: { due: 2 } });
+  expectTypeOf(client.getDue).returns.resolves.toEqualTypeOf<Date>();
+  expect(await client.getDue()).toStrictEqual(new Date(2));
+  const due = new Date(8.64e15);
+  expect(await client.postpone(due)).toStrictEqual({ due, added: new Date(1) });
+});
+
+it("keeps a date from late and native setters, also in a snapshot", async () => {
+  const [source, target] = [new ScriptedReplica<Date[]>([]), new ScriptedReplica<Date[]>([])];
+  const retained = new Date(5);
+  await source.write((dates) => dates.push(retained));
+  retained.setTime(6);
+  await source.read(([date]) => Date.prototype.setTime.call(date, 7));
+  await copySnapshot(source.machine, target.machine);
+  for (const replica of [source, target])
+    expect(await replica.read((dates) => dates)).toEqual([new Date(5)]);
+});
+
+it("undoes a change of Date through a key that a caller chose", async () => {
+  const replica = new ScriptedReplica({ at: new Date(0) });
+  const call = replica.write(({ at }) => Reflect.set(at.constructor, "UTC", 1), "constructor");
+  await expect(call).rejects.toThrow("changed a built-in");
+  expect(Date.UTC(1970)).toBe(0);
+});
