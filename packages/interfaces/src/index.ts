@@ -20,10 +20,12 @@ export type {
   FileSystem,
   OpenOptions,
 } from "./file-system.js";
+export type { Access, AsSchema, Handlers, InputOf, OutputOf, ReturnOf } from "./handlers.js";
 export type { NodeId } from "./node-id.js";
 export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.js";
 export type { OptionTable, Rule, Rules } from "./option-rules.js";
 export type { Random } from "./random.js";
+export type { StandardSchema } from "./standard-schema.js";
 export type { Clock, Scheduler, Timer } from "./time.js";
 export type {
   ClientRole,

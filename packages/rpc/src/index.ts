@@ -4,6 +4,8 @@
  *
  * @packageDocumentation
  */
+
+export type { StandardSchema } from "@octopii/interfaces";
 export { type CborCodec, cborCodec } from "./codecs/cbor-codec.js";
 export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";
 export type { CallOptions, CallTarget, NotifyOptions, RpcClient } from "./connection/client.js";
@@ -34,7 +36,6 @@ export {
 } from "./service/define-service.js";
 export type { Interceptor } from "./service/interceptor.js";
 export { registerService, type ServiceHandlers } from "./service/register-service.js";
-export type { StandardSchema } from "./service/schema.js";
 export { type ServeOptions, type ServiceServer, serve } from "./service/serve.js";
 export { createServiceClient, type ServiceClient } from "./service/service-client.js";
 export type { RpcStats } from "./stats.js";

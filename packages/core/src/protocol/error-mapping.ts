@@ -25,6 +25,7 @@ const callErrors: Record<CallErrorCode, readonly [ErrorKind, RpcStatus]> = {
   OCTOPII_NOT_MEMBER: ["node", "UNAVAILABLE"],
   OCTOPII_HALTED: ["node", "UNAVAILABLE"],
   OCTOPII_TOO_LARGE: ["request", "INVALID_ARGUMENT"],
+  OCTOPII_INVALID_INPUT: ["request", "INVALID_ARGUMENT"],
   OCTOPII_PERMISSION_DENIED: ["request", "PERMISSION_DENIED"],
   OCTOPII_NO_SPACE: ["final", "FAILED_PRECONDITION"],
   OCTOPII_IDENTITY_REJECTED: ["final", "UNAUTHENTICATED"],
@@ -178,10 +179,11 @@ function fromRpcError(error: RpcError): Error {
   });
 }
 
-/** Returns the details that a remote caller receives: those of a denial, limit or outage. */
+/** Returns the details for a remote caller: those of a denial, limit, outage or schema. */
 function pickRemoteDetails(details: CoreError["details"] | undefined): Record<string, unknown> {
   const names = ["role", "operation", "limit", "causes"].filter(
     (one) => typeof details?.[one] === "string",
   );
+  if (Array.isArray(details?.issues)) names.push("issues");
   return Object.fromEntries(names.map((name) => [name, details?.[name]]));
 }

@@ -35,7 +35,7 @@ export function authorizeCommand(
     access === "internal"
       ? new CoreError(
           "OCTOPII_PERMISSION_DENIED",
-          "Permission denied: the command is internal, so no client may call it. Use the other commands of its module.",
+          "Permission denied: the command is internal, so no client may call it. Call it in a node's own process, or use another command.",
         )
       : caller && permissions.findDenial(caller, operation);
   const call = { operation, caller, via: named && peer, arguments: { command, ...details } };

@@ -1,5 +1,6 @@
 import type { RpcContext } from "@octopii/rpc";
 import type { Settings } from "../options/settings.js";
+import type { Permissions } from "../permissions/permissions.js";
 import { decodeEnvelope, encodeRandomOpen, isOpen } from "../protocol/envelope.js";
 import { toCallerError } from "../protocol/error-mapping.js";
 import { proposeMethod } from "../protocol/methods.js";
@@ -9,6 +10,7 @@ import type { RaftGroup } from "../replication/raft-group.js";
 import type { DiskMonitor } from "../storage/space/disk-monitor.js";
 import { CoreError, findCommandError, isCoreError } from "../types/errors.js";
 import { isRejection, type Rejection } from "../types/state-machine.js";
+import { authorizeCommand } from "./authorize-command.js";
 import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.js";
 
 export interface ProposeParts {
@@ -24,7 +26,7 @@ export interface ProposeParts {
  * @param context - The call, if the entry came from another process.
  */
 export function proposeOnce(
-  settings: Settings<"clock" | "random">,
+  settings: Settings<"clock" | "random" | "logger"> & { readonly permissions: Permissions },
   parts: ProposeParts,
   data: Uint8Array,
   limits: AttemptLimits,
@@ -38,7 +40,12 @@ export function proposeOnce(
     request: data,
     // The leader chooses the ID of a session, so that a client cannot reopen another one's.
     runHere: (left) =>
-      group.propose(isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data, left),
+      group.propose(
+        isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data,
+        left,
+        group.screen &&
+          ((command, access) => authorizeCommand(settings, { context, access, command })),
+      ),
     onForwarded: (response, left) => waitUntilApplied(settings, parts, response, left),
     context,
     onLeaderChange: "drain",

@@ -29,6 +29,8 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `OCTOPII_HANDLER_FAILED`: A handler of a typed machine or a store threw, created a promise, or
  *   used its context after it returned. It changed nothing. Remedy: Fix the handler. The node that
  *   ran it logs the stack.
+ * - `OCTOPII_INVALID_INPUT`: The input fails its schema, or has a field that the schema
+ *   strips. Remedy: Correct each of `details.issues`.
  * - `OCTOPII_UNKNOWN_NAME`: The node has no such command, query, job or table. Remedy: Correct the
  *   name, or deploy its code with a higher `release`.
  * - `OCTOPII_SCHEMA_MISMATCH`: The data was migrated past the caller's `version`, or no reachable
@@ -50,6 +52,7 @@ export type CallErrorCode =
   | "OCTOPII_TOO_MANY_CLIENTS"
   | "OCTOPII_STATE_MACHINE_MISMATCH"
   | "OCTOPII_HANDLER_FAILED"
+  | "OCTOPII_INVALID_INPUT"
   | "OCTOPII_UNKNOWN_NAME"
   | "OCTOPII_SCHEMA_MISMATCH"
   | "OCTOPII_INTERNAL";

@@ -63,7 +63,7 @@ describe("RateLimitStore", () => {
   it("rejects a malformed command", async () => {
     const { node, run } = await start();
     await expect(run(node.commands.adapterClear({} as never))).rejects.toMatchObject({
-      code: "OCTOPII_STORE_INVALID_INPUT",
+      code: "OCTOPII_INVALID_INPUT",
     });
   });
 });

@@ -91,7 +91,7 @@ it("rejects invalid input", async () => {
     () => kv.transaction({ success: [{ set: "k" } as never] }),
   ])
     await expect(run<unknown>(call())).rejects.toMatchObject({
-      code: "OCTOPII_STORE_INVALID_INPUT",
+      code: "OCTOPII_INVALID_INPUT",
     });
 });
 

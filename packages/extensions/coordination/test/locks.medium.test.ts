@@ -177,7 +177,7 @@ it("rejects a candidate whose value could make the handover too large to commit"
   const lease = await run(a.store.commands.leaseGrant(1_000));
   await expect(
     run(a.store.commands.lockEnqueue({ name: "election/e", lease, value })),
-  ).rejects.toMatchObject({ code: "OCTOPII_STORE_INVALID_INPUT" });
+  ).rejects.toMatchObject({ code: "OCTOPII_INVALID_INPUT" });
   await run(a.campaign("e", value.slice(1)));
 });
 

@@ -136,7 +136,7 @@ it("serves existing buckets at the quota, and new ones after those expire", asyn
 
 it("rejects bad input", async () => {
   const { run, leader, take } = await start({ limit: 2, intervalMs: dayMs });
-  const invalid = { code: "OCTOPII_STORE_INVALID_INPUT" };
+  const invalid = { code: "OCTOPII_INVALID_INPUT" };
   for (const cost of [-1, 0.5, 3, Number.NaN]) {
     await expect(take(cost)).rejects.toMatchObject(invalid);
     await expect(run(leader().commands.takeEach([cost]))).rejects.toMatchObject(invalid);

@@ -125,7 +125,7 @@ it("rejects another kind until the name is unused", async () => {
   for (const size of [0, 1.5, 10_001]) expect(() => a.semaphore("x", size)).toThrow("1 to 10000");
   await expect(
     run(a.store.commands.lockEnqueue({ name: "lock/y", lease: 1, value: "v", mode: "read" })),
-  ).rejects.toMatchObject({ code: "OCTOPII_STORE_INVALID_INPUT" });
+  ).rejects.toMatchObject({ code: "OCTOPII_INVALID_INPUT" });
 });
 
 it.each(["stays", "crashes"])(

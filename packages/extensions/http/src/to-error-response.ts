@@ -7,7 +7,7 @@ const rejectionKey = Symbol.for("octopii.rejection");
 
 const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_INVALID_ARGUMENT", 400],
-  ["OCTOPII_STORE_INVALID_INPUT", 400],
+  ["OCTOPII_INVALID_INPUT", 400],
   ["OCTOPII_STORE_INVALID_VALUE", 400],
   ["OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", 400],
   ["OCTOPII_TOO_LARGE", 413],

@@ -29,9 +29,9 @@ describe("toErrorResponse", () => {
     [{ code: "OCTOPII_SCHEMA_MISMATCH" }, 503, { code: "OCTOPII_SCHEMA_MISMATCH" }],
     [new SyntaxError("a secret"), 400, { code: "INVALID_JSON", message: "Invalid JSON." }],
     [
-      new StoreError("OCTOPII_STORE_INVALID_INPUT", "No name."),
+      new StoreError("OCTOPII_INVALID_INPUT", "No name."),
       400,
-      { code: "OCTOPII_STORE_INVALID_INPUT", outcome: "failed", message: "No name." },
+      { code: "OCTOPII_INVALID_INPUT", outcome: "failed", message: "No name." },
     ],
     [
       new StoreError("OCTOPII_TIMEOUT", "10.0.0.1 is silent.", { outcome: "unknown" }),

@@ -1,6 +1,6 @@
+import { isKept } from "@octopii/common";
 import { expect, it } from "vitest";
 import { copyPlain } from "../src/data/encoding/copy-plain.js";
-import { isKept } from "../src/definition/validate.js";
 
 it("does not take a property of Object.prototype for a field of a value", () => {
   Object.assign(Object.prototype, { added: [] });

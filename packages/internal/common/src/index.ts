@@ -62,6 +62,7 @@ export {
   ifMissing,
 } from "./errors.js";
 export { stopFileOperations, trackFileCallback, trackFileOperation } from "./file-operations.js";
+export { findHandlerProblem } from "./find-handler-problem.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { freeBytes, markFreeable } from "./free-bytes.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
@@ -120,3 +121,15 @@ export { getParentDirectory, sanitizeText } from "./text.js";
 export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";
 export { TurnShortcut } from "./turn-shortcut.js";
+export {
+  describeIssues,
+  hasFields,
+  type Issue,
+  isKept,
+  isStandardSchema,
+  type Path,
+  shorten,
+  toIssue,
+  toUnknownIssue,
+  validateInput,
+} from "./validate-input.js";

@@ -1,8 +1,8 @@
-import { anObject, checkArgument, rule } from "@octopii/common";
+import { anObject, checkArgument, isStandardSchema, rule } from "@octopii/common";
 import { cborCodec } from "../codecs/cbor-codec.js";
 import type { Codec } from "../codecs/codec.js";
 import type { MessageType, MethodKind, Service } from "./define-service.js";
-import { createValidator, isSchema, type Validator } from "./schema.js";
+import { createValidator, type Validator } from "./schema.js";
 
 /** A service's method, resolved into the parts that both sides need on each call. */
 export interface CompiledMethod {
@@ -25,7 +25,7 @@ const aService = rule("the result of defineService()", (value) =>
 
 // Test for a schema first: zod schemas also have `encode` and `decode`.
 const selectCodec = (type: MessageType | undefined): Codec<unknown> =>
-  type === undefined || isSchema(type) ? cbor : type;
+  type === undefined || isStandardSchema(type) ? cbor : type;
 
 /** @param call - The public function, for error messages. */
 export function compileService(call: string, service: Service): CompiledMethod[] {
@@ -43,10 +43,10 @@ export function compileService(call: string, service: Service): CompiledMethod[]
       idempotent,
       cancelOnClose,
       codecs: { request: selectCodec(request), response: selectCodec(response) },
-      validateRequest: isSchema(request)
+      validateRequest: isStandardSchema(request)
         ? createValidator(request, `The request for "${name}"`, "INVALID_ARGUMENT", outcome)
         : null,
-      validateResponse: isSchema(response)
+      validateResponse: isStandardSchema(response)
         ? createValidator(response, `The response of "${name}"`, "INTERNAL", "unknown")
         : null,
     };

@@ -1,7 +1,15 @@
-import { anObject, aString, boolean, checkArgument, checkOptions, rule } from "@octopii/common";
+import {
+  anObject,
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  isStandardSchema,
+  rule,
+} from "@octopii/common";
+import type { StandardSchema } from "@octopii/interfaces";
 import type { Codec } from "../codecs/codec.js";
 import { aCodec, checkMethodName } from "../method.js";
-import { isSchema, type StandardSchema } from "./schema.js";
 
 /** Which sides of a call send a stream of messages instead of a single one. */
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidiStream";
@@ -69,7 +77,7 @@ export interface Service<Methods extends ServiceMethods = ServiceMethods> {
 
 const aMessageType = rule(
   "a Standard Schema or a codec",
-  (value) => isSchema(value) || aCodec.accepts(value),
+  (value) => isStandardSchema(value) || aCodec.accepts(value),
 );
 const kinds: readonly unknown[] = ["unary", "serverStream", "clientStream", "bidiStream"];
 const aServiceMethod = rule(

@@ -56,6 +56,8 @@ export function decodeCall(request: Uint8Array): Call {
   throw new Rejection("The request cannot be decoded. Send it with the definition's client().");
 }
 
+type Failure = [code: CoreErrorCode, message: string, details?: CoreError["details"]];
+
 /** Starts no CBOR item, and so no result. */
 const failureMark = 0xff;
 
@@ -77,12 +79,15 @@ export function encodeResult(result: unknown): Uint8Array {
  * Encodes the error of a command in place of its result. The command ran on a state that may never
  * be committed, so its error must pass through the log and the session table like any result.
  */
-export const encodeFailure = (code: CoreErrorCode, message: string): Uint8Array =>
-  concatBytes([Uint8Array.of(failureMark), codec.encode([code, message])]);
+export const encodeFailure = (code: CoreErrorCode, message: string, details?: object): Uint8Array =>
+  concatBytes([
+    Uint8Array.of(failureMark),
+    codec.encode(details ? [code, message, details] : [code, message]),
+  ]);
 
 /** @throws {CoreError} if `response` is that of {@link encodeFailure}. */
 export function decodeResult(response: Uint8Array): unknown {
   if (!isFailure(response)) return codec.decode(response);
-  const [code, message] = codec.decode(response.subarray(1)) as [CoreErrorCode, string];
-  throw new CoreError(code, message);
+  const [code, message, details = {}] = codec.decode(response.subarray(1)) as Failure;
+  throw new CoreError(code, message, { details });
 }

@@ -300,7 +300,7 @@ function startRun(scheduledAt: number, start: (run: unknown) => unknown): void {
     try {
       return void start(run);
     } catch (error) {
-      if (!isStoreError(error, "OCTOPII_STORE_INVALID_INPUT")) throw error;
+      if (!isStoreError(error, "OCTOPII_INVALID_INPUT")) throw error;
       firstError ??= error;
     }
   }

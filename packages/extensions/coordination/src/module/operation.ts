@@ -44,7 +44,7 @@ export function toOperation<Context, Input>(
     const result = schema["~standard"].validate(input);
     if ("value" in result) return run(target as Context, result.value) as never;
     const message = `${call} got invalid input: ${result.issues[0]?.message}`;
-    throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message, { details: result });
+    throw new StoreError("OCTOPII_INVALID_INPUT", message, { details: result });
   };
 }
 

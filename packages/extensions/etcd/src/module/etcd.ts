@@ -90,7 +90,7 @@ export function etcd(options: EtcdOptions = {}): Etcd {
     const { issues } = input["~standard"].validate(request) as { issues?: { message: string }[] };
     if (issues)
       throw new StoreError(
-        "OCTOPII_STORE_INVALID_INPUT",
+        "OCTOPII_INVALID_INPUT",
         `etcd got invalid input: ${issues[0]?.message}`,
       );
     try {

@@ -50,7 +50,7 @@ export function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   const name = getErrorName(error);
   if (Object.hasOwn(statuses, name)) return createEtcdError(name as ErrorName);
-  const code = name === "STORE_INVALID_INPUT" ? Code.invalidArgument : Code.unknown;
+  const code = name === "INVALID_INPUT" ? Code.invalidArgument : Code.unknown;
   return new GrpcError(code, getErrorMessage(error));
 }
 

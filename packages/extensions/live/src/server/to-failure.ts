@@ -47,7 +47,7 @@ export function toFailure(
     const { retryAfterMs } = objectOrEmpty(data);
     return { code, message, data: encodeValue(shown), isFinal: retryAfterMs === undefined };
   }
-  if (code === "OCTOPII_STORE_INVALID_INPUT") return { code, message, isFinal: true };
+  if (code === "OCTOPII_INVALID_INPUT") return { code, message, isFinal: true };
   if (code === "OCTOPII_BUSY" && isObject(details) && details.reason === "budget")
     return toBudgetFailure(message);
   if (outageCodes.has(code)) return { code, message: "The store is unavailable.", isFinal: false };

@@ -1,26 +1,22 @@
 import {
   aFunction,
+  findHandlerProblem,
   findOptionsError,
   formatValue,
   integer,
   isObject,
+  isStandardSchema,
   objectOrEmpty,
   optional,
   type Rule,
   rule,
   text,
 } from "@octopii/common";
+import type { AsSchema, Handlers, OutputOf } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext, Tables } from "./context.js";
-import type {
-  Access,
-  Migration,
-  ModuleDefinition,
-  ModuleTypes,
-  StoreDefinition,
-} from "./definition.js";
+import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.js";
 import { StoreError, type StoreErrorCode } from "./errors.js";
-import { isStandardSchema } from "./is-standard-schema.js";
 import { jobRules } from "./job-settings.js";
 import type { DeadLetter, JobSettings } from "./jobs.js";
 import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.js";
@@ -35,17 +31,6 @@ type Included<Modules, Part extends keyof ModuleTypes> = Modules extends readonl
   ? TypesOf<First>[Part] & Included<Rest, Part>
   : Empty;
 
-/** Gives each handler its context, and the output of its schema as its input. */
-type Handlers<Context, Schemas> = {
-  readonly [Name in keyof Schemas]:
-    | ((context: Context, input: never) => unknown)
-    | {
-        readonly input?: Schemas[Name] & StandardSchema;
-        readonly access?: Access;
-        readonly run: (context: Context, input: OutputOf<Schemas[Name]>) => unknown;
-      };
-};
-
 type Jobs<Context, Schemas> = {
   readonly [Name in keyof Schemas]:
     | ((input: never, context: Context) => unknown)
@@ -53,7 +38,7 @@ type Jobs<Context, Schemas> = {
         /** See {@link JobSettings.onDeadLetter}. */
         // The literal makes TypeScript infer the name itself instead of `string`, for `Checked`.
         readonly onDeadLetter?: "" | (string & Empty);
-        readonly input?: Schemas[Name] & StandardSchema;
+        readonly input?: AsSchema<Schemas[Name]>;
         readonly run: (input: OutputOf<Schemas[Name]>, context: Context) => unknown;
       });
 };
@@ -78,8 +63,6 @@ type ContextOf<M, T, CN extends string, CS, JN extends string, JS> = CommandCont
   SchemaInputs<CN, CS> & InputsOf<Included<M, "commands">>,
   SchemaInputs<JN, JS> & JobInputsOf<Included<M, "jobs">>
 >;
-
-type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never;
 
 /**
  * `T`, or never if `T` is `any` or `unknown`. Wrapping both sides in tuples makes this work for the
@@ -342,12 +325,8 @@ const checks = {
     if (!isObject(value) || value.kind !== "table" || !Array.isArray(value.indexes))
       throw invalid(`${path} must be created by table()`);
   },
-  commands: checkHandler,
-  queries(path: string, query: unknown): void {
-    if (isObject(query) && query.access !== undefined)
-      throw invalid(`${path} is a query, so it has no access`);
-    checkHandler(path, query);
-  },
+  commands: (path: string, command: unknown) => checkHandler(path, command, "commands"),
+  queries: (path: string, query: unknown) => checkHandler(path, query, "queries"),
   settings(path: string, value: unknown): void {
     const isPlain = (part: unknown): boolean =>
       typeof part === "object" && part !== null
@@ -420,22 +399,14 @@ function getEntries(path: string, value: unknown): [string, unknown][] {
   throw invalid(`${path} must be an object, got ${formatValue(value)}`);
 }
 
-function checkHandler(path: string, handler: unknown): void {
-  const { input, run, access } = objectOrEmpty(handler);
-  const needsSchema = typeof handler !== "function" && (input !== undefined || !access);
-  if (needsSchema && !isStandardSchema(input))
-    throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
+function checkHandler(path: string, handler: unknown, kind: "commands" | "queries"): void {
+  const moduleKeys = ["runAll", "protectsTimers", "ignoresQuota"];
+  const problem = findHandlerProblem(path, handler, kind, moduleKeys);
+  if (problem !== null) throw invalid(problem);
   if (typeof handler === "function") return checkSynchronous(path, handler);
-  checkSynchronous(`${path}.run`, run);
-  for (const [key, value] of Object.entries(handler as object)) {
-    if (key === "runAll") checkSynchronous(`${path}.runAll`, value);
-    else if (key === "access" && !["read-write", "admin", "internal"].includes(value))
-      throw invalid(
-        `${path}.access must be read-write, admin or internal, got ${formatValue(value)}`,
-      );
-    else if (!["input", "run", "access", "protectsTimers", "ignoresQuota"].includes(key))
-      throw invalid(`${path}.${key} is not one of input, run, access`);
-  }
+  const parts = objectOrEmpty(handler);
+  checkSynchronous(`${path}.run`, parts.run);
+  if ("runAll" in parts) checkSynchronous(`${path}.runAll`, parts.runAll);
 }
 
 function check(path: string, value: unknown, { expected, accepts }: Rule): void {

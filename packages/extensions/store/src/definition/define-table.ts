@@ -1,6 +1,12 @@
-import { arrayOf, checkArgument, checkOptions, rule, text } from "@octopii/common";
+import {
+  arrayOf,
+  checkArgument,
+  checkOptions,
+  isStandardSchema,
+  rule,
+  text,
+} from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { isStandardSchema } from "./is-standard-schema.js";
 import type { ExpiryOptions, Key } from "./table.js";
 import { aTtl } from "./ttl-rule.js";
 

@@ -1,12 +1,9 @@
+import type { Access } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext, Tables } from "./context.js";
 import type { JobDefinition } from "./jobs.js";
 
-/**
- * Who may call a command: clients with at least the role `read-write` or `admin`, or no client. An
- * `internal` command runs from timers, and in the processes that have the node's data directory.
- */
-export type Access = "read-write" | "admin" | "internal";
+export type { Access };
 
 /** A command or a query: a function, or a function with a schema for its input. */
 export type Handler<Context> =

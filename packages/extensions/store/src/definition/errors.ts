@@ -13,8 +13,6 @@ import type { Key } from "./table.js";
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
  * - `OCTOPII_STORE_INVALID_DEFINITION`: A store or module is invalid, or has an `async` handler.
  *   Remedy: Correct the definition. Move asynchronous work to a job.
- * - `OCTOPII_STORE_INVALID_INPUT`: The input fails its schema, or has a field that the schema
- *   strips. Remedy: Correct each of `details.issues`.
  * - `OCTOPII_STORE_INVALID_VALUE`: A key or value cannot be encoded, a row does not fit its schema
  *   or an index, or a call needs `prefix` or `ttlMs`. Remedy: Use plain data that fits, with
  *   strings, numbers or tuples of them as keys. Pass the option that the message names.
@@ -37,7 +35,6 @@ import type { Key } from "./table.js";
 export type StoreErrorCode =
   | CallErrorCode
   | "OCTOPII_STORE_INVALID_DEFINITION"
-  | "OCTOPII_STORE_INVALID_INPUT"
   | "OCTOPII_STORE_INVALID_VALUE"
   | "OCTOPII_STORE_INDEX_NOT_READY"
   | "OCTOPII_STORE_LEASE_LOST"

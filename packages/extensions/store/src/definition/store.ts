@@ -1,5 +1,6 @@
 import type { Consistency } from "@octopii/core";
 import { isRejection as isAnyRejection, type Rejection } from "@octopii/core/client";
+import type { InputOf, ReturnOf } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
 import type { TableDefinition } from "./define-table.js";
 import type { ModuleDefinition } from "./definition.js";
@@ -58,21 +59,7 @@ export interface QueryOptions extends CallOptions {
 /** The tables, commands and queries of a definition, as types. */
 export type TypesOf<D extends ModuleDefinition> = NonNullable<D["types"]>;
 
-type ReturnOf<H> = (H extends { run: infer Run } ? Run : H) extends (...args: never) => infer Result
-  ? Result
-  : never;
-
-/** The input parameter of a handler, as a tuple, so that it stays optional if it is. */
-export type InputOf<H> = H extends { input: StandardSchema<infer Input, unknown> }
-  ? [input: Input]
-  : (H extends { run: infer Run } ? Run : H) extends (
-        context: never,
-        ...input: infer Input
-      ) => unknown
-    ? Input extends []
-      ? [input?: undefined]
-      : Input
-    : never;
+export type { InputOf };
 
 /** One asynchronous function for each handler. */
 export type Callers<Handlers, Options> = {

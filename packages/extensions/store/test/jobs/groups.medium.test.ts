@@ -88,7 +88,7 @@ describe("groups", () => {
     const { add } = await startShop();
     for (const group of [{}, null, { id: "g", concurrency: 0 }, { id: "g", limit: rateLimit }])
       await expect(add("a", { group } as never)).rejects.toMatchObject({
-        code: "OCTOPII_STORE_INVALID_INPUT",
+        code: "OCTOPII_INVALID_INPUT",
         message: expect.stringContaining("group"),
       });
   });

@@ -60,7 +60,7 @@ it("takes only new fields and changed types from a newer schema", () => {
   const older = withSchema(z.array(z.strictObject({ at: z.number() })));
   expect(findJobInputError(older, "work", stored)).toBeUndefined();
   expect(findJobInputError(withSchema(z.string()), "work", stored)).toMatchObject({
-    code: "OCTOPII_STORE_INVALID_INPUT",
+    code: "OCTOPII_INVALID_INPUT",
   });
 });
 

@@ -43,7 +43,7 @@ describe("work that a release cannot run", () => {
     await startNode(1);
     await world.runFor(11_000);
     const dead = await run(leader().queries.dead());
-    const error = { code: "OCTOPII_STORE_INVALID_INPUT" };
+    const error = { code: "OCTOPII_INVALID_INPUT" };
     expect(dead).toMatchObject(["survey", "timer:fire"].map((name) => ({ name, error })));
     for (const id of [1, 2, 3]) await restart(id, next);
     for (const { id } of dead) await run((await elect()).jobs.retry(id));

@@ -217,7 +217,7 @@ describe("a client", () => {
     const { run, settle, restart, connect } = await startShop();
     const client = connect({ addresses: ["n3:7000"] });
     expect(await settle(client.commands.place(euros))).toMatchObject({
-      code: "OCTOPII_STORE_INVALID_INPUT",
+      code: "OCTOPII_INVALID_INPUT",
       outcome: "failed",
     });
     expect(await settle(client.commands.note("tea"))).toMatchObject({

@@ -1,5 +1,6 @@
 const sharedNames = [
   "HANDLER_FAILED",
+  "INVALID_INPUT",
   "UNKNOWN_NAME",
   "TIMEOUT",
   "TOO_LARGE",

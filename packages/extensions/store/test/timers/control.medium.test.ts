@@ -125,7 +125,7 @@ describe("an operator", () => {
     await set([{ key: "a", afterMs: 60_000 }, "vital"]);
     const calls = [timers.cancel("a"), timers.retry("a"), timers.pause("vital")];
     expect(await run(Promise.all(calls.map((call) => call.catch(({ code }) => code))))).toEqual(
-      Array(3).fill("OCTOPII_STORE_INVALID_INPUT"),
+      Array(3).fill("OCTOPII_INVALID_INPUT"),
     );
     expect(await run(timers.status())).toMatchObject([
       { isProtected: true, isPaused: false, pending: 1 },

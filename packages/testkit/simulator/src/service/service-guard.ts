@@ -7,9 +7,11 @@ import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
 import { guardStateMachine } from "./guarded-machine.js";
 import { createFailureLogger, type GetEnvironment, TypedGuard } from "./typed-guard.js";
 
-/** Whether a typed machine has refused a caller of another release. */
-const needsOtherCode = (error: unknown): boolean =>
-  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_SCHEMA_MISMATCH");
+/** Whether a typed machine has refused an input, or a caller of another release. */
+const isRefusal = (error: unknown): boolean =>
+  isCoreError(error, "OCTOPII_UNAVAILABLE") ||
+  isCoreError(error, "OCTOPII_SCHEMA_MISMATCH") ||
+  isCoreError(error, "OCTOPII_INVALID_INPUT");
 
 /**
  * Checks a user's service by comparing the clients' proposals and responses with the calls to the
@@ -51,7 +53,7 @@ export class ServiceGuard {
         );
       },
       threw: (method, error) => {
-        if (hooks === undefined || !needsOtherCode(error)) fail(method, error);
+        if (hooks === undefined || !isRefusal(error)) fail(method, error);
       },
       busy: (call, isBusy) =>
         void (isBusy

@@ -7,7 +7,7 @@ import { describeIndex } from "./deploy-checks.js";
 import { readIndexes, readJobs, readRows } from "./stored-rows.js";
 
 /** The codes of a dead letter whose type or input no member accepts. */
-const unacceptedCodes = /^OCTOPII_(UNKNOWN_NAME|STORE_INVALID_INPUT)$/;
+const unacceptedCodes = /^OCTOPII_(UNKNOWN_NAME|INVALID_INPUT)$/;
 
 /** Finds the harm that a deploy does to a user's data, without knowing what the workload means. */
 export class HarmChecker {

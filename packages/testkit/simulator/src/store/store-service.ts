@@ -90,7 +90,7 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
 /** Errors that no fault can explain. */
 const bugCodes: readonly StoreErrorCode[] = [
   "OCTOPII_STORE_INVALID_DEFINITION",
-  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_INVALID_INPUT",
   "OCTOPII_STORE_INVALID_VALUE",
   "OCTOPII_UNKNOWN_NAME",
   "OCTOPII_HANDLER_FAILED",

@@ -1,7 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
-import { forbidPromises, getErrorMessage } from "@octopii/common";
+import {
+  forbidPromises,
+  getErrorMessage,
+  hasFields,
+  type Issue,
+  isKept,
+  type Path,
+} from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { hasFields, type Issue, isKept, type Path, runSchema } from "../../definition/validate.js";
+import { runSchema } from "../../definition/validate.js";
 import { encodeValue } from "../encoding/values.js";
 
 /** How a row compares with its table's schema. */

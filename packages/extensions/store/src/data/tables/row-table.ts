@@ -1,9 +1,8 @@
-import { checkArgument, checkOptions } from "@octopii/common";
+import { checkArgument, checkOptions, hasFields } from "@octopii/common";
 import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError, StoreRejection } from "../../definition/errors.js";
 import { type ExpiryOptions, type Key, missing, type Table } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
-import { hasFields } from "../../definition/validate.js";
 import {
   type Expiry,
   isExplicit,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
+import { hasFields, isKept, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { createIssuesError, hasFields, isKept, type Path } from "../../definition/validate.js";
+import { createValueError } from "../../definition/validate.js";
 import { getRowExpiry } from "./expiries.js";
 import {
   inspectRow,
@@ -40,10 +41,10 @@ export function validateRow(access: RowAccess, target: Target, value: unknown): 
   const subject = `Table ${table}`;
   const replaced = inspectReplaced(access, target);
   if (issues.length > 0)
-    throw createIssuesError(subject, "INVALID_VALUE", issues, replaced.isValid ? "" : repairRemedy);
+    throw createValueError(subject, issues, replaced.isValid ? "" : repairRemedy);
   const refuse = (paths: readonly Path[], message: string): void => {
     const found = paths.map((path) => ({ path, message }));
-    if (found.length > 0) throw createIssuesError(subject, "INVALID_VALUE", found);
+    if (found.length > 0) throw createValueError(subject, found);
   };
   const names = new Set(replaced.foreignFields.map((path) => path.at(-1)));
   const isForeign = (name: unknown) => names.has(name) || access.foreignFields?.has(name);

@@ -4,6 +4,7 @@ import {
   keepWrite,
   maxTimerMs,
   runDetached,
+  shorten,
   type WriteKeeper,
   withPromiseHook,
 } from "@octopii/common";
@@ -24,7 +25,7 @@ import {
 import type { HandlerTotals } from "../../definition/operations.js";
 import { isRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
-import { expectSynchronous, shorten, validate } from "../../definition/validate.js";
+import { expectSynchronous, validate } from "../../definition/validate.js";
 import { CallCounter } from "./call-counter.js";
 import { watchAsyncContext } from "./io/watch-async-context.js";
 import { addKeptWrite } from "./kept-writes.js";
@@ -501,7 +502,7 @@ function call(subject: string, run: () => unknown, options?: { isBuiltIn: boolea
  */
 const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INVALID_DEFINITION",
-  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_INVALID_INPUT",
   "OCTOPII_STORE_INVALID_VALUE",
   "OCTOPII_STORE_INDEX_NOT_READY",
   "OCTOPII_UNKNOWN_NAME",

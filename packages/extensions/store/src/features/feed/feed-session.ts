@@ -127,7 +127,7 @@ export class FeedSession {
     const { id } = request;
     if (id <= this.#lastId || this.#watches.size >= maxSessionWatches) {
       const message = `Cannot open watch ${id}: its ID is used, or ${maxSessionWatches} watches are open.`;
-      throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
+      throw new StoreError("OCTOPII_INVALID_INPUT", message);
     }
     const isLive = request.type === "subscribe";
     if (isLive && request.group && this.#group.push(request) < request.group.size) return;

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatValue, isObject } from "@octopii/common";
+import { formatValue, hasFields, isObject } from "@octopii/common";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { JobDefinition } from "../../definition/jobs.js";
-import { hasFields, validate } from "../../definition/validate.js";
+import { validate } from "../../definition/validate.js";
 import { hashSchema } from "../../schema/hash-schema.js";
 import { type CallerRelease, formatRelease } from "../../schema/release.js";
 

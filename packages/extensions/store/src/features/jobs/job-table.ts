@@ -162,7 +162,7 @@ export class Enqueuer {
     const { jobs, releaseGate } = this.#host;
     const stored = encodeJobInput({ jobs, release: releaseGate.release }, name, input);
     const invalid = findEnqueueError(options);
-    if (invalid !== null) throw new StoreError("OCTOPII_STORE_INVALID_INPUT", invalid.message);
+    if (invalid !== null) throw new StoreError("OCTOPII_INVALID_INPUT", invalid.message);
     const { delayMs = 0, priority, deduplicationKey: key, deduplicateUntil, group } = options;
     if (key !== undefined || this.#pending.length === maxBatchJobs) this.flush();
     const existing =

@@ -129,7 +129,7 @@ const isProtected = (commands: Commands, name: string): boolean =>
 function validateUnprotected(commands: Commands, name: string): void {
   if (!isProtected(commands, name)) return;
   const message = `The timers of ${name} are protected, because its module would stop working without them. Use the module's own commands instead.`;
-  throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
+  throw new StoreError("OCTOPII_INVALID_INPUT", message);
 }
 
 function findTimer(view: ReadTransaction, key: string): QueuedTimer | undefined {

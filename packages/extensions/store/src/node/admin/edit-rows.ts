@@ -1,12 +1,19 @@
 import { isDeepStrictEqual } from "node:util";
-import { anObject, anything, aString, boolean, findOptionsError, rule } from "@octopii/common";
+import {
+  anObject,
+  anything,
+  aString,
+  boolean,
+  findOptionsError,
+  rule,
+  shorten,
+} from "@octopii/common";
 import { formatKey } from "../../data/encoding/keys.js";
 import type { RowEdit } from "../../definition/admin.js";
 import type { Tables } from "../../definition/context.js";
 import { isStoreError, StoreError, StoreRejection } from "../../definition/errors.js";
 import type { Key } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
-import { shorten } from "../../definition/validate.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import type { OperatorTables } from "./operator-tables.js";
 import { createRowReader } from "./read-rows.js";
@@ -82,5 +89,4 @@ export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowE
   throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
 }
 
-const invalid = (message: string): StoreError =>
-  new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
+const invalid = (message: string): StoreError => new StoreError("OCTOPII_INVALID_INPUT", message);

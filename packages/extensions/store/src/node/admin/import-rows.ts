@@ -1,5 +1,14 @@
 import { inspect, isDeepStrictEqual } from "node:util";
-import { anObject, anything, findOptionsError, integer, oneOf } from "@octopii/common";
+import {
+  anObject,
+  anything,
+  findOptionsError,
+  hasFields,
+  integer,
+  oneOf,
+  shorten,
+  toUnknownIssue,
+} from "@octopii/common";
 import { formatKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { inspectRow } from "../../data/tables/inspect-row.js";
@@ -14,12 +23,7 @@ import type {
   ImportRow,
 } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
-import {
-  createIssuesError,
-  hasFields,
-  shorten,
-  toUnknownIssue,
-} from "../../definition/validate.js";
+import { createValueError } from "../../definition/validate.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import {
   getClusterId,
@@ -144,7 +148,7 @@ function applySchema(
   const problems =
     issues.length > 0 || validation === "lenient" ? issues : unknownFields.map(toUnknownIssue);
   if (problems.length > 0) {
-    const { message } = createIssuesError(`Table ${table}`, "INVALID_VALUE", problems);
+    const { message } = createValueError(`Table ${table}`, problems);
     throw reject("VALUE_REJECTED", row, message);
   }
   if (validation === "lenient" || isDeepStrictEqual(output, value)) return value;
@@ -170,5 +174,4 @@ const describeRow = ({ table, key }: ImportRow): string =>
 const reject = (code: ImportRejectionCode, { table, key }: ImportRow, message: string): Error =>
   new StoreRejection(code, { table, key }, message);
 
-const invalid = (message: string): StoreError =>
-  new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
+const invalid = (message: string): StoreError => new StoreError("OCTOPII_INVALID_INPUT", message);

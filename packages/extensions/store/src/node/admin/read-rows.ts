@@ -1,4 +1,12 @@
-import { anything, aString, boolean, checkArgument, checkOptions, integer } from "@octopii/common";
+import {
+  anything,
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  integer,
+  shorten,
+} from "@octopii/common";
 import {
   decodeKey,
   encodeKey,
@@ -21,7 +29,6 @@ import type {
 import type { Tables } from "../../definition/context.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key } from "../../definition/table.js";
-import { shorten } from "../../definition/validate.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { getClusterId } from "../../features/feed/recovery.js";
 import { readSchema } from "../../schema/stored-schema.js";

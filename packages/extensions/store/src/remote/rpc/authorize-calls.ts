@@ -1,10 +1,9 @@
-import { objectOrEmpty } from "@octopii/common";
+import { objectOrEmpty, shorten } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
 import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { RpcContext } from "@octopii/rpc";
 import { formatKey } from "../../data/encoding/keys.js";
 import type { Access, ModuleDefinition } from "../../definition/definition.js";
-import { shorten } from "../../definition/validate.js";
 import {
   type Call,
   denyCommand,

@@ -83,6 +83,7 @@ export function checkStoreName(expected: string | undefined, name: string): void
 const replyCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_BUSY",
   "OCTOPII_HANDLER_FAILED",
+  "OCTOPII_INVALID_INPUT",
   "OCTOPII_UNKNOWN_NAME",
   "OCTOPII_SCHEMA_MISMATCH",
 ]);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatValue } from "@octopii/common";
+import { formatValue, hasFields, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.js";
 import type { Structures } from "../../../data/encoding/structures.js";
@@ -9,7 +9,6 @@ import { formatRowKey } from "../../../data/tables/index-entries.js";
 import { inspectStoredRow } from "../../../data/tables/inspect-row.js";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { SchemaFinding } from "../../../definition/schema-check.js";
-import { hasFields, type Path } from "../../../definition/validate.js";
 import type { ReadTransaction } from "../../../execution/executor/transaction.js";
 import { scanTable } from "./check-tables.js";
 import { createHarm, createNote, formatCount, Tally } from "./findings.js";

@@ -1,0 +1,28 @@
+import { objectOrEmpty } from "./is-object.js";
+import { formatValue } from "./options.js";
+import { isStandardSchema } from "./validate-input.js";
+
+/**
+ * Describes the mistake in a handler's `{ input, access, run }`, or returns null. The caller checks
+ * `run`. A misspelled or undefined `access` is a mistake, because it would leave a command open.
+ * @param otherKeys - Further properties that the handler may have.
+ */
+export function findHandlerProblem(
+  path: string,
+  handler: unknown,
+  kind: "commands" | "queries",
+  otherKeys: readonly string[] = [],
+): string | null {
+  const { input, access } = objectOrEmpty(handler);
+  if (kind === "queries" && access !== undefined) return `${path} is a query, so it has no access`;
+  if (typeof handler === "function") return null;
+  if ((input !== undefined || !access) && !isStandardSchema(input))
+    return `${path} must be a function, or { input, run } with a Standard Schema as input`;
+  for (const [key, value] of Object.entries(handler as object)) {
+    if (key === "access" && !["read-write", "admin", "internal"].includes(value))
+      return `${path}.access must be read-write, admin or internal, got ${formatValue(value)}`;
+    if (!["input", "run", "access", ...otherKeys].includes(key))
+      return `${path}.${key} is not one of input, run, access`;
+  }
+  return null;
+}
