@@ -14,6 +14,36 @@ const workloads: readonly { name: string; scan: Scan; goalRatio: number }[] = [
   { name: "query-filter", scan: "filter", goalRatio: 14.5 },
 ];
 
+const dateWorkloads: readonly { name: string; dates: Scan; numbers: Scan }[] = [
+  { name: "command-reads-dates", dates: "sweepDates", numbers: "sweepNumbers" },
+  { name: "query-reads-dates", dates: "countDates", numbers: "countNumbers" },
+];
+
+type ShopNode = Awaited<ReturnType<typeof createProbedNode<ShopProbes>>>;
+
+/** Compares scans of rows that have a date with scans of rows that have a number. */
+async function measureDateScans(node: ShopNode, count: number): Promise<Row[]> {
+  await node.call("fill", { command: "addEvents", count });
+  const rows: Row[] = [];
+  for (const { name, dates, numbers } of dateWorkloads) {
+    const results = await repeat(readSettings({ roundMs: 250 }), async (durationMs) => ({
+      ours: await node.call("scan", { scan: dates, durationMs }),
+      peer: await node.call("scan", { scan: numbers, durationMs }),
+    }));
+    rows.push(
+      createRow({
+        name: `typed/scan/${name}`,
+        unit: "ms",
+        better: "less",
+        samples: results.map(({ ours }) => ours.ms),
+        peer: { name: "rows with a number", samples: results.map(({ peer }) => peer.ms) },
+        goalRatio: 2,
+      }),
+    );
+  }
+  return rows;
+}
+
 /**
  * Compares calls on a single node with their handlers on plain data. The node has its own process,
  * so that V8 optimizes each side for its own kind of collection.
@@ -48,7 +78,7 @@ export async function measureScans(directory: string, count: number): Promise<Ro
         }),
       );
     }
-    return rows;
+    return [...rows, ...(await measureDateScans(node, count))];
   } finally {
     await node.stop("SIGTERM");
   }

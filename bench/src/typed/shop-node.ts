@@ -18,7 +18,13 @@ const waitForTick = () => sleep(15);
 const probes = {
   isLeader: () => node.status().role === "leader",
   status: () => node.status(),
-  async fill({ command, count }: { command: "addUsers" | "addOrders"; count: number }) {
+  async fill({
+    command,
+    count,
+  }: {
+    command: "addUsers" | "addOrders" | "addEvents";
+    count: number;
+  }) {
     for (let from = 0; from < count; from += pageRows)
       await shop[command]({ from, to: Math.min(count, from + pageRows) }, slow);
   },

@@ -11,17 +11,27 @@ type Shop = {
   users: Map<string, { name: string; visits: number; isActive: boolean }>;
   orders: Map<number, Order>;
   archive: Order[];
+  dated: { id: number; at: Date }[];
+  numbered: { id: number; at: number }[];
 };
 
 type ReadonlyShop = {
   users: ReadonlyMap<string, { visits: number }>;
   orders: ReadonlyMap<number, Order>;
   archive: readonly Order[];
+  dated: readonly { at: Date }[];
+  numbered: readonly { at: number }[];
 };
 
 type Range = { from: number; to: number };
 
-export const createShop = (): Shop => ({ users: new Map(), orders: new Map(), archive: [] });
+export const createShop = (): Shop => ({
+  users: new Map(),
+  orders: new Map(),
+  archive: [],
+  dated: [],
+  numbered: [],
+});
 
 const createOrder = (id: number): Order => ({
   id,
@@ -35,6 +45,9 @@ function countFirstLines(orders: Iterable<Order>): number {
   for (const { lines } of orders) count += lines[0]?.count ?? 0;
   return count;
 }
+
+const countDates = ({ dated }: ReadonlyShop) => dated.filter(({ at }) => at.getTime() < 0).length;
+const countNumbers = ({ numbered }: ReadonlyShop) => numbered.filter(({ at }) => at < 0).length;
 
 export const commands = {
   addUsers({ users }: Shop, { from, to }: Range) {
@@ -50,6 +63,12 @@ export const commands = {
     for (let id = from; id < to; id++) orders.set(id, createOrder(id));
     for (let id = from; id < to; id++) archive.push(createOrder(id));
   },
+  addEvents({ dated, numbered }: Shop, { from, to }: Range) {
+    for (let id = from; id < to; id++) dated.push({ id, at: new Date() });
+    for (let id = from; id < to; id++) numbered.push({ id, at: Date.now() });
+  },
+  sweepDates: countDates,
+  sweepNumbers: countNumbers,
   /** No order has expired, so each sweep reads the same rows. */
   sweep({ orders }: Shop) {
     for (const [id, order] of orders) if (order.expiresAt <= 0) orders.delete(id);
@@ -60,6 +79,8 @@ export const commands = {
 export const queries = {
   countUsers: ({ users }: ReadonlyShop) => users.size,
   getVisits: ({ users }: ReadonlyShop, id: number) => users.get(`user-${id}`)?.visits,
+  countDates,
+  countNumbers,
   iterateMap: ({ orders }: ReadonlyShop) => countFirstLines(orders.values()),
   iterateArray: ({ archive }: ReadonlyShop) => countFirstLines(archive),
   findLast({ archive }: ReadonlyShop) {
@@ -76,7 +97,11 @@ export const shopMachine = defineStateMachine({
   queries,
 });
 
-export type Scan = "sweep" | Exclude<keyof typeof queries, "countUsers" | "getVisits">;
+export type Scan =
+  | "sweep"
+  | "sweepDates"
+  | "sweepNumbers"
+  | Exclude<keyof typeof queries, "countUsers" | "getVisits">;
 
 /** Repeats `scan` for `durationMs`. Returns its mean time, and its last result. */
 export async function timeScan(
