@@ -86,6 +86,9 @@ const atThresholds = store([
   [0, 1].map((more) => [...Array(8).fill("x".repeat(2_047)), ...listNumbers(more)]),
 ]);
 
+const dates = [0, -1, 1_700_000_000_123].map((time) => new Date(time));
+const withDates: Root = { ...after, state: store(dates) };
+
 const toSnapshot = (at: number, root: Root): Uint8Array =>
   new Uint8Array(Buffer.concat([...encodeSnapshot(at, root)]));
 
@@ -151,6 +154,9 @@ export const typedMachine: Format = defineSamples({
     schema: hashState(after.schema),
     thresholds: hashState(atThresholds),
   }),
+  "entry with dates": createChange(emptyRoot, describeInitial(dates), withDates),
+  "snapshot with dates": createSnapshot(withDates),
+  "digest of dates": createConstants({ state: hashState(withDates.state) }),
   call: createSample(
     { name: "add", input: ada, release: { version: 3, minVersion: 3, number: 7 } },
     callCodec,

@@ -6,6 +6,7 @@ interface Row {
 /** One collection of each kind. All four have the same size. */
 export interface Collections {
   nextId: number;
+  changedAt: Date;
   map: Map<number, Row>;
   set: Set<string>;
   object: Record<string, Row>;
@@ -14,6 +15,7 @@ export interface Collections {
 
 export const createCollections = (): Collections => ({
   nextId: 0,
+  changedAt: new Date(0),
   map: new Map(),
   set: new Set(),
   object: {},
@@ -36,6 +38,7 @@ const toKey = (id: number): string => (id % 3 === 0 ? String(1_000_000 - id) : `
 /** Makes the changes of the write with this position, from 0. Depends only on its arguments. */
 export function changeCollections(all: Collections, step: number, extraItems: number): void {
   const { map, set, object, array } = all;
+  all.changedAt.setTime(all.changedAt.getTime() + step);
   const isPeak = step >= peak.from && step < peak.to;
   const size = (sizes[step % sizes.length] as number) + (isPeak ? extraItems : 0);
   for (let left = Math.min(size - array.length, maxResizeItems); left > 0; left--) {
@@ -75,8 +78,14 @@ function editItem({ map, set, object, array }: Collections, index: number, step:
 }
 
 /** Returns the content as text, including the order of the keys. */
-export const formatCollections = ({ nextId, map, set, object, array }: Collections): string =>
-  JSON.stringify([nextId, [...map], [...set], object, array]);
+export const formatCollections = ({
+  nextId,
+  changedAt,
+  map,
+  set,
+  object,
+  array,
+}: Collections): string => JSON.stringify([nextId, changedAt, [...map], [...set], object, array]);
 
 /** Returns a function that formats plain JavaScript collections after a number of writes. */
 export function createCollectionsModel(extraItems: number): (writes: number) => string {
