@@ -34,7 +34,8 @@ export interface CborCodecOptions<T> {
   readonly maxDepth?: number;
   /**
    * The limit on the values in one message, counting keys, containers and tags. It bounds memory:
-   * one byte of input can decode to an object of about 200 bytes. Default: 250,000.
+   * one byte of input can decode to an object of about 200 bytes. Above it, `encode` throws a
+   * `TypeError` with `details.maxItems`. Default: 250,000.
    */
   readonly maxItems?: number;
   /**
@@ -156,7 +157,8 @@ export function encodeCbor(
     encoded.length > maxItems
       ? findCborProblem(encoded, maxDepth, maxItems, structures?.list)
       : null;
-  if (problem !== null) throw new TypeError(problem);
+  // `toEncodable` has checked everything but the exact number of items.
+  if (problem !== null) throw Object.assign(new TypeError(problem), { details: { maxItems } });
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
 

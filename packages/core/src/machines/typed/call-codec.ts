@@ -1,4 +1,10 @@
-import { concatBytes, createArgumentError, describeCause, type Release } from "@octopii/common";
+import {
+  concatBytes,
+  createArgumentError,
+  describeCause,
+  objectOrEmpty,
+  type Release,
+} from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { CoreError, type CoreErrorCode } from "../../types/errors.js";
 import { Rejection } from "../../types/state-machine.js";
@@ -67,7 +73,7 @@ export function encodeResult(result: unknown): Uint8Array {
   try {
     return codec.encode(result);
   } catch (cause) {
-    if (!(cause instanceof TypeError && cause.message.includes("(maxItems)"))) throw cause;
+    if (objectOrEmpty(objectOrEmpty(cause).details).maxItems !== maxItems) throw cause;
     throw new RangeError(
       `The result has more than ${maxItems} values, counting keys. Return it in pages, with listKeys() of @octopii/core or slice().`,
       { cause },
