@@ -41,7 +41,7 @@ export async function createPiscinaPool(
 ): Promise<WorkerPool> {
   // Next.js fails on a missing package unless its import is marked for webpack to ignore.
   const { Piscina } = await import(/* webpackIgnore: true */ "piscina").catch((cause: unknown) => {
-    const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Run "pnpm add piscina".`;
+    const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Add piscina to the dependencies of your project.`;
     throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { cause });
   });
   const { workerUrl } = await import("./worker-url.js");
