@@ -56,6 +56,7 @@ it("serves a client with dev", async () => {
 it.each([
   [{ cluster: "shop" }, "only for node 1"],
   [{ id: 2, members }, "only for node 1"],
+  [{ id: 3, members }, "Run three nodes"],
   [{ credentials: { certificate: "", privateKey: "", authorities: "" } }, "cannot be combined"],
 ])("refuses dev with %j", (options, message) => {
   expect(() => create(options)).toThrow(message);
