@@ -4,7 +4,7 @@ import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-co
 import type { AdminRequest } from "../protocol/admin-request.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { RevokedCertificates } from "../replication/revoked-certificates.js";
-import { CoreError } from "../types/errors.js";
+import { CoreError, startingNodeError } from "../types/errors.js";
 import type { Authorize, NodeOperation } from "../types/operation.js";
 import { attachedPeers } from "./attached-peers.js";
 
@@ -140,8 +140,7 @@ export class Permissions {
    * `UNAVAILABLE` until the node has loaded its revocations.
    */
   findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
-    if (this.group === null)
-      return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
+    if (this.group === null) return startingNodeError();
     // These peers stand for the node's own process, which has every right.
     if (attachedPeers.has(peer)) return null;
     const roles = permittedRoles[operation];

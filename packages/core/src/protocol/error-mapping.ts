@@ -101,8 +101,8 @@ const raftCodes: Record<RaftErrorCode, CoreErrorCode> = {
 };
 
 /**
- * Any other status is treated as transient. That includes an unknown method, on a member that has
- * just started listening.
+ * Any other status is treated as transient. That includes an unknown method, which a member of
+ * another release may have.
  */
 const rpcCodes: Partial<Record<RpcStatus, CoreErrorCode>> = {
   INTERNAL: "OCTOPII_INTERNAL",

@@ -104,6 +104,9 @@ export const CoreError: CodedErrorClass<CoreError> = defineError("CoreError", {
 /** Tests for a {@link CoreError}, optionally with a given code. Works across package copies. */
 export const isCoreError: CodedErrorGuard<CoreError> = defineErrorGuard("CoreError");
 
+export const startingNodeError = (): CoreError =>
+  new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
+
 export const closedNodeError = (outcome: Outcome = "failed"): CoreError =>
   new CoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });
 
