@@ -7,11 +7,13 @@ import { parseCommandLine } from "../shared/command-line.js";
 import { listFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, listPublicPackages } from "../shared/workspace.js";
+import { findUnnamedTypes } from "./find-unnamed-types.js";
 
 const { values } = parseCommandLine(
   `Usage: tsx tools/lint/api-reports.ts [--update]
 
-Fails if a report in packages/NAME/api differs from the built declarations.
+Fails if a report in packages/NAME/api differs from the built declarations, or if a function
+returns a type that no entry point exports.
 
   --update   write the reports instead`,
   { update: { type: "boolean" } },
@@ -47,25 +49,26 @@ function configure(directory: string, name: string, declarations: string): Extra
   });
 }
 
+const entries = listPublicPackages(repositoryRoot).flatMap(({ path, directory, manifest }) =>
+  listEntries(manifest)
+    .filter(({ importable }) => importable)
+    .map(({ specifier, file }) => {
+      const name = specifier.replace("@octopii/", "").replaceAll("/", "-");
+      const config = configure(directory, name, join(directory, file.replace(/\.js$/, ".d.ts")));
+      return { name, path: `${path}/api/${name}.api.md`, config };
+    }),
+);
+const entryFiles = entries.map(({ config }) => config.mainEntryPointFilePath);
+
 /** Returns the text of each report, by its path in the repository. */
 function createReports(): Map<string, string> {
-  const entries = listPublicPackages(repositoryRoot).flatMap(({ path, directory, manifest }) =>
-    listEntries(manifest)
-      .filter(({ importable }) => importable)
-      .map(({ specifier, file }) => {
-        const name = specifier.replace("@octopii/", "").replaceAll("/", "-");
-        const config = configure(directory, name, join(directory, file.replace(/\.js$/, ".d.ts")));
-        return { name, path: `${path}/api/${name}.api.md`, config };
-      }),
-  );
   rmSync(scratch, { recursive: true, force: true });
   mkdirSync(scratch, { recursive: true });
   // One program for all entry points is several times faster than one for each.
-  const additionalEntryPoints = entries.map(({ config }) => config.mainEntryPointFilePath);
   let compilerState: CompilerState | undefined;
   const reports = new Map<string, string>();
   for (const { name, path, config } of entries) {
-    compilerState ??= CompilerState.create(config, { additionalEntryPoints });
+    compilerState ??= CompilerState.create(config, { additionalEntryPoints: entryFiles });
     const { succeeded } = Extractor.invoke(config, {
       compilerState,
       localBuild: true,
@@ -94,4 +97,11 @@ for (const path of new Set([...reports.keys(), ...committed])) {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, after);
   }
+}
+
+for (const { name, file, entry, path } of findUnnamedTypes(entryFiles)) {
+  console.error(
+    `A project with declaration: true cannot export the result of ${path} in ${entry}. Export the type ${name} of ${file}.`,
+  );
+  process.exitCode = 1;
 }

@@ -20,4 +20,4 @@ export type { IssuedCertificate } from "./io/issue.js";
 export { nodeServerName } from "./names.js";
 export { watchCertificates, withCertificateReload } from "./reload-certificates.js";
 export { type ClusterSecret, createSecret, loadSecret } from "./secret.js";
-export { checkValidity } from "./validity.js";
+export { checkValidity, type ValidityReport } from "./validity.js";

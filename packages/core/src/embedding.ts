@@ -13,17 +13,26 @@ export type { EmbeddedNode } from "./node/node.js";
 export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
 export { nodeOptionNames } from "./options/resolve-options.js";
 export { historyMethod } from "./protocol/methods.js";
+export type { Session } from "./protocol/session.js";
+export type { LogEntry } from "./replication/log-entries.js";
 export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
 export { beginRestore, readBackupState } from "./storage/backup/restore-backup.js";
 export type { StorageDependencies } from "./storage/directory/recover-cluster.js";
-export type { BackupMoment, BackupProgress } from "./types/backup.js";
+export type { BackupInfo, BackupMoment, BackupProgress, DisplacedHistory } from "./types/backup.js";
 export type {
   BackedUpNode,
   BackupExtension,
   ConfiguredBackup,
   RunningBackup,
 } from "./types/backup-extension.js";
-export { configurationError } from "./types/errors.js";
+export { type CoreError, configurationError } from "./types/errors.js";
 export type { NodeTuning, TransportOptions } from "./types/node-options.js";
 export { getScreenHooks, type ScreenHooks, type ScreenHost, screenKey } from "./types/screened.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";
+export type {
+  Instrumentation,
+  MemberStatus,
+  MetricSample,
+  NodeStatus,
+  PeerProgress,
+} from "./types/status.js";

@@ -3,7 +3,12 @@
  *
  * @packageDocumentation
  */
-export type { DuplexListener, DuplexListenOptions, DuplexTransport } from "./duplex-transport.js";
+export type {
+  DuplexListener,
+  DuplexListenOptions,
+  DuplexTransport,
+  NodeDuplex,
+} from "./duplex-transport.js";
 export type {
   CodedError,
   CodedErrorClass,
@@ -25,7 +30,7 @@ export type { NodeId } from "./node-id.js";
 export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.js";
 export type { OptionTable, Rule, Rules } from "./option-rules.js";
 export type { Random } from "./random.js";
-export type { StandardSchema } from "./standard-schema.js";
+export type { SchemaIssue, StandardSchema } from "./standard-schema.js";
 export type { Clock, Scheduler, Timer } from "./time.js";
 export type {
   ClientRole,

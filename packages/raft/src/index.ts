@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export type { DecodeOutcome } from "./configuration/bytes.js";
 export {
   type Configuration,
   type ConfigurationChange,

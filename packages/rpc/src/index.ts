@@ -22,13 +22,20 @@ export {
   type StreamMethod,
 } from "./method.js";
 export { type RpcOptions, rpcDefaults } from "./options.js";
-export { createRouter, type RpcRouter } from "./router.js";
+export {
+  createRouter,
+  type OneWayHandler,
+  type RpcHandler,
+  type RpcRouter,
+  type StreamRoute,
+} from "./router.js";
 export { createRpc, type Rpc } from "./rpc.js";
 export { type ConnectedClient, type ConnectOptions, connect } from "./service/connect.js";
 export {
   bidiStream,
   clientStream,
   defineService,
+  type Received,
   type Service,
   type ServiceMethod,
   serverStream,

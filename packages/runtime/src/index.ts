@@ -6,7 +6,7 @@
  */
 export { isRuntimeError, RuntimeError, type RuntimeErrorCode } from "./errors.js";
 export type { RuntimeOptions } from "./options.js";
-export { createRuntime, type Runtime } from "./runtime.js";
+export { createRuntime, type Runtime, type RuntimeStats } from "./runtime.js";
 export type { RuntimeEvent, Task, TaskContext } from "./task.js";
-export type { TaskGroup } from "./task-group.js";
+export type { CloseSummary, TaskGroup, TaskInfo } from "./task-group.js";
 export { defineWorkerTask, type Transferred, transferred, type WorkerTask } from "./worker-task.js";

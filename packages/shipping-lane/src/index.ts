@@ -10,6 +10,7 @@ export { createShippingLane } from "./lane.js";
 export { resolveShippingLaneOptions, type ShippingLaneOptions } from "./options.js";
 export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 export type {
+  DirectoryResult,
   FetchOptions,
   IncomingOffer,
   OfferHandler,

@@ -6,5 +6,10 @@
  */
 export { isWalrusError, WalrusError } from "./errors.js";
 export { openWalrus, prepareWalrus } from "./open-walrus.js";
-export { resolveWalrusOptions, type WalrusOptions, walrusDefaults } from "./options.js";
+export {
+  resolveWalrusOptions,
+  type WalrusConfig,
+  type WalrusOptions,
+  walrusDefaults,
+} from "./options.js";
 export type { Cursor, Walrus, WalrusDependencies, WalrusEntry, WalrusStatus } from "./types.js";

@@ -8,8 +8,14 @@
  */
 
 export { readCertificateDirectory, withCertificateReload } from "@octopii/certificates";
-export { keyValueClient } from "../machines/key-value/key-value-client.js";
-export { defineStateMachine } from "../machines/typed/define-state-machine.js";
+export { type KeyValueClient, keyValueClient } from "../machines/key-value/key-value-client.js";
+export type { KeyPage } from "../machines/key-value/key-value-codec.js";
+export {
+  defineStateMachine,
+  type Immutable,
+  type StateCalls,
+  type StateMachineDefinition,
+} from "../machines/typed/define-state-machine.js";
 export { listKeys } from "../machines/typed/list-keys.js";
 export { cloneState } from "../machines/typed/state-helpers.js";
 export { createTransport } from "../network/transport/create-transport.js";
@@ -20,8 +26,19 @@ export {
   toRpcError,
 } from "../protocol/error-mapping.js";
 export { RetryState } from "../protocol/retry.js";
+export type { Session } from "../protocol/session.js";
+export type { SessionCallOptions } from "../protocol/session-call.js";
+export type { BackupInfo, DisplacedHistory } from "../types/backup.js";
+export type { QueryOptions } from "../types/call-options.js";
 export { type CallErrorCode, isCoreError } from "../types/errors.js";
-export { isRejection, Rejection } from "../types/state-machine.js";
+export {
+  isRejection,
+  Rejection,
+  type Restorable,
+  type SnapshotSource,
+  type SnapshotView,
+} from "../types/state-machine.js";
+export type { NodeStatus } from "../types/status.js";
 export {
   type Client,
   type ClientDependencies,

@@ -7,5 +7,6 @@
 
 export type { Io } from "./command/command.js";
 export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
+export type { NodeReport } from "./dev/node-watch.js";
 export { CliError, isCliError } from "./errors.js";
 export { run } from "./program.js";

@@ -30,6 +30,7 @@ export type {
   KeyRange,
   KeyValueEntry,
   Leader,
+  LeaseNotFound,
   PutInput,
   Transaction,
   TransactionResult,

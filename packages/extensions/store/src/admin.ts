@@ -12,18 +12,22 @@ export type {
   Row,
   RowChangePage,
   RowEdit,
+  RowPage,
   RowSelection,
   StoreDescription,
   TableDescription,
   TableSize,
 } from "./definition/admin.js";
+export type { ReadonlyDatabase } from "./definition/context.js";
 export type {
   ImportBatch,
   ImportCheck,
   ImportOutcome,
   ImportRejectionCode,
+  ImportResult,
   ImportRow,
 } from "./definition/import.js";
+export type { Job, JobId, JobPage, JobTypeStatus, Worker } from "./definition/jobs.js";
 export type {
   HandlerStats,
   PendingTimer,
@@ -31,7 +35,9 @@ export type {
   TimerSelection,
   TimerStatus,
 } from "./definition/operations.js";
-export type { SchemaCheck } from "./definition/schema-check.js";
+export type { SchemaCheck, SchemaFinding } from "./definition/schema-check.js";
+export type { Entry, IndexStatus, Key, Page } from "./definition/table.js";
+export type { Change } from "./definition/watch.js";
 export { decodeRow, readTables } from "./execution/executor/inspect.js";
 export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.js";
 export { checkPendingWork } from "./node/admin/check/check-work.js";
@@ -40,4 +46,8 @@ export { connectAdmin } from "./node/admin/connect-admin.js";
 export { createStoreMachine } from "./node/admin/create-store-machine.js";
 export { type LoggedChange, observeReplay } from "./node/admin/observe-replay.js";
 export { openBackup } from "./node/admin/open-backup.js";
-export { createOwnerTransport, readOwnerFile } from "./remote/client/io/owner-file.js";
+export {
+  createOwnerTransport,
+  type OwnerFile,
+  readOwnerFile,
+} from "./remote/client/io/owner-file.js";

@@ -72,6 +72,7 @@ export {
   isRejection,
   type JobClient,
   type JobContext,
+  type JobInputOf,
   type LiveQueries,
   type QueryOptions,
   type RejectionOf,

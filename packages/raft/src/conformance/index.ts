@@ -5,6 +5,8 @@
  * @packageDocumentation
  */
 
+export type { PeerNetwork, SnapshotWriter, StoredLog } from "../interfaces.js";
+export type { Entry, SnapshotMetadata } from "../types.js";
 export type { ConformanceCase } from "./case.js";
 export type { LogStorageFixture } from "./log-storage/harness.js";
 export { testLogStorage } from "./log-storage/suite.js";

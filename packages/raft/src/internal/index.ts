@@ -5,6 +5,9 @@
  * @packageDocumentation
  */
 
+export type { DecodeOutcome } from "../configuration/bytes.js";
+export type { ConfigurationChange } from "../configuration/change.js";
+export type { Configuration } from "../configuration/configuration.js";
 export {
   decodeConfigurationChange,
   encodeConfigurationChange,
@@ -13,6 +16,6 @@ export {
 } from "../configuration/index.js";
 export { eagerIterator } from "../node/async-iterables.js";
 export { findNewestSnapshot, replayMembership } from "../node/load-node-start.js";
-export { resolveRaftNodeOptions } from "../node/node-options.js";
+export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";
 export { explainSnapshotError } from "../node/recover-group.js";
-export { recoveringIndex } from "../types.js";
+export { recoveringIndex, type SnapshotMetadata } from "../types.js";

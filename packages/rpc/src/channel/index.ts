@@ -4,6 +4,8 @@
  *
  * @packageDocumentation
  */
+
+export type { RpcStats } from "../stats.js";
 export { createChannel } from "./channel.js";
 export type { ChannelPolicy, FailedAttempt, Failure } from "./policy.js";
 export type { Channel, ChannelCallOptions } from "./types.js";

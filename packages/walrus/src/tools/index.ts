@@ -4,11 +4,11 @@
  * @packageDocumentation
  */
 
-export { dumpWalrus } from "./dump.js";
+export { type DumpReport, dumpWalrus } from "./dump.js";
 export type { DumpedRecord } from "./dumped-record.js";
-export { inspectWalrus } from "./inspect.js";
+export { inspectWalrus, type LogSummary } from "./inspect.js";
 export { containsWalrus, type Progress } from "./log-directory.js";
 export { repairWalrus } from "./repair/repair.js";
-export type { LogContents } from "./repair/types.js";
+export type { LogContents, RepairReport } from "./repair/types.js";
 export { tailWalrus } from "./tail-log.js";
-export { verifyWalrus } from "./verify.js";
+export { type VerifyReport, verifyWalrus } from "./verify.js";

@@ -26,7 +26,7 @@ import { suiteTable, type TransportFactory, type TransportSuiteOptions } from ".
 import { randomOperationCases } from "./random-operation-cases.js";
 import { streamCases } from "./stream-cases.js";
 
-export { createRelayedTransport } from "../io/relayed-transport.js";
+export { createRelayedTransport, type RelayedTransport } from "../io/relayed-transport.js";
 export {
   type PeerRequest,
   rejectionReason,
