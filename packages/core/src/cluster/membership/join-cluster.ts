@@ -7,6 +7,7 @@ import type { Settings } from "../../options/settings.js";
 import type { Permissions } from "../../permissions/permissions.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { isCoreError } from "../../types/errors.js";
+import type { Member } from "../../types/node-options.js";
 import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
 import type { NodeStatus } from "../../types/status.js";
 
@@ -161,23 +162,11 @@ export function getJoinState(
   return isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
 }
 
-function removedMessage({
-  id,
-  address,
-}: {
-  readonly id: number;
-  readonly address: string;
-}): string {
+function removedMessage({ id, address }: Member): string {
   return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${address}" or call addLearner().`;
 }
 
-function notContactedMessage({
-  id,
-  address,
-}: {
-  readonly id: number;
-  readonly address: string;
-}): string {
+function notContactedMessage({ id, address }: Member): string {
   return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${address}".`;
 }
 
