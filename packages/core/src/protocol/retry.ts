@@ -14,13 +14,18 @@ import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
 
-export const callRules: Rules<QueryOptions> = {
+const callRules: Rules<QueryOptions> = {
   signal: aSignal,
   timeoutMs: anything,
   consistency: oneOf("linearizable", "lease", "stale"),
   retry: boolean,
   stateMachine: anything,
 };
+const rulesByKind = {
+  call: callRules,
+  session: { ...callRules, again: anything, inSession: boolean },
+};
+type CallKind = "call" | "session";
 
 /** The longest delay between attempts. Short compared with an election. */
 export const maxRetryDelayMs = 50;
@@ -32,12 +37,9 @@ export const maxCallTimeoutMs: number = 2 ** 31 - 1;
 export const noOptions: CallOptions = Object.freeze({});
 
 /** Returns the error that a call with these options rejects with, or null if they are valid. */
-export function findCallOptionsError(
-  options: CallOptions,
-  rules: Rules<QueryOptions> = callRules,
-): Error | null {
+export function findCallOptionsError(options: CallOptions, kind: CallKind = "call"): Error | null {
   if (options === noOptions) return null;
-  const wrong = findOptionsError("Invalid call", options, rules);
+  const wrong = findOptionsError("Invalid call", options, rulesByKind[kind]);
   if (wrong !== null || isDuration(options.timeoutMs ?? 0)) return wrong;
   return new RangeError(
     `timeoutMs must be a finite number of at least 0, got ${formatValue(options.timeoutMs)}.`,
@@ -45,8 +47,8 @@ export function findCallOptionsError(
 }
 
 /** Throws if the options are invalid or their signal has aborted. */
-export function checkCallOptions(options: CallOptions, rules?: Rules<QueryOptions>): void {
-  const invalid = findCallOptionsError(options, rules);
+export function checkCallOptions(options: CallOptions, kind?: CallKind): void {
+  const invalid = findCallOptionsError(options, kind);
   if (invalid !== null) throw invalid;
   options.signal?.throwIfAborted();
 }

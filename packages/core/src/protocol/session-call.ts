@@ -1,10 +1,9 @@
-import { anything, boolean } from "@octopii/common";
 import type { CallOptions } from "../types/call-options.js";
 import { isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 import { maxEnvelopeOverheadBytes } from "./envelope.js";
 import type { PendingCommands } from "./pending-commands.js";
-import { type AttemptLimits, callRules, checkCallOptions, RetryState } from "./retry.js";
+import { type AttemptLimits, checkCallOptions, RetryState } from "./retry.js";
 
 /** Options of a typed command, or of any command in a session. */
 export interface SessionCallOptions extends CallOptions {
@@ -27,11 +26,9 @@ export interface ProposeOptions extends SessionCallOptions {
   readonly inSession?: boolean;
 }
 
-const proposeRules = { ...callRules, again: anything, inSession: boolean };
-
 /** Throws if the options are invalid, their signal has aborted, or `again` is a final result. */
 export function checkProposeOptions(options: ProposeOptions): void {
-  checkCallOptions(options, proposeRules);
+  checkCallOptions(options, "session");
   if (isRejection(options.again)) throw options.again;
 }
 
