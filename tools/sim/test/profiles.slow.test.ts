@@ -60,6 +60,8 @@ it.each([
       "typed: unknown outcome resolved",
       "typed: session evicted",
       "typed: result dropped",
+      "typed: access denied",
+      "typed: input refused",
       "typed: older caller served",
       "typed: newer caller served",
       "deploy: node stayed unready",

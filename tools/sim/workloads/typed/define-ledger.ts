@@ -43,6 +43,10 @@ export type LedgerDefinition = StateMachineDefinition<
   { count(state: Ledger, caller: Build): number }
 >;
 
+const noInput = {
+  "~standard": { version: 1, validate: () => ({ issues: [{ message: "Invalid" }] }) },
+} as const;
+
 const maxRecent = 4;
 
 /** Fails if changes were applied to the wrong state, or a migration did not run once. */
@@ -90,6 +94,9 @@ export function defineLedger({
     migrations,
     state: { ...initial, [`addedBy${release}`]: release } as Ledger,
     commands: {
+      // `SessionFaults` calls these from a client.
+      internal: { access: "internal", run: () => assert.fail("a client ran an internal command") },
+      invalid: { input: noInput, run: () => assert.fail("a command ran with an invalid input") },
       write(state, { caller, number, extraItems }: Write) {
         checkCall(state, caller);
         state.total += 10 ** version;

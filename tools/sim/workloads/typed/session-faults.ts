@@ -4,6 +4,7 @@ import {
   type Replicated,
   type Session,
 } from "../../../../packages/core/src/index.js";
+import { callByName } from "../../../../packages/core/src/machines/typed/call-by-name.js";
 import { sleep } from "../../../../packages/internal/common/src/index.js";
 import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
 import type {
@@ -76,12 +77,25 @@ export class SessionFaults implements SideTask {
       };
       const beforeRetry = signal && (() => this.#injectFault(session.id));
       await this.#write(guard?.cluster(target) ?? target, beforeRetry);
+      if (signal) await this.#sendForbidden(guard?.cluster(target) ?? target);
       return true;
     } catch (error) {
       if (!isCoreError(error) && !isRejection(error)) throw error;
       if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED"))
         mark(error.details.limit === "result" ? "typed: result dropped" : "typed: session evicted");
       return false;
+    }
+  }
+
+  /** Sends a command that the leader must refuse. Its handler fails the run. */
+  async #sendForbidden(target: Replicated): Promise<void> {
+    const { random } = this.#remote.process;
+    try {
+      await callByName(target, random.pick(["internal", "invalid"]), random.uint32());
+    } catch (error) {
+      if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) this.#run.mark("typed: access denied");
+      else if (isCoreError(error, "OCTOPII_INVALID_INPUT")) this.#run.mark("typed: input refused");
+      else throw error;
     }
   }
 
