@@ -3,20 +3,7 @@ import { toErrorResponse } from "@octopii/http";
 import { type Context, Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
 import { bodyLimit } from "hono/body-limit";
-import { HTTPException } from "hono/http-exception";
-import { z } from "zod";
 import type { licences } from "./licences.js";
-
-const name = z.string().min(1).max(100);
-const terms = z.object({ seats: z.number().int().min(1).max(1_000) });
-
-/** A state machine does not check types at run time, so the routes validate every input. */
-function parse<T>(schema: z.ZodType<T>, input: unknown): T {
-  const result = schema.safeParse(input);
-  if (result.success) return result.data;
-  const body = { code: "INVALID_INPUT", message: z.prettifyError(result.error) };
-  throw new HTTPException(400, { res: Response.json(body) });
-}
 
 /** The key is a secret. It is in a header because proxies log URLs. */
 const readKey = (c: Context) => c.req.header("Licence-Key") ?? "";
@@ -29,13 +16,13 @@ export function createApi(client: ReturnType<typeof licences.client>, adminToken
   api.use(bodyLimit({ maxSize: 4 * 1024 }));
 
   api.put("/admin/licences/:customer", async (c) => {
-    const customer = parse(name, c.req.param("customer"));
-    const { seats } = parse(terms, await c.req.json());
-    const result = await client.issue({ customer, seats, newKey: randomUUID() });
+    const customer = c.req.param("customer");
+    const body = await c.req.json();
+    const result = await client.issue({ customer, seats: body?.seats, newKey: randomUUID() });
     return c.json(result);
   });
   api.delete("/admin/licences/:customer", async (c) => {
-    await client.revoke(parse(name, c.req.param("customer")));
+    await client.revoke(c.req.param("customer"));
     return c.body(null, 204);
   });
 
@@ -44,12 +31,12 @@ export function createApi(client: ReturnType<typeof licences.client>, adminToken
     return c.json(licence, 200, { "Cache-Control": "no-store" });
   });
   api.put("/devices/:device", async (c) => {
-    const device = parse(name, c.req.param("device"));
+    const device = c.req.param("device");
     const result = await client.activate({ key: readKey(c), device });
     return c.json(result);
   });
   api.delete("/devices/:device", async (c) => {
-    const device = parse(name, c.req.param("device"));
+    const device = c.req.param("device");
     await client.deactivate({ key: readKey(c), device });
     return c.body(null, 204);
   });

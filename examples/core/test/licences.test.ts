@@ -39,7 +39,7 @@ test.each(["other", "", undefined])("rejects a wrong token if ADMIN_TOKEN is %j"
 
 test("rejects an invalid or endless body", async () => {
   const api = createApi(licences.testClient(), "secret");
-  for (const body of ["{", '{"seats":"1"}'])
+  for (const body of ["{", "null", '{"seats":"1"}'])
     expect((await api.request(adminPath, { ...asAdmin, body })).status).toBe(400);
   const body = new ReadableStream({ pull: (stream) => stream.enqueue(new Uint8Array(1024)) });
   const endless = { ...asAdmin, body, duplex: "half" } as const;

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 const files = ["../src/licences.ts"];
 
 const advice = `The handlers have changed. If you added a command, a query or an input, raise
-"release" in src/licences.ts, because old code would ignore that input during a deploy. If the
+"release" in src/licences.ts, because old code would refuse that input during a deploy. If the
 inputs are the same, run "npx vitest run release --update". Then commit test/releases`;
 
 test("the handlers are those recorded for their release", async () => {
