@@ -74,6 +74,18 @@ it.each<[string, object, object, ...Migration[]]>([
   ],
   ['dropped "a", and the field "d"', { a: [1] }, { d: [] }, () => ({ a: null })],
   ["is an array, but the definition has a Map", new Map(), new Map(), () => []],
+  [
+    '"a" is an object, but the definition has a date',
+    { a: new Date(1) },
+    { a: new Date(0) },
+    () => ({ a: {} }),
+  ],
+  [
+    '"a" is a date, but the definition has a Map',
+    { a: new Date(1) },
+    { a: new Map() },
+    () => undefined,
+  ],
 ])("refuses a migration: %s", async (message, state, initial, ...steps) => {
   await expect(migrate(state, initial, ...steps)).rejects.toThrow(message);
 });

@@ -1,4 +1,6 @@
 // The "fields" of a state are the properties of the plain objects in its initial value.
+import { types } from "node:util";
+import { isObject } from "@octopii/common";
 import {
   absent,
   cloneState,
@@ -6,7 +8,6 @@ import {
   forEachChild,
   getChild,
   getKind,
-  isCollection,
   isRecordKind,
   type Kind,
 } from "@octopii/typed-state";
@@ -15,7 +16,8 @@ import type { Fields } from "./stored-format.js";
 const isRecord = (value: unknown): value is Record<string, unknown> => isRecordKind(getKind(value));
 
 const kindNames = ["an object", "an object", "a Map", "a Set", "an array"] as const;
-export const describeKind = (stored: object): string => kindNames[getKind(stored) as Kind];
+export const describeKind = (stored: object): string =>
+  types.isDate(stored) ? "a date" : kindNames[getKind(stored) as Kind];
 
 export function listFields(initial: unknown): Fields {
   const fields = new Map<string, Fields>();
@@ -93,11 +95,7 @@ function listGaps(
     const wasClearedByCommand = known !== undefined && Object.is(migrated, stored);
     return wasClearedByCommand || Object.is(migrated, initial) ? [] : [{ path, value: migrated }];
   }
-  if (
-    isCollection(initial) &&
-    isCollection(migrated) &&
-    describeKind(initial) !== describeKind(migrated)
-  )
+  if (isObject(initial) && isObject(migrated) && describeKind(initial) !== describeKind(migrated))
     throw new TypeError(
       `The migrated field "${path}" is ${describeKind(migrated)}, but the definition has ${describeKind(initial)}. Convert it in the migration.`,
     );
