@@ -14,7 +14,10 @@ import { listRange, sortKeys } from "@octopii/typed-state";
 export interface ListKeysOptions<Key> {
   /** Lists only the strings that start with this. */
   readonly prefix?: string | undefined;
-  /** The last key of the previous page, which need not exist any more. Null for the first page. */
+  /**
+   * The last key of the previous page, which need not exist any more. Null for the first page.
+   * Keep its type: the string `"7"` sorts after every number.
+   */
   readonly cursor?: Key | null | undefined;
   /** Lists in descending order. Default: false. */
   readonly reverse?: boolean | undefined;
