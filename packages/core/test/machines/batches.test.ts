@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
+import { absent, applyDelta, describeInitial } from "@octopii/typed-state";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Table } from "../../../internal/typed-state/src/state/table.js";
 import { ScriptedReplica } from "../support/typed-replica.js";
 
 it("fails only the command of a batch that changes a built-in, and keeps other patches", async () => {
@@ -26,13 +26,14 @@ it("fails only the command of a batch that changes a built-in, and keeps other p
 it("shows exactly the applied part of a batch, also after an interrupted read", async () => {
   const state = { counts: new Map(Array.from({ length: 100 }, (_, key) => [key, 0])), log: [-1] };
   const [leader, follower] = [new ScriptedReplica(state), new ScriptedReplica(state)];
+  const tablePrototype = Object.getPrototypeOf(applyDelta(absent, describeInitial(state.counts)));
   const entries: Uint8Array[] = [];
   for (let key = 0; key < 80; key++)
     entries.push(await leader.screen(({ counts, log }) => void counts.set(key, log.unshift(key))));
   for (const count of [5, 1, 40, 20]) {
     for (const entry of entries.splice(0, count))
       for (const replica of [leader, follower]) await replica.apply(entry);
-    const set = vi.spyOn(Table.prototype, "set").mockImplementationOnce(() => {
+    const set = vi.spyOn(tablePrototype, "set").mockImplementationOnce(() => {
       set.mockRestore();
       throw new Error("Interrupted.");
     });
