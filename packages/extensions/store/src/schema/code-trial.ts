@@ -30,8 +30,8 @@ interface Failure {
  * be ready before replacing it.
  */
 export class CodeTrial {
-  /** How long the last trial took. Null if none has run. */
-  durationMs: number | null = null;
+  /** How long the last trial took. 0 if none has run. */
+  durationMs = 0;
   readonly #parts: StoreParts;
   /** A node that replays its log passes through old versions, which rolled-back code could use. */
   #hasCaughtUp = false;
@@ -78,7 +78,7 @@ export class CodeTrial {
       // one proves nothing, so it passes unless an earlier trial has failed.
       const error = createMigrationError(stored.version + 1, cause);
       if (this.#failure !== null || !isExpiryBacklog(cause))
-        return this.recordFailure(error, this.durationMs ?? 0);
+        return this.recordFailure(error, this.durationMs);
       logger.warn({ error }, "Trial of the migration was cut short; assuming that it works");
       this.#hasPassed = true;
     }

@@ -35,6 +35,8 @@ export interface CodeReport extends VoterCode {
   readonly isReady: boolean;
   /** Whether it leads, and can neither serve nor migrate without an operator's help. */
   readonly isBlocked?: boolean;
+  /** How long its trial of a migration step took. A node can become the leader before its own. */
+  readonly trialMs?: number;
 }
 
 interface Parts extends StoreParts {
@@ -209,7 +211,8 @@ export class SchemaMigrator {
         const reports = await this.#poll(signal);
         const leaders = this.#choose(stored, reports);
         if (leaders.some(({ id }) => id === this.#parts.cluster.id)) {
-          if (await this.#migrate(signal)) continue;
+          const trialMs = Math.max(...leaders.map((one) => one.trialMs ?? 0));
+          if (await this.#migrate(trialMs, signal)) continue;
           // Fail calls only if this node (`reports[0]`) had failed before and was chosen again.
           // After its first failure, the next poll may find another node that can serve.
           if (reports[0]?.hasFailed) this.#blockingError = this.#migrationError;
@@ -320,13 +323,13 @@ export class SchemaMigrator {
   }
 
   /** Runs the remaining steps, and returns false if one throws. */
-  async #migrate(signal: AbortSignal): Promise<boolean> {
+  async #migrate(trialMs: number, signal: AbortSignal): Promise<boolean> {
     const { logger } = this.#parts;
     if (this.#migrationError !== null && this.trial.isBackingOff) return false;
     if (this.#migrationError === null) logger.info({ version: this.#version }, "Migration started");
     let run: MigrationRun | undefined;
     while (!signal.aborted) {
-      const result = await this.#submitStep(run);
+      const result = await this.#submitStep(run, trialMs);
       if (result === null) {
         await this.#sleep(signal);
         continue;
@@ -356,14 +359,14 @@ export class SchemaMigrator {
    * @returns Null if no majority has accepted the pause. The caller then retries with the same
    *   `run`, because a new one would count as a crash.
    */
-  async #submitStep(run: MigrationRun | undefined): Promise<StepResult | null> {
+  async #submitStep(run: MigrationRun | undefined, trialMs: number): Promise<StepResult | null> {
     const { cluster, executor } = this.#parts;
     let hasStarted = false;
     const submit = (): Promise<StepResult> => {
       hasStarted = true;
       return executor.submit((tx) => this.#step(tx, run));
     };
-    const expectedMs = run === undefined ? 0 : this.#estimateStepMs(run);
+    const expectedMs = run === undefined ? 0 : this.#estimateStepMs(run, trialMs);
     if (expectedMs < minPausedStepMs) return submit();
     try {
       return await cluster.runWithPause(expectedMs, submit);
@@ -377,10 +380,10 @@ export class SchemaMigrator {
    * A pause delays the replacement of a leader that is lost silently, so it follows the measured
    * steps. A step that takes far longer deposes this leader, and the next one expects the limit.
    */
-  #estimateStepMs(run: MigrationRun): number {
+  #estimateStepMs(run: MigrationRun, trialMs: number): number {
     const { runMs } = this.#parts.cluster.migrationLimits;
     if (run.longestMs !== null) return run.longestMs;
-    return run.isResumed ? runMs : (this.trial.durationMs ?? runMs);
+    return run.isResumed ? runMs : trialMs;
   }
 
   /**
@@ -433,6 +436,7 @@ export class SchemaMigrator {
       id: cluster.id,
       migratesFrom: this.#migratesFrom,
       hasFailed: this.#migrationError !== null,
+      trialMs: this.trial.durationMs,
       isBlocked: this.#blockingError !== null,
       isReady: this.#hasCaughtUp && !this.#isClosing && !isRecovering && halted === null,
     };
