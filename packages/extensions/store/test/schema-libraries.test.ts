@@ -47,6 +47,7 @@ it("infers the inputs and results of a typed machine", async () => {
   ]);
   const rest = { name: "wrong", state: {}, queries: {} };
   const run = (_state: object, text: string) => text;
+  // oxlint-disable typescript/ban-ts-comment -- These calls must not compile.
   // @ts-expect-error: run does not accept the schema's output.
   defineStateMachine({ ...rest, commands: { a: { input: z.number(), run } } });
   // @ts-expect-error: the input is not a schema.
