@@ -213,12 +213,17 @@ groups:
           runbook: docs/operations/alerts-slow.md#octopiislowfsync
 
       - alert: OctopiiNodeStalled
-        expr: increase(octopii_raft_stalls_total[10m]) > 0
+        # The alarm lasts as long as the stall. The counter adds stalls between two scrapes.
+        expr: >-
+          max without (type, part) (
+            octopii_alarm_active{type="stalled"} == 1
+            or increase(octopii_raft_stalls_total[10m]) > 0
+          )
         labels:
           severity: warning
         annotations:
           summary: >-
-            Node {{ $labels.node }} of {{ $labels.cluster }} had a stall in its {{ $labels.part }}.
+            Node {{ $labels.node }} of {{ $labels.cluster }} is stalled, or was recently.
           runbook: docs/operations/alerts-availability.md#octopiinodestalled
 
       - alert: OctopiiEventLoopBlocked

@@ -383,6 +383,7 @@ describe("replay helpers", () => {
       transferTarget: 0,
       isRecovering: false,
       isDiverged: false,
+      stalledPart: null,
       progress: [],
     };
     expect(() => view.compare(status)).not.toThrow();

@@ -19,6 +19,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   stateDiverged: true,
   digestFailed: true,
   halted: true,
+  stalled: true,
   snapshotSlow: true,
   snapshotFailed: true,
   logUnreadable: true,

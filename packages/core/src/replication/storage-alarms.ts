@@ -1,5 +1,5 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import type { Index, RaftNodeEvent } from "@octopii/raft";
+import type { Index, RaftNodeEvent, RaftStatus } from "@octopii/raft";
 import type { Alarm } from "../types/events.js";
 import type { Alarms } from "./alarms.js";
 import { describeForStatus } from "./divergence/digest-samples.js";
@@ -8,8 +8,11 @@ import { describeForStatus } from "./divergence/digest-samples.js";
 const slowCaptureMs = 1_000;
 /** How often a failed snapshot or read is tried again, to learn whether its alarm can clear. */
 const retryMs = 30_000;
+/** Raft has no event for the end of a stall, so a stalled node polls for it. */
+const stallPollMs = 50;
 
 interface Operations {
+  getStalledPart(): RaftStatus["stalledPart"];
   snapshot(): Promise<unknown> | undefined;
   /** Resolves if the entries from `index` are readable or have been compacted. */
   read(index: Index): Promise<unknown>;
@@ -19,7 +22,7 @@ interface Operations {
 export const isImpaired = (alarms: readonly Alarm[]): boolean =>
   alarms.some(({ type }) => type === "snapshotFailed" || type === "logUnreadable");
 
-/** Raises and clears the alarms about a group's snapshots and old entries. */
+/** Raises and clears the alarms about a group's stalls, snapshots and old entries. */
 export class StorageAlarms {
   readonly #alarms: Alarms;
   readonly #scheduler: Scheduler;
@@ -35,6 +38,7 @@ export class StorageAlarms {
 
   observe(event: RaftNodeEvent): void {
     if (event.type === "capture") this.#watchCapture(event.isActive);
+    else if (event.type === "stalled") this.#watchStall(event.part);
     else if (event.type === "snapshotFailed") {
       this.#alarms.raise({ type: event.type, message: describeForStatus(event.error) });
       this.#clearAfter(event.type, async () => this.#operations.snapshot());
@@ -48,6 +52,14 @@ export class StorageAlarms {
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#timers.values()) timer.cancel();
+  }
+
+  #watchStall(part: RaftStatus["stalledPart"]): void {
+    const type = "stalled";
+    if (part === null) return this.#alarms.clear(type);
+    const message = `The ${part === "storage" ? "disk" : "state machine"} has stopped completing work. If this lasts, fix the cause and restart only this node.`;
+    this.#alarms.raise({ type, message });
+    this.#setTimer(type, stallPollMs, () => this.#watchStall(this.#operations.getStalledPart()));
   }
 
   #watchCapture(isActive: boolean): void {

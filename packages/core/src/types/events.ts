@@ -121,6 +121,8 @@ export interface StateDivergedAlarm {
  * This node cannot do all of a leader's work, and hands the leadership to a voter that can.
  * - `halted`: `apply` threw; see `status().halted`. Remedy: Restart with a fixed `apply`, or run
  *   `octopii skip INDEX` if no replica has applied the entry.
+ * - `stalled`: The disk or the state machine has completed no work for `tuning.stallTimeouts`
+ *   election timeouts. Remedy: If the alarm lasts, fix the cause and restart only this node.
  * - `snapshotSlow`: Commands have waited a second for `snapshot()`. Remedy: Make it capture the
  *   state and return a view of that capture, so that commands continue while it is written.
  * - `snapshotFailed`: A snapshot failed. The node retries every 30 seconds. Remedy: Free disk
@@ -129,7 +131,7 @@ export interface StateDivergedAlarm {
  *   Remedy: Check the disk. Replace the node if the alarm returns.
  */
 export interface ReplicaAlarm {
-  readonly type: "halted" | "snapshotSlow" | "snapshotFailed" | "logUnreadable";
+  readonly type: "halted" | "stalled" | "snapshotSlow" | "snapshotFailed" | "logUnreadable";
   /** The cause and the remedy. */
   readonly message: string;
 }

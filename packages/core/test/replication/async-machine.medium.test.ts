@@ -159,6 +159,9 @@ describe("an asynchronous state machine", () => {
     void getOutcome(write("hang"));
     await world.runFor(5_000);
     expect(logs.join()).toContain("stalled");
+    expect(node.status().alarms).toEqual([
+      { type: "stalled", message: expect.stringContaining("The state machine") },
+    ]);
     const query = node.query(bytes("1"), { consistency: "stale", timeoutMs: 100 });
     await expect(run(query)).rejects.toThrow("timed out in the state machine");
   });

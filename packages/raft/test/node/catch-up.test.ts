@@ -54,6 +54,7 @@ function createStatus(
       transferTarget: 0,
       isRecovering: false,
       isDiverged: false,
+      stalledPart: null,
     },
     ...indexes,
     configuration: withVoters(1, 2, 3),

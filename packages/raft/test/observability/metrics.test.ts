@@ -231,6 +231,7 @@ describe("raft metrics", () => {
         transferTarget: 0,
         isRecovering: false,
         isDiverged: false,
+        stalledPart: null,
         ...indexes,
       },
       progress: [

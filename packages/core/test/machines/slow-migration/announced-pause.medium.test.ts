@@ -58,7 +58,7 @@ it("keeps a leader that is silent during its migration, and raises no alarm", as
   bank.getProcess(leader.id).resume();
   expect(await bank.getVersion()).toBe(2);
   expect([bank.migrators, leader.status().term]).toEqual([[leader.id], term]);
-  expect(JSON.stringify(bank.events)).not.toContain("deployStuck");
+  expect(JSON.stringify(bank.events)).not.toMatch(/deployStuck|stalled/);
 });
 
 it("replaces a leader that stays silent once its pause has expired", async () => {

@@ -70,6 +70,7 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   [{ disk_free_bytes: 5 }, "SpaceRunningOut"],
   [{ 'wal_fsync_duration_seconds_bucket{le="0.25"}': "0+900x60" }, "SlowFsync"],
   [{ 'raft_stalls_total{part="storage"}': "0x55 1x5" }, "NodeStalled"],
+  [{ 'alarm_active{type="stalled"}': 1 }, "NodeStalled"],
   [{ event_loop_delay_seconds_count: "0+1203x60" }, "EventLoopBlocked"],
   [{ 'raft_snapshots_total{phase="failed"}': "0x55 1x5" }, "SnapshotsFailing"],
   [{ 'certificate_expiration_timestamp_seconds{kind="node"}': 86_400 }, "CertificateExpiring"],
