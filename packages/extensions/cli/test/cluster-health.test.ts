@@ -4,6 +4,9 @@ import type { ClusterCall } from "../src/client/cluster-command.js";
 import { listMembers } from "../src/cluster/list-members.js";
 import { findUnavailableVoters, isHealthy } from "../src/status/cluster-health.js";
 import { pollNodes } from "../src/status/status-command.js";
+import { toStatusJson } from "../src/status/status-json.js";
+import { renderTable } from "../src/status/status-table.js";
+import { plain } from "../src/terminal/text.js";
 
 const member = (id: number, fields: Partial<MemberStatus> = {}): MemberStatus => ({
   id,
@@ -71,6 +74,28 @@ describe("octopii status with one address", () => {
     const rows = await poll(leader(record), node(2), response);
     expect(findUnavailableVoters(rows)).toEqual([{ id: 3, state }]);
     expect(isHealthy(rows, ["logDiverged"])).toBe(false);
+  });
+
+  it.each([
+    ["voter", [{ id: 3, state: "stalled" }]],
+    ["learner", []],
+  ] as const)("cannot ignore the stall of a %s", async (membership, unavailable) => {
+    const stalled = node(3, { alarms: [{ type: "stalled", message: "" }] });
+    const rows = await poll(leader({ membership }), node(2), stalled);
+    expect(findUnavailableVoters(rows)).toEqual(unavailable);
+    expect(isHealthy(rows, ["stalled"])).toBe(false);
+  });
+
+  it("succeeds while a voter lags", async () => {
+    const lagging = node(3, { lastIndex: 1, appliedIndex: 1 });
+    expect(isHealthy(await poll(leader({ matchIndex: 1 }), node(2), lagging))).toBe(true);
+  });
+
+  it.each(["learner", "leaving"] as const)("shows the leader's record %s", async (membership) => {
+    const rows = await poll(leader({ membership }), node(2), node(3));
+    expect(renderTable(rows, 79, plain)[3]).toContain(membership);
+    const { nodes } = toStatusJson("c", rows);
+    expect(nodes.map((one) => one.membership)).toEqual(["voter", "voter", membership]);
   });
 
   it("succeeds while a learner is down", async () => {

@@ -169,6 +169,7 @@ describe("the status as JSON", () => {
           state: "killed",
           pid: null,
           role: null,
+          membership: null,
           term: null,
           commitIndex: null,
           appliedIndex: null,

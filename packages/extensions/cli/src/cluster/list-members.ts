@@ -5,9 +5,9 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import { defaultTimeoutMs } from "../client/requests.js";
 import { renderColumns } from "../data/row-table.js";
 import { CliError } from "../errors.js";
-import { findConfirmedLeader, findNewestStatus, getMemberState } from "../status/cluster-health.js";
+import { findConfirmedLeader, getMemberState } from "../status/cluster-health.js";
 import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
-import type { NodeRow } from "../status/status-table.js";
+import { findNewestStatus, type NodeRow } from "../status/status-table.js";
 
 const pollIntervalMs = 200;
 

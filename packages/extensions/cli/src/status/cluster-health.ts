@@ -1,15 +1,12 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
-import { findLeader, type NodeRow } from "./status-table.js";
+import { findNewestStatus, type NodeRow } from "./status-table.js";
 
 type Responses = readonly Pick<NodeRow, "status">[];
 
 const listStatuses = (rows: Responses): NodeStatus[] => rows.flatMap(({ status }) => status ?? []);
 
-/** Returns the status of the newest leader, or else of the node with the highest applied index. */
-export function findNewestStatus(rows: Responses): NodeStatus | undefined {
-  const [furthest] = listStatuses(rows).sort((a, b) => b.appliedIndex - a.appliedIndex);
-  return findLeader(rows)?.status ?? furthest;
-}
+const isStalled = ({ alarms }: NodeStatus): boolean =>
+  alarms.some(({ type }) => type === "stalled");
 
 /** Lists the nodes that claim to lead. A node that responded at several addresses appears once. */
 export function listLeaders(rows: Responses): NodeStatus[] {
@@ -21,8 +18,9 @@ export function listLeaders(rows: Responses): NodeStatus[] {
  * - `silent`: no node responded with the member's ID.
  * - `recovering`: it runs on a data directory that has no vote, or has yet to apply its membership.
  * - `disconnected`: it does not follow the leader, or the leader cannot reach it.
+ * - `stalled`: it follows the leader, but its disk or its state machine hangs.
  */
-type MemberState = "up" | "silent" | "recovering" | "disconnected";
+type MemberState = "up" | "silent" | "recovering" | "disconnected" | "stalled";
 
 /**
  * Compares a member's own response with `view`, the status that lists the member.
@@ -40,7 +38,8 @@ export function getMemberState(
   if (responses.length === 0) return "silent";
   if (member.pendingVote !== undefined || responses.some((one) => one.isRecovering))
     return "recovering";
-  if (view.role !== "leader") return "up";
+  const runningState = responses.some(isStalled) ? "stalled" : "up";
+  if (view.role !== "leader") return runningState;
   // A node with a diverged log ignores every message.
   const follows = ({ term, leaderId, alarms }: NodeStatus): boolean =>
     term === view.term &&
@@ -48,7 +47,7 @@ export function getMemberState(
     alarms.every(({ type }) => type !== "logDiverged");
   if (member.connectionError !== null || !responses.every(follows)) return "disconnected";
   const listsItself = ({ members }: NodeStatus) => members.some(({ id }) => id === member.id);
-  return responses.every(listsItself) ? "up" : "recovering";
+  return responses.every(listsItself) ? runningState : "recovering";
 }
 
 /** Lists the voters that cannot help to commit. A `leaving` member still votes. */
@@ -70,7 +69,9 @@ export function findUnavailableVoters(
 export function findConfirmedLeader(rows: Responses): NodeStatus | undefined {
   const confirmed = listLeaders(rows).filter((leader) => {
     const voters = leader.members.filter(({ membership }) => membership === "voter");
-    const following = voters.filter((voter) => getMemberState(voter, leader, rows) === "up");
+    const following = voters.filter((voter) =>
+      ["up", "stalled"].includes(getMemberState(voter, leader, rows)),
+    );
     return following.length > voters.length / 2;
   });
   return confirmed.length === 1 ? confirmed[0] : undefined;
@@ -78,13 +79,14 @@ export function findConfirmedLeader(rows: Responses): NodeStatus | undefined {
 
 /**
  * Whether there is one leader, all of its voters are available, and no node is halted, is
- * recovering or has an alarm. Operators rely on this before they stop a node.
+ * recovering or has an alarm. Operators rely on this before they stop a node. A stall cannot be
+ * ignored, because stopping another node could then cost the quorum.
  */
 export function isHealthy(rows: Responses, ignoredAlarms: readonly string[] = []): boolean {
   const isWell = ({ halted, isRecovering, alarms }: NodeStatus): boolean =>
     !isRecovering &&
     (halted === null || ignoredAlarms.includes("halted")) &&
-    alarms.every(({ type }) => ignoredAlarms.includes(type));
+    alarms.every(({ type }) => type !== "stalled" && ignoredAlarms.includes(type));
   return (
     listLeaders(rows).length === 1 &&
     findUnavailableVoters(rows).length === 0 &&

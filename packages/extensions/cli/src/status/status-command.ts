@@ -1,7 +1,9 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage, sanitizeText } from "@octopii/common";
 import { type Client, type CoreError, isCoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
 import { isTimeoutOrUnavailable } from "../client/requests.js";
+import { integerParser } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
 import {
   addClientOptions,
@@ -10,14 +12,16 @@ import {
   loadClientConfig,
 } from "../config/client-config.js";
 import { colourful, plain, wantsColour } from "../terminal/text.js";
-import {
-  findNewestStatus,
-  findUnavailableVoters,
-  isHealthy,
-  listLeaders,
-} from "./cluster-health.js";
+import { findUnavailableVoters, isHealthy, listLeaders } from "./cluster-health.js";
 import { findPendingVote, findUnreachable, toStatusJson } from "./status-json.js";
-import { findLeader, type NodeRow, renderAlarms, renderTable } from "./status-table.js";
+import {
+  findLeader,
+  findNewestStatus,
+  listMemberIds,
+  type NodeRow,
+  renderAlarms,
+  renderTable,
+} from "./status-table.js";
 
 const help = `
 "lag" is the number of entries that the leader has committed and the node has
@@ -28,23 +32,30 @@ maxClients; use an admin certificate to query it. The cause of each failed
 connection, from this client or between nodes, follows the table.
 
 Run it before you stop a node. Do not use it as the probe of one node, because
-it fails while any voter is down.
+it fails while any voter is down. With --timeout, it repeats the check until it
+passes or the time is over, and prints the last result. The alarm "stalled"
+cannot be ignored.
 
 Examples:
+  octopii status --voters 3 --timeout 60
   octopii status --json --config client.json
   octopii status --ignore-alarm rotationUnfinished
 
 Exit codes: 0 every voter responds, follows the leader and has its vote; 1 one
-does not, there is no leader, or a node is halted, is recovering or has an
-alarm; 2 authentication failed with every reachable node, or invalid input.`;
+does not, there is no leader, --voters does not match, or a node is halted, is
+recovering or has an alarm; 2 authentication failed with every reachable node,
+or invalid input.`;
 
 interface StatusFlags {
   readonly json?: true;
   readonly ignoreAlarm?: readonly string[];
+  readonly voters?: number;
+  readonly timeout?: number;
 }
 
 /** The timeout of each of the two attempts per node. */
 export const responseTimeoutMs = 2_000;
+const pollIntervalMs = 500;
 const maxLineChars = 1_000;
 
 export function addStatusCommand(program: Command, context: CommandContext): void {
@@ -52,6 +63,12 @@ export function addStatusCommand(program: Command, context: CommandContext): voi
     .description("Show the status of each node in a cluster")
     .option("--json", "print the status as JSON")
     .option("--ignore-alarm <types...>", "show these alarms, but do not fail for them")
+    .option("--voters <count>", "fail unless the cluster has this many voters", integerParser(1))
+    .option(
+      "--timeout <seconds>",
+      "how long to wait for the check to pass (default: check once)",
+      integerParser(1, 86_400),
+    )
     .addHelpText("after", help)
     .action(async (flags: StatusFlags, command: Command) => {
       context.exitCode = await showStatus(await loadClientConfig(command), flags, context.io);
@@ -60,12 +77,38 @@ export function addStatusCommand(program: Command, context: CommandContext): voi
 
 /** @returns The exit code. */
 async function showStatus(config: ClientConfig, flags: StatusFlags, io: Io): Promise<number> {
-  const responses = await queryAllNodes(config);
-  const rows = toRows(responses);
-  print(config.cluster, rows, flags.json === true, io);
-  const authError = responses.find((response) => response.authError !== null)?.authError ?? null;
-  if (authError !== null && responses.every(({ status }) => status === null)) throw authError;
-  return isHealthy(rows, flags.ignoreAlarm) ? 0 : 1;
+  const startedAt = performance.now();
+  const timeoutMs = (flags.timeout ?? 0) * 1_000;
+  for (;;) {
+    const attemptMs = getAttemptMs(timeoutMs, performance.now() - startedAt);
+    const responses = await queryAllNodes(config, attemptMs);
+    const rows = toRows(responses);
+    const authError = responses.find((response) => response.authError !== null)?.authError ?? null;
+    const isRejected = authError !== null && responses.every(({ status }) => status === null);
+    const hasPassed = isHealthy(rows, flags.ignoreAlarm) && hasExpectedVoters(rows, flags);
+    if (hasPassed || isRejected || performance.now() + pollIntervalMs >= startedAt + timeoutMs) {
+      print(config.cluster, rows, flags, io);
+      if (isRejected) throw authError;
+      return hasPassed ? 0 : 1;
+    }
+    await sleep(pollIntervalMs);
+  }
+}
+
+/**
+ * Returns the timeout of each of a check's two attempts. It starts short, so that a dead learner
+ * does not use up `--timeout`, and grows, so that a slow node can respond. It never falls below its
+ * first value, because the last check would then report healthy nodes as down.
+ * @param timeoutMs - The value of `--timeout`; 0 for a single check.
+ */
+function getAttemptMs(timeoutMs: number, elapsedMs: number): number {
+  if (timeoutMs === 0) return responseTimeoutMs;
+  const firstMs = Math.min(responseTimeoutMs, timeoutMs / 2);
+  return Math.ceil(Math.max(firstMs, Math.min(elapsedMs, (timeoutMs - elapsedMs) / 2)));
+}
+
+function hasExpectedVoters(rows: readonly NodeRow[], { voters }: StatusFlags): boolean {
+  return voters === undefined || listMemberIds(rows, "voter").length === voters;
 }
 
 /** The result of querying one address. `status` is null if the query failed. */
@@ -79,13 +122,13 @@ interface NodeResponse {
   readonly authError: CoreError | null;
 }
 
-async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
+async function queryAllNodes(config: ClientConfig, timeoutMs: number): Promise<NodeResponse[]> {
   // The connect timeout exists to fail over to another member, but each query here is for one
   // specific node. Raise it, so that a slow handshake can use the time of both attempts.
-  const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * responseTimeoutMs);
+  const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * timeoutMs);
   const client = await connect({ ...config, connectTimeoutMs });
   try {
-    return await queryNodes(client, config.addresses, responseTimeoutMs);
+    return await queryNodes(client, config.addresses, timeoutMs);
   } finally {
     await client.close();
   }
@@ -195,29 +238,48 @@ function getState(
 function print(
   cluster: string,
   rows: readonly NodeRow[],
-  json: boolean,
+  flags: StatusFlags,
   { stdout, env }: Io,
 ): void {
-  if (json) {
+  const voters = listMemberIds(rows, "voter");
+  if (flags.json) {
     const unavailableVoters = findUnavailableVoters(rows);
-    stdout.write(`${JSON.stringify({ ...toStatusJson(cluster, rows), unavailableVoters })}\n`);
+    stdout.write(
+      `${JSON.stringify({ ...toStatusJson(cluster, rows), voters, unavailableVoters })}\n`,
+    );
     return;
   }
   const paint = wantsColour(stdout, env) ? colourful : plain;
   for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint))
     stdout.write(`${line}\n`);
+  if (voters.length > 0) stdout.write(`\n${describeMembership(rows)}\n`);
   const backupAt = findLeader(rows)?.status?.lastBackupAt;
   if (typeof backupAt === "number")
     stdout.write(`\nThe backup can restore up to ${new Date(backupAt).toISOString()}.\n`);
   for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
   const failures = [...rows.flatMap((row) => describeFailures(row, rows)), ...describeQuorum(rows)];
+  if (voters.length > 0 && !hasExpectedVoters(rows, flags))
+    failures.push(
+      `The number of voters is ${voters.length}, but --voters expects ${flags.voters}. Change the membership with "octopii members".`,
+    );
   if (failures.length > 0) stdout.write(`\n${failures.join("\n")}\n`);
+}
+
+/** Returns a line such as "2 voters: 1, 2. 1 learner: 3." */
+function describeMembership(rows: readonly NodeRow[]): string {
+  const sentences = (["voter", "learner", "leaving"] as const).flatMap((membership) => {
+    const ids = listMemberIds(rows, membership);
+    const noun = ids.length === 1 || membership === "leaving" ? membership : `${membership}s`;
+    return ids.length === 0 ? [] : `${ids.length} ${noun}: ${ids.join(", ")}.`;
+  });
+  return sanitizeText(sentences.join(" "), maxLineChars);
 }
 
 const voterProblems = {
   silent: "did not respond",
   recovering: "has no vote yet",
   disconnected: "does not follow the leader",
+  stalled: "is stalled",
 };
 
 function describeQuorum(rows: readonly NodeRow[]): string[] {

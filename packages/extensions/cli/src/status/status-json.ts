@@ -1,5 +1,11 @@
 import type { NodeStatus } from "@octopii/core";
-import { findLeader, getLag, getLeaderCommitIndex, type NodeRow } from "./status-table.js";
+import {
+  findLeader,
+  findMembership,
+  getLag,
+  getLeaderCommitIndex,
+  type NodeRow,
+} from "./status-table.js";
 
 /** One node in the `--json` output. Unknown values are null. */
 export interface NodeJson {
@@ -8,6 +14,8 @@ export interface NodeJson {
   readonly state: NodeRow["state"];
   readonly pid: number | null;
   readonly role: NodeStatus["role"] | null;
+  /** Whether the node votes, according to the leader or else the most advanced node. */
+  readonly membership: NodeStatus["members"][number]["membership"] | null;
   readonly term: number | null;
   readonly commitIndex: number | null;
   readonly appliedIndex: number | null;
@@ -68,6 +76,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       state: row.state,
       pid: row.pid,
       role: row.status?.role ?? null,
+      membership: findMembership(row, rows),
       term: row.status?.term ?? null,
       commitIndex: row.status?.commitIndex ?? null,
       appliedIndex: row.status?.appliedIndex ?? null,

@@ -1,3 +1,4 @@
+import type { MemberStatus, NodeStatus } from "@octopii/core";
 import type { NodeReport } from "../dev/node-watch.js";
 import { measureWidth, type Paint, type Tone, truncate } from "../terminal/text.js";
 
@@ -27,19 +28,14 @@ interface Column {
    * shown.
    */
   readonly rank: number;
-  readonly cell: (row: NodeRow, leaderCommit: number | null) => Cell;
+  readonly cell: (row: NodeRow, rows: readonly NodeRow[]) => Cell;
 }
 
 const nothing: Cell = { text: "-", tone: "quiet" };
 
 const columns: readonly Column[] = [
   { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id ?? undefined) },
-  {
-    title: "role",
-    numeric: false,
-    rank: 0,
-    cell: ({ status }) => (status === null ? nothing : roleCell(status.role)),
-  },
+  { title: "role", numeric: false, rank: 0, cell: roleCell },
   { title: "term", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.term) },
   {
     title: "commit",
@@ -61,18 +57,17 @@ const columns: readonly Column[] = [
 
 /** Renders the status table, header first, with no line wider than `width`. */
 export function renderTable(rows: readonly NodeRow[], width: number, paint: Paint): string[] {
-  const commit = getLeaderCommitIndex(rows);
   const hasPids = rows.some(({ pid }) => pid !== null);
   const known = columns.filter(({ title }) => title !== "pid" || hasPids);
   for (let rank = 2; rank >= 0; rank--) {
     const shown = known.filter((column) => column.rank <= rank);
     for (const gap of [2, 1]) {
-      const lines = layOut(shown, rows, commit, gap, paint);
+      const lines = layOut(shown, rows, gap, paint);
       if (lines.every((line) => measureWidth(line) <= width)) return lines;
     }
   }
   const narrow = columns.filter(({ rank }) => rank === 0);
-  return layOut(narrow, rows, commit, 1, (_, text) => text).map((line) => truncate(line, width));
+  return layOut(narrow, rows, 1, (_, text) => text).map((line) => truncate(line, width));
 }
 
 /** Renders one line for each alarm of each node. */
@@ -92,6 +87,26 @@ export function findLeader<Row extends Pick<NodeRow, "status">>(
   return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
 }
 
+/** Returns the status of the newest leader, or else of the node with the highest applied index. */
+export function findNewestStatus(rows: readonly Pick<NodeRow, "status">[]): NodeStatus | undefined {
+  const statuses = rows.flatMap(({ status }) => status ?? []);
+  const [furthest] = statuses.sort((a, b) => b.appliedIndex - a.appliedIndex);
+  return findLeader(rows)?.status ?? furthest;
+}
+
+type Membership = MemberStatus["membership"];
+
+/** Returns a node's membership in the newest configuration, or null if it is not listed there. */
+export function findMembership(row: NodeRow, rows: readonly NodeRow[]): Membership | null {
+  return findNewestStatus(rows)?.members.find(({ id }) => id === row.id)?.membership ?? null;
+}
+
+/** Lists the members of one kind in the newest configuration, including those that have no row. */
+export function listMemberIds(rows: readonly NodeRow[], membership: Membership): number[] {
+  const members = findNewestStatus(rows)?.members ?? [];
+  return members.filter((member) => member.membership === membership).map(({ id }) => id);
+}
+
 /** Returns the commit index of the leader, or null if there is no leader. */
 export function getLeaderCommitIndex(rows: readonly NodeRow[]): number | null {
   return findLeader(rows)?.status?.commitIndex ?? null;
@@ -107,11 +122,10 @@ export function getLag({ status }: NodeRow, leaderCommit: number | null): number
 function layOut(
   shown: readonly Column[],
   rows: readonly NodeRow[],
-  commit: number | null,
   gap: number,
   paint: Paint,
 ): string[] {
-  const cells = rows.map((row) => shown.map(({ cell }) => cell(row, commit)));
+  const cells = rows.map((row) => shown.map(({ cell }) => cell(row, rows)));
   const widths = shown.map(({ title }, i) =>
     Math.max(title.length, ...cells.map((line) => line[i]?.text.length ?? 0)),
   );
@@ -141,14 +155,19 @@ function numberCell(value: number | undefined): Cell {
   return value === undefined ? nothing : { text: String(value) };
 }
 
-function roleCell(role: string): Cell {
+function roleCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
+  if (row.status === null) return nothing;
+  const { role } = row.status;
+  const membership = findMembership(row, rows);
+  if (role === "follower" && (membership === "learner" || membership === "leaving"))
+    return { text: membership, tone: "warning" };
   if (role === "leader") return { text: role, tone: "good" };
   if (role === "stopped") return { text: role, tone: "bad" };
   return role === "follower" ? { text: role } : { text: role, tone: "warning" };
 }
 
-function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
-  const lag = getLag(row, leaderCommit);
+function lagCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
+  const lag = getLag(row, getLeaderCommitIndex(rows));
   if (lag === null) return nothing;
   return lag === 0 ? { text: "0" } : { text: String(lag), tone: "warning" };
 }
