@@ -7,6 +7,7 @@
 
 export { writeFile } from "./client/write-backup.js";
 export { callByName, listHandlers } from "./machines/typed/call-by-name.js";
+export { decodeTypedState } from "./machines/typed/decode-typed-state.js";
 export type { MessageTap } from "./network/network-faults.js";
 export { createEmbeddedNode } from "./node/create-node.js";
 export type { EmbeddedNode } from "./node/node.js";

@@ -191,8 +191,9 @@ export function withPastFile<Result>(
   data: Command,
   io: Io,
   run: (path: string) => Promise<Result>,
+  purpose: ReplayPurpose = "readRows",
 ): Promise<Result> {
-  const moment = data.opts<MomentOptions & { backup?: string }>();
+  const moment = { ...data.opts<MomentOptions & { backup?: string }>(), purpose };
   if (moment.backup !== undefined && !hasMoment(moment))
     return withBackupFile(moment.backup, moment, io, run);
   return withPastSource(data, io, ({ location, options }) =>

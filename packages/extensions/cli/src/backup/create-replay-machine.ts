@@ -9,15 +9,15 @@ import {
 import type { Engine } from "@octopii/store";
 import { createStoreMachine } from "@octopii/store/admin";
 import type { Io } from "../command/command.js";
-import { inputError } from "../errors.js";
+import { type CliError, inputError } from "../errors.js";
 
 /** Other processes, such as a node, may be using most of a large machine's memory. */
 const maxSnapshotBytesInMemory = 256 * 1024 * 1024;
 /** The rows take several times the size of their snapshot, and the log after it adds more. */
 const memoryPerSnapshotByte = 16;
 
-/** Why a backup is replayed. Only a store has rows to read. */
-export type ReplayPurpose = "restore" | "verify" | "readRows";
+/** Why a backup is replayed. Only a store has rows to read, but a typed machine has an export. */
+export type ReplayPurpose = "restore" | "verify" | "readRows" | "export";
 
 interface ReplayedState {
   readonly purpose: ReplayPurpose;
@@ -45,12 +45,18 @@ export async function createReplayMachine(
   // The log of a typed machine holds changes, so applying it needs none of the handlers.
   if (isTyped && name !== null)
     return defineStateMachine({ name, state: {}, commands: {}, queries: {} }).create();
+  if (purpose === "export") throw cannotExportError();
   if (!isHandWritten({ stateMachine: name })) return keyValueStore();
   if (purpose === "verify") return createDiscardingMachine(name);
   throw inputError(
     "This backup is of a hand-written state machine, so only its code can replay the log. Call replayBackup() of @octopii/backup, and restore the file that it writes.",
   );
 }
+
+export const cannotExportError = (): CliError =>
+  inputError(
+    'An export needs a store or a defineStateMachine(), but this state machine is hand-written, so only its code can decode the state. Read it with its own queries, or save it with "octopii backup".',
+  );
 
 /** Whether only the application's code can interpret the state and the commands in a backup. */
 export function isHandWritten({

@@ -1,13 +1,16 @@
+import { getErrorMessage } from "@octopii/common";
+import { isCoreError, verifyBackup } from "@octopii/core";
+import { isStoreError } from "@octopii/store";
 import { openBackup } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { addMomentOptions, hasMoment, withPastFile } from "../backup/backup-source.js";
-import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
+import { addClusterOptions, withAdmin, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs } from "../client/requests.js";
 import { integerParser, parsePath } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, setDefaultAction, usageError } from "../command/command.js";
-import type { AdminCall, ReadCall } from "../data/calls.js";
+import { type AdminCall, describeStore, type ReadCall } from "../data/calls.js";
 import { deleteRow, type EditOptions, setRow } from "../data/edit-row.js";
-import { type ExportFormat, exportBackup, exportCluster } from "../data/export.js";
+import { exportBackup, exportCluster } from "../data/export.js";
 import { type ImportOptions, importRows } from "../data/import.js";
 import { parseKey } from "../data/json.js";
 import { purgeData } from "../data/purge.js";
@@ -15,7 +18,9 @@ import { getRow, listTables, type ScanOptions, scanRows } from "../data/read.js"
 import { readValue } from "../data/read-value.js";
 import { parseFieldNames, parseFieldTypes } from "../data/records.js";
 import { type WatchOptions, watchTable } from "../data/watch.js";
+import { inputError } from "../errors.js";
 import { addBoundOptions, addUndoCommands } from "./data-undo-command.js";
+import { type ExportRequest, exportTypedBackup, exportTypedCluster } from "./export-typed.js";
 import { addWatchOptions } from "./watch.js";
 
 const help = `
@@ -54,7 +59,13 @@ field. It has no end mark, and does not preserve types.
 
 All rows are of that revision, also while the store changes. The file appears
 only when it is complete. A temporary copy needs room in TMPDIR: of the whole
-store with the admin role, and of the exported tables with any other.`;
+store with the admin role, and of the exported tables with any other.
+
+The export of a defineStateMachine() is of one log index, and needs the
+permission of a backup. Each line between the first and the last is
+{"path":[KEY,…],"value":…}. Every Map, and each collection of the initial state,
+is written empty, followed by a line for each row. To do that for an array, a
+Set or an object inside a row, name it: --split 'rooms.*.messages'.`;
 
 const importHelp = `
 Without --table, reads what export writes, for the same store and version.
@@ -84,7 +95,7 @@ member failed: run it again when that member is back.`;
 export function addDataCommand(program: Command, context: CommandContext): void {
   const { io } = context;
   const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
-    .description("Read, change, export and import the tables of any store")
+    .description("Read and change a store's tables, or export a typed machine")
     .option("--backup <backup>", "read a backup file or a continuous backup", parsePath)
     .enablePositionalOptions(false)
     .addHelpText("after", help);
@@ -181,15 +192,15 @@ function addFileCommands(data: Command, io: Io): void {
         "csv",
       ]),
     )
+    .option(
+      "--split <path>",
+      "typed machine: a line for each item of this collection",
+      (path: string, earlier: string[] | undefined) => [...(earlier ?? []), path],
+    )
     .addHelpText("after", exportHelp)
-    .action((file: string, tables: string[], { format }: { format?: ExportFormat }) => {
-      const { json } = data.opts<{ json?: true }>();
-      return !readsPast(data)
-        ? withAdmin(data, io, (call) => exportCluster(file, tables, call, format))
-        : withPastFile(data, io, (path) =>
-            exportBackup(file, tables, path, { io, json: json === true }, format),
-          );
-    });
+    .action((file: string, tables: string[], options: Pick<ExportRequest, "format" | "split">) =>
+      (readsPast(data) ? exportPast : exportLive)(data, io, { ...options, file, tables }),
+    );
   data
     .command("import")
     .description("Validate an export, CSV or JSON, and write its rows")
@@ -214,6 +225,47 @@ function addFileCommands(data: Command, io: Io): void {
     );
 }
 
+async function exportLive(data: Command, io: Io, request: ExportRequest): Promise<void> {
+  const isStore = await withAdmin(data, io, async (call) => {
+    try {
+      await describeStore(call);
+    } catch (error) {
+      if (isOtherMachine(error)) return false;
+      throw error;
+    }
+    refuseSplit(request);
+    await exportCluster(request.file, request.tables, call, request.format);
+    return true;
+  });
+  if (!isStore) await withCluster(data, io, (call) => exportTypedCluster(request, call));
+}
+
+function exportPast(data: Command, io: Io, request: ExportRequest): Promise<void> {
+  const output = { io, json: data.opts().json === true };
+  async function exportFile(path: string): Promise<void> {
+    const info = await verifyBackup(path);
+    if (info.isTyped || !info.stateMachine?.startsWith("store/"))
+      return exportTypedBackup(request, { ...info, path }, output);
+    refuseSplit(request);
+    return exportBackup(request.file, request.tables, path, output, request.format);
+  }
+  return withPastFile(data, io, exportFile, "export");
+}
+
+function refuseSplit({ split }: ExportRequest): void {
+  if (split !== undefined) throw usageError("--split is for a typed machine. Omit it for a store");
+}
+
+const isOtherMachine = (error: unknown): boolean =>
+  isStoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH") ||
+  isCoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH");
+
+function suggestExport(cause: unknown): never {
+  if (!isOtherMachine(cause)) throw cause;
+  const message = `${getErrorMessage(cause)} For a defineStateMachine(), use "octopii data export" or "octopii call".`;
+  throw inputError(message, { cause });
+}
+
 const readsPast = (data: Command): boolean =>
   hasMoment(data.opts()) || (data.opts().backup ?? data.opts().history) !== undefined;
 
@@ -223,10 +275,10 @@ async function withReader(
   run: (call: ReadCall) => Promise<void>,
 ): Promise<void> {
   const { json } = data.opts<{ json?: true }>();
-  if (!readsPast(data)) return withAdmin(data, io, run);
+  if (!readsPast(data)) return withAdmin(data, io, run).catch(suggestExport);
   return withPastFile(data, io, async (path) =>
     run({ client: await openBackup(path), timeoutMs: undefined, json: json === true, io }),
-  );
+  ).catch(suggestExport);
 }
 
 function withLiveStore(
@@ -238,5 +290,5 @@ function withLiveStore(
     throw usageError(
       "--backup works only with tables, get, scan, export, diff, history and revert, and --at and --at-revision with the first five",
     );
-  return withAdmin(data, io, run);
+  return withAdmin(data, io, run).catch(suggestExport);
 }

@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
-import type { BackupProgress } from "@octopii/core/embedding";
+import type { BackupInfo, BackupProgress } from "@octopii/core/embedding";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
 import { usageError } from "../command/command.js";
 import { connect } from "../config/client-config.js";
@@ -28,7 +28,7 @@ import { formatLine } from "./lines.js";
 import { replaceFile, withTemporaryDirectory } from "./replace-file.js";
 import { TableCopier } from "./table-copier.js";
 
-const chunkChars = 64 * 1024;
+export const chunkChars = 64 * 1024;
 
 export type ExportFormat = "jsonl" | "csv";
 
@@ -48,7 +48,7 @@ interface Source {
 }
 
 /** The state of one export. */
-interface Export extends Pick<AdminCall, "io" | "json"> {
+export interface Export extends Pick<AdminCall, "io" | "json"> {
   /** A path, or "-" for stdout. */
   readonly file: string;
   readonly format: ExportFormat;
@@ -83,19 +83,27 @@ interface LiveRequest {
   readonly call: AdminCall;
 }
 
+export async function takeBackup(
+  path: string,
+  call: Pick<AdminCall, "config" | "timeoutMs">,
+  { progress, signal }: Export,
+): Promise<BackupInfo> {
+  const client = await connect(call.config, call.timeoutMs);
+  try {
+    const onProgress = (done: BackupProgress) => progress.update("Taking a backup", done);
+    return await client.backup(path, { signal, onProgress });
+  } finally {
+    await client.close();
+  }
+}
+
 async function exportThroughBackup(
   path: string,
   { store, tables, call }: LiveRequest,
   run: Export,
 ): Promise<void> {
-  const { progress, signal } = run;
-  const client = await connect(call.config, call.timeoutMs);
-  try {
-    const onProgress = (done: BackupProgress) => progress.update("Taking a backup", done);
-    await client.backup(path, { signal, onProgress });
-  } finally {
-    await client.close();
-  }
+  const { signal } = run;
+  await takeBackup(path, call, run);
   const backup = await openBackup(path);
   const saved = await backup.describe({ signal });
   validateVersion(saved);
@@ -147,13 +155,18 @@ export async function exportBackup(
   const backup = await openBackup(path);
   const store = await backup.describe();
   validateExport(file, format, tables, store);
-  const [source, target] = [path, file].map((one) => statSync(one, { throwIfNoEntry: false }));
-  if (source?.ino === target?.ino && source?.dev === target?.dev)
-    throw usageError(`The export would replace the backup ${path}. Name another file`);
+  validateTarget(file, path);
   const header = createExportHeader(store, selectTables(store, tables));
   await runExport(file, format, output, (run) =>
     writeRows({ header, rows: () => backup.rows(header.tables) }, run),
   );
+}
+
+/** Throws if `file` is the backup at `path`. */
+export function validateTarget(file: string, path: string): void {
+  const [source, target] = [path, file].map((one) => statSync(one, { throwIfNoEntry: false }));
+  if (source?.ino === target?.ino && source?.dev === target?.dev)
+    throw usageError(`The export would replace the backup ${path}. Name another file`);
 }
 
 const inferFormat = (file: string): ExportFormat => (/\.csv$/i.test(file) ? "csv" : "jsonl");
@@ -188,7 +201,7 @@ function validateVersion({ version, isMigrating }: StoreDescription): void {
   throw new CliError("OCTOPII_CLI_FAILED", message);
 }
 
-async function runExport(
+export async function runExport(
   file: string,
   format: ExportFormat,
   { io, json }: Pick<AdminCall, "io" | "json">,
@@ -228,7 +241,7 @@ async function createFormatter(
 }
 
 async function writeRows(source: Source, run: Export): Promise<void> {
-  const { file, io, json, progress, signal } = run;
+  const { io, progress, signal } = run;
   const { header } = source;
   const { revision } = header;
   const { head, formatRow, notes } = await createFormatter(source, run);
@@ -246,13 +259,25 @@ async function writeRows(source: Source, run: Export): Promise<void> {
     }
     yield run.format === "jsonl" ? `${chunk}${endMark}\n` : chunk;
   }
-  const isStdout = file === "-";
-  if (!isStdout) await replaceFile(file, formatChunks(), signal);
-  else
-    for await (const chunk of formatChunks()) if (!(await writeAndDrain(io.stdout, chunk))) return;
-  progress.clear();
+  if (!(await writeChunks(formatChunks(), run))) return;
   for (const note of notes) io.stderr.write(`${note}\n`);
   io.stderr.write(describeOmissions(header));
-  const text = `Exported ${formatRowCount(rows)} of revision ${revision} to ${isStdout ? "stdout" : file}.`;
-  (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify({ rows, revision }) : text}\n`);
+  printSummary(`${formatRowCount(rows)} of revision ${revision}`, { rows, revision }, run);
+}
+
+/** @returns False if the reader of stdout has closed it. */
+export async function writeChunks(
+  chunks: AsyncIterable<string>,
+  { file, io, progress, signal }: Export,
+): Promise<boolean> {
+  if (file !== "-") await replaceFile(file, chunks, signal);
+  else for await (const chunk of chunks) if (!(await writeAndDrain(io.stdout, chunk))) return false;
+  progress.clear();
+  return true;
+}
+
+export function printSummary(subject: string, result: object, { file, io, json }: Export): void {
+  const isStdout = file === "-";
+  const text = `Exported ${subject} to ${isStdout ? "stdout" : file}.`;
+  (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(result) : text}\n`);
 }

@@ -87,7 +87,11 @@ export async function readHeader(input: ImportInput): Promise<ExportSource | und
 
 function parseHeader(text: string): ExportSource {
   const { $export: header } = objectOrEmpty(parseValue(text, "The header"));
-  const { format, store, version, revision, clusterId } = objectOrEmpty(header);
+  const { format, store, version, revision, clusterId, stateMachine } = objectOrEmpty(header);
+  if (stateMachine !== undefined)
+    throw new Error(
+      'The export of a typed machine cannot be imported. Copy its state with "octopii backup" and "octopii restore".',
+    );
   if (format !== 1)
     throw new Error(`The export has format ${showValue(format)}. Use the CLI that wrote it.`);
   if (typeof store !== "string" || ![version, revision].every(Number.isSafeInteger))
