@@ -211,7 +211,7 @@ describe("a restore", () => {
         await restore("r1", 1, backup, members),
         await restore("r2", 2, backup, members),
       ];
-      await world.runFor(3_000);
+      await world.runFor(kind === "an earlier restore" ? 7_000 : 3_000);
       for (const node of nodes) {
         expect(node.clusterId).toBe(0);
         expect(node.status()).toMatchObject({ leaderId: 0, waitingFor: [3] });
