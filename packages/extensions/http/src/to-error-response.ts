@@ -15,6 +15,11 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_TIMEOUT", 503],
   ["OCTOPII_BUSY", 503],
   ["OCTOPII_UNAVAILABLE", 503],
+  ["OCTOPII_NOT_MEMBER", 503],
+  ["OCTOPII_HALTED", 503],
+  ["OCTOPII_TOO_MANY_CLIENTS", 503],
+  ["OCTOPII_CORE_SESSION_EXPIRED", 503],
+  ["OCTOPII_STORE_MIGRATION_FAILED", 503],
   ["OCTOPII_STORE_INDEX_NOT_READY", 503],
   ["OCTOPII_SCHEMA_MISMATCH", 503],
   ["OCTOPII_NO_SPACE", 507],
@@ -27,8 +32,9 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  *   The data of `UNIQUE_VIOLATION` has only the `table` and the `index`. A bigint becomes a
  *   string, and a set, a map or a typed array becomes an array.
  * - Invalid input or JSON has 400 or 413, with a `message`.
- * - A call that may succeed later has 503, or 507 if the store is full. Unless its `outcome` is
- *   `failed`, a command may have been applied, so repeat it with the same idempotency key.
+ * - A call that may succeed later or on another node has 503, or 507 if the store is full. Unless
+ *   its `outcome` is `failed`, a command may have been applied, so repeat it with the same
+ *   idempotency key.
  * - An HTTP exception of Hono or NestJS has its own response. A client error of Fastify or of
  *   `http-errors`, which Express uses, keeps its status and `message`.
  * - Any other error has 500, and is printed to stderr. So is one with an invalid status or body.

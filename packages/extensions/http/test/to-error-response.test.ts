@@ -63,6 +63,17 @@ describe("toErrorResponse", () => {
     expect(response.headers.has("retry-after")).toBe(false);
   });
 
+  it.each([
+    "OCTOPII_NOT_MEMBER",
+    "OCTOPII_HALTED",
+    "OCTOPII_TOO_MANY_CLIENTS",
+    "OCTOPII_CORE_SESSION_EXPIRED",
+    "OCTOPII_STORE_MIGRATION_FAILED",
+  ])("responds to %s with 503, without the message", async (code) => {
+    const response = toErrorResponse({ code, outcome: "failed", message: "a secret" });
+    expect([response.status, await response.json()]).toEqual([503, { code, outcome: "failed" }]);
+  });
+
   it("rounds the delay of a rejection up to whole seconds", () => {
     const response = toErrorResponse(new StoreRejection("RATE_LIMITED", { retryAfterMs: 1_001 }));
     expect(response.headers.get("retry-after")).toBe("2");
