@@ -1,6 +1,6 @@
 /** One node of a chaos run. The argument is the path of its configuration. */
 import { readFileSync } from "node:fs";
-import { createLineLogger } from "../../packages/extensions/cli/src/terminal/log.js";
+import { createLineLogger } from "@octopii/system";
 import { type StartOptions, startNode } from "../../packages/extensions/store/src/index.js";
 import { lmdbEngine } from "../../packages/extensions/store-lmdb/src/index.js";
 import { formatLogLine } from "../../packages/internal/common/src/index.js";

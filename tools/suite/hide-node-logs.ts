@@ -10,7 +10,7 @@ if (!(isInstalled in stderr) && process.env.SHOW_NODE_LOGS === undefined) {
   Object.assign(stderr, {
     [isInstalled]: true,
     write: (chunk: unknown, ...rest: unknown[]) =>
-      (typeof chunk === "string" && /^\S+ ((warn |error) octopii|Request failed): /.test(chunk)) ||
+      (typeof chunk === "string" && /^\S+ (warn |error) octopii: /.test(chunk)) ||
       write(chunk, ...rest),
   });
 }

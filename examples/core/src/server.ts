@@ -1,16 +1,17 @@
 /** Runs one node and its HTTP server. */
 import { serve } from "@hono/node-server";
 import { continuousBackup } from "@octopii/backup";
-import { closeOnSignal, createNode, readEnvironment } from "@octopii/core";
+import { closeOnSignal, createLogger, createNode, readEnvironment } from "@octopii/core";
 import { createHttpHandler, serveHttp } from "@octopii/http";
 import { createApi } from "./api.js";
 import { licences } from "./licences.js";
 
+const logger = createLogger(); // obeys OCTOPII_LOG_JSON and OCTOPII_LOG_LEVEL, as the node does
 const { ADMIN_TOKEN, HTTP_HOST, NODE_ENV, PORT } = process.env;
 const hostname = HTTP_HOST ?? "127.0.0.1";
 const isLocalDevelopment = NODE_ENV === "development" && hostname === "127.0.0.1";
 const adminToken = ADMIN_TOKEN ?? (isLocalDevelopment ? "dev" : undefined);
-if (!adminToken) console.warn("ADMIN_TOKEN is not set, so /admin rejects every request.");
+if (!adminToken) logger.warn({}, "ADMIN_TOKEN is not set, so /admin rejects every request.");
 
 // The OCTOPII_* variables describe the cluster. `npm run dev` sets them.
 const node = createNode(readEnvironment(), { stateMachine: licences.create(), continuousBackup });
@@ -29,6 +30,6 @@ const allowedHosts = process.env.OCTOPII_HTTP_HOSTS?.match(/[^\s,]+/g) ?? [];
 if (process.env.OCTOPII_HTTP) await serveHttp(ops, process.env.OCTOPII_HTTP, { allowedHosts });
 
 const server = serve({ fetch: app.fetch, hostname, port: Number(PORT ?? 3000) }, (info) =>
-  console.log(`listening on http://${hostname}:${info.port} (process ${process.pid})`),
+  logger.info({}, `listening on http://${hostname}:${info.port} (process ${process.pid})`),
 );
 closeOnSignal(node, { server }); // finishes the accepted requests, and transfers leadership

@@ -1,12 +1,14 @@
 /** Runs one node and its HTTP server. */
 import { serve } from "@hono/node-server";
 import { createHttpHandler, serveHttp, toErrorResponse } from "@octopii/http";
-import { closeOnSignal, startNode } from "@octopii/store";
+import { closeOnSignal, createLogger, startNode } from "@octopii/store";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { createApi } from "./api.js";
 import { readRelease } from "./release.js";
 import { store } from "./store.js";
+
+const logger = createLogger(); // obeys OCTOPII_LOG_JSON and OCTOPII_LOG_LEVEL, as the node does
 
 // The OCTOPII_* variables describe the cluster. Without them, this starts a single node.
 const node = await startNode({ ...store, release: readRelease() });
@@ -30,6 +32,6 @@ app.onError((error) => toErrorResponse(error));
 const hostname = process.env.HTTP_HOST ?? "127.0.0.1";
 const port = Number(process.env.PORT ?? 3000);
 const server = serve({ fetch: app.fetch, hostname, port }, (info) =>
-  console.log(`listening on http://${hostname}:${info.port} (process ${process.pid})`),
+  logger.info({}, `listening on http://${hostname}:${info.port} (process ${process.pid})`),
 );
 closeOnSignal(node, { server }); // finishes the accepted requests, and transfers leadership

@@ -1,6 +1,7 @@
-import { defineStore, table } from "@octopii/store";
+import { createLogger, defineStore, table } from "@octopii/store";
 import { z } from "zod";
 
+const logger = createLogger();
 const name = z.string().min(1).max(100);
 const amount = z.number().int().positive();
 
@@ -46,7 +47,7 @@ export const store = defineStore({
     notify: {
       input: z.object({ account: name, amount }),
       async run({ account, amount }) {
-        console.log(`${account} received ${amount}`); // Call your mail service here.
+        logger.info({}, `${account} received ${amount}`); // Call your mail service here.
       },
     },
   },

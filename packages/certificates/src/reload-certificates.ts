@@ -4,7 +4,6 @@ import {
   anything,
   checkArgument,
   checkOptions,
-  createDefaultLogger,
   getErrorMessage,
   sleep,
   withMethods,
@@ -16,7 +15,7 @@ import type {
   Timer,
   TlsCredentials,
 } from "@octopii/interfaces";
-import { backgroundScheduler, nodeFileSystem, printToStderr } from "@octopii/system";
+import { backgroundScheduler, createDefaultLogger, nodeFileSystem } from "@octopii/system";
 import {
   type CertificateFiles,
   optionRules,
@@ -115,7 +114,7 @@ async function poll(
     certificates,
     credentials,
     scheduler,
-    logger = createDefaultLogger(undefined, printToStderr),
+    logger = createDefaultLogger(),
     ...readOptions
   } = options;
   let current = credentials;

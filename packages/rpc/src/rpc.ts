@@ -7,12 +7,11 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
-  createDefaultLogger,
   DeadlineQueue,
   withMethods,
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
-import { printToStderr, systemClock, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemClock, systemScheduler } from "@octopii/system";
 import {
   type CloseOptions,
   ConnectionClient,
@@ -103,7 +102,7 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
   const {
     clock = systemClock,
     scheduler = systemScheduler,
-    logger = createDefaultLogger(undefined, printToStderr),
+    logger = createDefaultLogger(),
     router = createRouter(),
     priorityMethods = [],
     protocol = rpcProtocol,

@@ -5,12 +5,11 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
-  createDefaultLogger,
   findOptionsError,
   settlesWithin,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import { printToStderr, systemClock, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemClock, systemScheduler } from "@octopii/system";
 import { DefaultTaskGroup, type TaskGroupDependencies } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
 import {
@@ -108,9 +107,7 @@ class GroupedRuntime implements Runtime {
 
   constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
     const { clock = systemClock, scheduler = systemScheduler, onEvent } = dependencies;
-    const logger = adaptLogger(
-      dependencies.logger ?? createDefaultLogger(undefined, printToStderr),
-    );
+    const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
     const runs = new WorkerRuns(config, (error) => {
       logger.warn({ error }, "Idle worker thread crashed");
       this.#deps.emit({ type: "workersFailed", error });

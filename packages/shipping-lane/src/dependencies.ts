@@ -1,8 +1,7 @@
-import { createDefaultLogger } from "@octopii/common";
 import type { Clock, Connection, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
+  createDefaultLogger,
   nodeFileSystem,
-  printToStderr,
   systemClock,
   systemRandom,
   systemScheduler,
@@ -42,6 +41,6 @@ export function resolveDependencies(dependencies: ShippingLaneDependencies): Res
     clock: dependencies.clock ?? systemClock,
     scheduler: dependencies.scheduler ?? systemScheduler,
     random: dependencies.random ?? systemRandom,
-    logger: dependencies.logger ?? createDefaultLogger(undefined, printToStderr),
+    logger: dependencies.logger ?? createDefaultLogger(),
   };
 }

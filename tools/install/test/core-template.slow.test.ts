@@ -2,6 +2,7 @@ import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
@@ -96,17 +97,29 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
     PORT: String(ports[id]),
     OCTOPII_HTTP: id === 1 ? String(ports[0]) : "",
     OCTOPII_ID: String(id),
+    OCTOPII_LOG_JSON: "true",
+    OCTOPII_LOG_LEVEL: "info",
+    NODE_NO_WARNINGS: "1",
     OCTOPII_CLUSTER: "app",
     OCTOPII_MEMBERS: members.map((member) => `${member.id}=${member.address}`).join(),
     OCTOPII_DIRECTORY: join(cwd, "data", String(id)),
     OCTOPII_SECRET_FILE: "app.secret",
   });
+  const lines: string[] = [];
+  const record = (line: string) => {
+    lines.push(line);
+    if (process.env.SHOW_NODE_LOGS) console.error(line);
+  };
   const children = new Map<number, ChildProcess>();
   const start = async (id: number) => {
     const env = getEnvironment(id);
     const args = ["--import", "tsx", "src/server.ts"];
-    const stdio = process.env.SHOW_NODE_LOGS ? "inherit" : "ignore";
-    const child = spawn(process.execPath, args, { cwd, env, stdio });
+    const child = spawn(process.execPath, args, { cwd, env });
+    for (const input of [child.stdout, child.stderr]) {
+      // Node 3 must serve although the reader of its log has gone.
+      if (id === 3) input.destroy();
+      else createInterface({ input }).on("line", record);
+    }
     onTestFinished(() => kill(child));
     children.set(id, child);
     await expect
@@ -174,4 +187,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
   await Promise.all(ids.map((id) => start(id)));
   await activate(1, "restored");
   await expectAllWrites();
+  expect(lines.map((line) => JSON.parse(line).message)).toEqual(
+    expect.arrayContaining(["Cluster bootstrapped", expect.stringContaining("listening on")]),
+  );
 }, 480_000);

@@ -4,7 +4,6 @@ import {
   anything,
   boolean,
   checkOptions,
-  createDefaultLogger,
   isDebugging,
   rule,
   runContained,
@@ -26,8 +25,8 @@ import type { RpcRouter } from "@octopii/rpc";
 import { createRuntime, type Runtime, type TaskGroup } from "@octopii/runtime";
 import type { OfferHandler, RequestHandler } from "@octopii/shipping-lane";
 import {
+  createDefaultLogger,
   nodeFileSystem,
-  printToStderr,
   systemClock,
   systemMeasureMemory,
   systemRandom,
@@ -306,7 +305,7 @@ export function resolveDependencies(
   closeNode: () => Promise<void>,
 ): ResolvedDependencies {
   const { clock = systemClock, scheduler = systemScheduler } = provided;
-  const logger = adaptLogger(provided.logger ?? createDefaultLogger(id, printToStderr));
+  const logger = adaptLogger(provided.logger ?? createDefaultLogger(id));
   // The private runtime has no worker threads, so it needs neither piscina nor closing.
   const runtime = provided.runtime ?? createRuntime({ workers: 0 }, { clock, scheduler, logger });
   const tasks = runtime.group(`node ${id}`, { beforeClose: closeNode });

@@ -1,8 +1,8 @@
 import { formatLogLine } from "@octopii/common";
 import { CoreError } from "@octopii/core";
+import { jsonLine } from "@octopii/system";
 import { expect, test } from "vitest";
 import { describeError } from "../src/errors.js";
-import { jsonLine } from "../src/terminal/log.js";
 
 const cause = Object.assign(new Error("too many open files"), { code: "EMFILE" });
 const error = new CoreError("OCTOPII_UNAVAILABLE", "The call failed.", { cause });

@@ -1,7 +1,7 @@
 import { formatLogLine } from "@octopii/common";
 import { CoreError } from "@octopii/core";
+import { createLineLogger, jsonLine } from "@octopii/system";
 import { describe, expect, it } from "vitest";
-import { createLineLogger, jsonLine } from "../src/terminal/log.js";
 
 const time = "2026-01-02T03:04:05.678Z";
 const error = new CoreError("OCTOPII_TIMEOUT", "It took\ntoo long.", { outcome: "unknown" });

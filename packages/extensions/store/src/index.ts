@@ -7,6 +7,7 @@
 export {
   adoptSecret,
   closeOnSignal,
+  createLogger,
   inspectNode,
   isCoreError,
   isRetryable,

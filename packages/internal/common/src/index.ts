@@ -81,7 +81,7 @@ export {
   type LiveQuerySource,
   liveQueryHandleKey,
 } from "./live-query-handle.js";
-export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
+export { adaptLogger, formatLogLine, noopLogger } from "./logger.js";
 export { mergeOptions } from "./merge-options.js";
 export {
   anObject,

@@ -9,20 +9,6 @@ const noop = (): void => undefined;
 /** Discards all messages. */
 export const noopLogger: Logger = { trace: noop, debug: noop, info: noop, warn: noop, error: noop };
 
-/** Creates the default logger, which prints warnings and errors. */
-export function createDefaultLogger(
-  nodeId: number | undefined,
-  print: (line: string) => void,
-): Logger {
-  const log =
-    (level: string) =>
-    (fields: Fields, message: string): void => {
-      const all = { ...(nodeId && { nodeId }), ...fields };
-      print(formatLogLine("", level, `octopii: ${message}`, all).trimStart());
-    };
-  return { ...noopLogger, warn: log("warn"), error: log("error") };
-}
-
 /**
  * Wraps an application's logger. The field `error` becomes `err`, the only one that pino serializes
  * as an error. An error in any other field becomes its message, or JSON would show it as `{}`.

@@ -17,6 +17,13 @@ export {
   nodeFileSystem,
   resolvePath,
 } from "./file-system.js";
+export {
+  createLineLogger,
+  jsonLine,
+  type LogLevel,
+  logLevels,
+  readLogSettings,
+} from "./line-logger.js";
 export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";
 export { HandshakeQueue } from "./listeners/handshake-queue.js";
 export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.js";
@@ -28,4 +35,4 @@ export { systemRandom } from "./random.js";
 export { systemHostName, systemResolveHost } from "./resolve-host.js";
 export { runFileJob } from "./run-file-job.js";
 export { backgroundScheduler, systemClock, systemScheduler } from "./scheduler.js";
-export { admitLogLine, printToStderr } from "./stderr.js";
+export { admitLogLine, createDefaultLogger, createStdoutLogger, printToStderr } from "./stderr.js";

@@ -174,7 +174,7 @@ it("identifies peers of another authority by their DNS name", async ({ skip }) =
 });
 
 it("prints the error of a handler, which the caller does not get", async () => {
-  const print = vi.spyOn(console, "error").mockImplementation(() => undefined);
+  const print = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => print.mockRestore());
   const err = new Error("secret");
   const options = { dev: true, certificates: createDirectory() };
@@ -182,7 +182,7 @@ it("prints the error of a handler, which the caller does not get", async () => {
   const server = closeLater(await serve(service, failing, { ...options, address }));
   const client = closeLater(await connect(service, { ...options, addresses: [server.address] }));
   await expect(client.whoami()).rejects.toMatchObject({ status: "INTERNAL" });
-  expect(print).toHaveBeenCalledWith("RPC handler failed", expect.objectContaining({ err }));
+  expect(print.mock.calls.join()).toMatch(/RPC handler failed .*Error: secret\n +at /s);
 });
 
 it("never falls back to development certificates", async () => {

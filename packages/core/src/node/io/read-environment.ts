@@ -8,6 +8,7 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
+import { createDefaultLogger } from "@octopii/system";
 import { nodeOptionNames } from "../../options/resolve-options.js";
 import { configurationError } from "../../types/errors.js";
 import type { Member, NodeOptions } from "../../types/node-options.js";
@@ -18,7 +19,7 @@ export interface EnvironmentOptions {
   readonly variables?: Readonly<Record<string, string | undefined>>;
   /** More options to read, such as `httpPort` from `OCTOPII_HTTP_PORT`. Default: none. */
   readonly names?: readonly string[];
-  /** Receives a warning for each variable that names no option. Default: `process.emitWarning`. */
+  /** Receives a warning for each variable that names no option. Default: prints to stderr. */
   readonly logger?: Logger | undefined;
 }
 
@@ -51,7 +52,7 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
     names: arrayOf(aString),
     logger: withMethods("a logger", "warn"),
   });
-  const { variables = process.env, names = [], logger } = settings;
+  const { variables = process.env, names = [], logger = createDefaultLogger() } = settings;
   // A failed `$(age-keygen -y …)` or a missing secret leaves this variable empty. Treating it as
   // unset, like other empty variables, would upload the backup unencrypted, so refuse it.
   if (variables.OCTOPII_BACKUP_PUBLIC_KEY?.trim() === "" && variables.OCTOPII_BACKUP !== "")
@@ -78,8 +79,7 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
         ...(options[owner] as object | undefined),
         [field]: parseValue(path, text),
       };
-    } else if (logger === undefined) process.emitWarning(`${variable} names no option of a node.`);
-    else logger.warn({ variable }, "Ignored an environment variable that names no option");
+    } else logger.warn({ variable }, "Ignored an environment variable that names no option");
   }
   return options;
 }

@@ -12,7 +12,6 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
-  createDefaultLogger,
   formatAddress,
   getErrorMessage,
   type HostPort,
@@ -31,7 +30,7 @@ import {
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, TlsCredentials } from "@octopii/interfaces";
 import type { StoreNode } from "@octopii/store";
-import { printToStderr, systemClock, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemClock, systemScheduler } from "@octopii/system";
 import { Backend } from "../module/backend.js";
 import { createConcurrencyServices } from "./concurrency-services.js";
 import { createEtcdError } from "./errors.js";
@@ -149,7 +148,7 @@ export async function serveEtcd(
   const { address = "127.0.0.1:2379", insecure, progressIntervalMs = 600_000 } = options;
   const { clock = systemClock, scheduler = systemScheduler } = dependencies;
   const { cluster } = node;
-  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(cluster.id, printToStderr));
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(cluster.id));
   const stop = new AbortController();
   const { signal } = stop;
   const rejections = new RejectionLog(clock, logger);

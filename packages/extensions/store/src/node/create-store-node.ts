@@ -5,7 +5,6 @@ import {
   anObject,
   boolean,
   checkArgument,
-  createDefaultLogger,
   defaultMaxEntryBytes,
   hideRaftLimits,
   objectOrEmpty,
@@ -16,7 +15,7 @@ import type { Alarm, NodeEvent, NodeOptions } from "@octopii/core";
 import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
-import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { memoryEngine } from "../data/engine/memory-engine.js";
 import { StoreMachine } from "../data/machine/store-machine.js";
 import { bindAll } from "../definition/bind-all.js";
@@ -270,7 +269,7 @@ function resolveSystem(id: number | undefined, dependencies: StoreNodeDependenci
   return {
     clock: runtime?.clock ?? clock ?? systemClock,
     scheduler: runtime?.scheduler ?? scheduler ?? systemScheduler,
-    logger: adaptLogger(logger ?? createDefaultLogger(id, printToStderr)),
+    logger: adaptLogger(logger ?? createDefaultLogger(id)),
   };
 }
 

@@ -5,7 +5,6 @@ import {
   aPath,
   boolean,
   checkArgument,
-  createDefaultLogger,
   getErrorCode,
   isDebugging,
   isObject,
@@ -15,7 +14,7 @@ import {
 import { isCoreError } from "@octopii/core";
 import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { printToStderr } from "@octopii/system";
+import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { CertificateOptions } from "../remote/client/certificate-options.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
@@ -78,7 +77,7 @@ export async function startNode<D extends StoreDefinition>(
   // Only the clients with development certificates rely on the default port.
   const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
   const nodeOptions = { ...rest, ...anyPort, ...identity } as StoreNodeOptions;
-  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
   const isInProject = hasDevelopmentDirectory(definition.name, nodeOptions.directory);
   const hasRealFiles = !dependencies.fileSystem && !dependencies.runtime;
   if (hasRealFiles && aPath.accepts(nodeOptions.directory)) {
@@ -90,7 +89,7 @@ export async function startNode<D extends StoreDefinition>(
     const mayMove = isSingle && nodeOptions.listenAddress === undefined;
     if (!isCoreError(error, "OCTOPII_CORE_ADDRESS_IN_USE") || !mayMove) throw error;
     // A local node is useful without clients. Probing the port first would race with other nodes.
-    const listenAddress = fallBackToFreePort(dependencies.logger);
+    const listenAddress = fallBackToFreePort(logger);
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
   });
   if (hasRealFiles && (isInProject || isDevelopment()))

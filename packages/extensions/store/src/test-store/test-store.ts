@@ -5,7 +5,6 @@ import {
   between,
   checkArgument,
   checkOptions,
-  createDefaultLogger,
   integer,
   isDebugging,
   maxTimerMs,
@@ -13,7 +12,7 @@ import {
   systemRules,
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
-import { printToStderr, systemClock } from "@octopii/system";
+import { createDefaultLogger, systemClock } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { JobContext, TypesOf } from "../definition/store.js";
 import { aDefinition } from "../node/argument-rules.js";
@@ -108,7 +107,7 @@ export async function testStore<D extends StoreDefinition>(
   const {
     jobs: replacements = {},
     now = systemClock.wallTime(),
-    logger = createDefaultLogger(undefined, printToStderr),
+    logger = createDefaultLogger(),
     maxJobWaitMs,
     advanceTimers,
     ...limits

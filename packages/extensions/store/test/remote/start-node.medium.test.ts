@@ -118,7 +118,7 @@ it.each([
 });
 
 it("starts local nodes on free ports if the default UDP port is in use", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  const warn = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => warn.mockRestore());
   const socket = createSocket("udp4");
   onTestFinished(() => void socket.close());
@@ -130,7 +130,7 @@ it("starts local nodes on free ports if the default UDP port is in use", async (
   await using first = await startNode(defineCounter(), dev);
   await using second = await startNode(defineCounter(), { ...dev, directory: join(root, "b") });
   for (const node of [first, second]) expect(await node.commands.add({ by: 1 })).toBe(1);
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining("set OCTOPII_LISTEN_ADDRESS"));
+  expect(warn.mock.calls.join()).toContain("set OCTOPII_LISTEN_ADDRESS");
 });
 
 it("does not move a local node away from an address that the caller chose", async () => {

@@ -1,7 +1,8 @@
 /** The only file of this package that uses other components, all of which are optional peers. */
+import { inspect } from "node:util";
 import { describeCause, noopLogger } from "@octopii/common";
 import type { DuplexTransport, Logger, TlsCredentials, Transport } from "@octopii/interfaces";
-import { admitLogLine } from "@octopii/system";
+import { printToStderr } from "@octopii/system";
 import { RpcError } from "../../errors.js";
 
 /** Selects and secures the transport of `serve()` and `connect()`. */
@@ -36,9 +37,7 @@ export interface TransportOptions {
 /** Prints errors. The caller of a failed handler gets no details, so they must appear here. */
 export const errorLogger: Logger = {
   ...noopLogger,
-  error: (fields, message) => {
-    if (admitLogLine()) console.error(message, fields);
-  },
+  error: (fields, message) => printToStderr(`${message} ${inspect(fields)}`),
 };
 
 /** Returns the transport that the options describe. */

@@ -108,9 +108,8 @@ export const hasDevelopmentDirectory = (name: string, directory: unknown): boole
   resolve(directory) === resolve(developmentRoot, name);
 
 /** Warns that the default address is in use, and returns one with any free port. */
-export function fallBackToFreePort(logger: Logger | undefined): string {
+export function fallBackToFreePort(logger: Logger): string {
   const message = "The default address is in use; set OCTOPII_LISTEN_ADDRESS to serve clients";
-  if (logger === undefined) process.emitWarning(`${message} (${localAddress}).`);
-  else logger.warn({ address: localAddress }, message);
+  logger.warn({ address: localAddress }, message);
   return "127.0.0.1:0";
 }

@@ -11,7 +11,6 @@ import {
   checkCertificateOptions,
   checkDependencies,
   checkOptions,
-  createDefaultLogger,
   getErrorMessage,
   integer,
   isObject,
@@ -33,7 +32,7 @@ import {
 } from "@octopii/core/client";
 import type { Clock, DuplexTransport, TlsCredentials } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
-import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { AdminClient } from "../../definition/admin.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
@@ -250,7 +249,7 @@ export function openConnection(
   const live = new FeedClient({ clock, scheduler, timeoutMs, release, open });
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const follow = subscribe.bind(null, live);
-  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
   const { recordStacks = true, tracing } = options;
   const jobs = new JobService({
     ...system,

@@ -3,13 +3,12 @@ import {
   adaptLogger,
   boolean,
   checkOptions,
-  createDefaultLogger,
   getErrorCode,
   getErrorMessage,
   sleep,
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
-import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { StoreError } from "../../../definition/errors.js";
 import type { Store } from "../../../definition/store.js";
 import { packInput, unpack } from "../../../execution/requests/batch.js";
@@ -79,7 +78,7 @@ export class SharedStore {
     this.#application = application;
     this.#owner = owner;
     this.#release = { version: definition.version, number: definition.release };
-    this.logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+    this.logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
     this.#feeds = [this.#createFeed(), this.#createFeed()];
     const command: Caller["command"] = (name, input, ...rest) =>
       this.#call((one, own) => one.command(name, own, ...rest), input);
