@@ -307,6 +307,21 @@ groups:
             A deploy of {{ $labels.cluster }} is not finishing.
           runbook: docs/operations/alerts-store.md#octopiideploystuck
 
+      - alert: OctopiiHandlerFailing
+        expr: |
+          sum by (cluster, name) (rate(octopii_commands_total{result="error"}[10m]))
+          / sum by (cluster, name) (rate(octopii_commands_total[10m])) > 0.1
+          or
+          sum by (cluster, name) (rate(octopii_queries_total{result="error"}[10m]))
+          / sum by (cluster, name) (rate(octopii_queries_total[10m])) > 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The handler {{ $labels.name }} of {{ $labels.cluster }} is failing.
+          runbook: docs/operations/alerts-store.md#octopiihandlerfailing
+
       - alert: OctopiiJobsFailing
         expr: max by (cluster) (octopii_alarm_active{type="jobsFailing"}) == 1
         for: 1m

@@ -5,6 +5,7 @@ import type { RpcStats } from "@octopii/rpc";
 import type { WalrusStatus } from "@octopii/walrus";
 import { parseAuthorities } from "../network/certificates/credentials.js";
 import type { Alarm } from "../types/events.js";
+import { getScreenHooks } from "../types/screened.js";
 import type { DiskUsage, Instrumentation, MetricSample, NodeStatus } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
@@ -39,7 +40,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
 /** Implements `Node.instrument`. */
 export function instrumentNode(
   metrics: Metrics,
-  { config, recorders }: NodeContext,
+  { config, dependencies, recorders }: NodeContext,
   getStatus: () => NodeStatus,
   getRunning: () => RunningNode | null,
 ): Instrumentation {
@@ -62,6 +63,7 @@ export function instrumentNode(
       ...sampleStatus(status),
       ...samplePeers(status, running),
       ...(walrus === null ? [] : sampleWal(walrus.status())),
+      ...(getScreenHooks(dependencies.stateMachine)?.sampleHandlers() ?? []),
       ...sampleRpc(rpc.stats()),
       ...(config.backup === null ? [] : sampleBackups(status)),
       ...(managedTransport === null ? [] : sampleCertificates(managedTransport.credentials)),

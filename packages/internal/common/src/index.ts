@@ -44,6 +44,7 @@ export {
   writeU32,
   writeU64,
 } from "./bytes.js";
+export { boundsMs, CallCounter, sampleHandler } from "./call-counter.js";
 export { aCertificateSource, checkCertificateOptions } from "./certificate-options.js";
 export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
 export { claimStateMachine } from "./claim-state-machine.js";

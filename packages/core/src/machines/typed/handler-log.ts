@@ -1,5 +1,7 @@
-import { objectOrEmpty } from "@octopii/common";
+import { CallCounter, objectOrEmpty, sampleHandler } from "@octopii/common";
 import type { ScreenHost } from "../../types/screened.js";
+import { isRejection } from "../../types/state-machine.js";
+import type { MetricSample } from "../../types/status.js";
 import { allowPatches } from "./protect-built-ins.js";
 
 const errorIntervalMs = 1_000;
@@ -7,14 +9,27 @@ const warningIntervalMs = 60_000;
 /** The default heartbeat interval. Ten times as long a handler causes an election. */
 const slowHandlerMs = 100;
 
-/** Logs the handlers that fail or are slow, at a limited rate, so a caller cannot flood the log. */
+/** Counts calls, and logs failed or slow ones at a limited rate, so callers cannot flood the log. */
 export class HandlerLog {
   readonly #host: ScreenHost;
   readonly #errors = new Map<string, { readonly at: number; suppressed: number }>();
   readonly #warnedAt = new Map<string, number>();
+  readonly #counters = new Map<string, CallCounter>();
 
-  constructor(host: ScreenHost) {
+  constructor(host: ScreenHost, { commands, queries }: Record<"commands" | "queries", string[]>) {
     this.#host = host;
+    for (const name of commands) this.#counters.set(name, new CallCounter("command", name));
+    for (const name of queries) this.#counters.set(name, new CallCounter("query", name));
+  }
+
+  sample(): MetricSample[] {
+    return [...this.#counters.values()].flatMap((counter) => [...sampleHandler(counter.read())]);
+  }
+
+  /** A watchdog skips `catch` and `finally`, so {@link time} misses the calls that it stops. */
+  countTermination(handler: string): void {
+    this.#counters.get(handler)?.record(0);
+    this.#counters.get(handler)?.recordFailure(false);
   }
 
   reportError(handler: string, error: unknown): void {
@@ -36,13 +51,17 @@ export class HandlerLog {
     const startedAt = this.#host.clock.now();
     try {
       return run();
+    } catch (error) {
+      this.#counters.get(handler)?.recordFailure(isRejection(error));
+      throw error;
     } finally {
-      this.#warnIfSlow(handler, startedAt);
+      this.#recordDuration(handler, startedAt);
     }
   }
 
-  #warnIfSlow(handler: string, startedAt: number): void {
+  #recordDuration(handler: string, startedAt: number): void {
     const now = this.#host.clock.now();
+    this.#counters.get(handler)?.record(now - startedAt);
     if (now - startedAt <= slowHandlerMs) return;
     const warnedAt = this.#warnedAt.get(handler);
     if (warnedAt !== undefined && now - warnedAt < warningIntervalMs) return;

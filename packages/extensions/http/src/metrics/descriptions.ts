@@ -74,10 +74,10 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_rpc_memory_bytes: "Bytes counted against maxRpcMemoryBytes.",
   octopii_snapshot_write_duration_seconds: "Time to take or receive a snapshot.",
   octopii_snapshot_written_bytes_total: "Bytes of snapshots taken or received.",
-  octopii_store_commands_total: "Commands that this node ran as the leader, by name and result.",
+  octopii_commands_total: "Commands that this node ran as the leader, by name and result.",
+  octopii_queries_total: "Queries that this node ran, by name and result.",
+  octopii_handler_duration_seconds: "Time in the handler of each command and query.",
   octopii_store_batch_duration_seconds: "Time from a batch's arrival on the leader to its results.",
-  octopii_store_queries_total: "Queries that this node ran, by name and result.",
-  octopii_store_handler_duration_seconds: "Time in the handler of each command and query.",
   octopii_store_executing: "1 while this node leads and accepts commands.",
   octopii_store_queued_transactions: "Transactions that wait to run on this leader.",
   octopii_store_revision: "The last applied revision.",
@@ -108,7 +108,7 @@ const latencyBuckets = [
 const batchBuckets = [1, 4, 16, 64, 256, 1024, 4096];
 
 /** The histograms whose buckets a node counts itself, because it records them on every call. */
-export const sampledHistograms: readonly string[] = ["octopii_store_handler_duration_seconds"];
+export const sampledHistograms: readonly string[] = ["octopii_handler_duration_seconds"];
 
 /** The bucket bounds of every other histogram. */
 export const buckets: Readonly<Record<string, readonly number[]>> = {

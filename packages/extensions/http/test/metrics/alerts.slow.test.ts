@@ -37,6 +37,10 @@ const healthy: Series = {
   'certificate_expiration_timestamp_seconds{kind="node"}': 15 * 86_400,
   'certificate_lifetime_seconds{kind="node"}': 365 * 86_400,
   store_dead_letters: 0,
+  'commands_total{name="put",result="ok"}': "0+1000x60",
+  'commands_total{name="put",result="error"}': "0+10x60",
+  'commands_total{name="pay",result="rejected"}': "0+1x60",
+  'queries_total{name="get",result="error"}': 7,
 };
 
 /** How each case differs from a healthy node, and the alerts that fire after an hour. */
@@ -88,6 +92,8 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
     "CertificateExpiring",
   ],
   [{ 'alarm_active{type="backupLate"}': 1 }, "BackupOverdue"],
+  [{ 'commands_total{name="pay",result="error"}': "0+1x60" }, "HandlerFailing"],
+  [{ 'queries_total{name="get",result="error"}': "0+1x60" }, "HandlerFailing"],
   [{ store_dead_letters: 1 }, "DeadLetters"],
   [{ 'alarm_active{type="indexFailed"}': 1 }, "IndexFailed"],
   [{ 'alarm_active{type="deployStuck"}': 1 }, "DeployStuck"],

@@ -40,11 +40,11 @@ test("counts the commands, entries and fsyncs after it is attached to a running 
   await run(leader.queries.get("a"));
 
   // The totals of handlers start with the node. Their results are ok, rejected and error.
-  expect(await read(registry, "store_commands_total", { name: "put" })).toEqual([4, 0, 0]);
-  expect(await read(registry, "store_commands_total", { name: "refuse" })).toEqual([0, 1, 0]);
-  expect(await read(registry, "store_commands_total", { result: "rejected" })).toEqual([0, 0, 1]);
-  expect(await read(registry, "store_queries_total", { name: "get", result: "ok" })).toEqual([1]);
-  const duration = "store_handler_duration_seconds";
+  expect(await read(registry, "commands_total", { name: "put" })).toEqual([4, 0, 0]);
+  expect(await read(registry, "commands_total", { name: "refuse" })).toEqual([0, 1, 0]);
+  expect(await read(registry, "commands_total", { result: "rejected" })).toEqual([0, 0, 1]);
+  expect(await read(registry, "queries_total", { name: "get", result: "ok" })).toEqual([1]);
+  const duration = "handler_duration_seconds";
   expect(await registry.metrics()).toContain(`# TYPE octopii_${duration} histogram`);
   expect(await read(registry, `${duration}_bucket`, { name: "put" })).toEqual(Array(8).fill(4));
   for (const le of ["0.00005", "+Inf"])

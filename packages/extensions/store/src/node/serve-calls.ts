@@ -1,3 +1,4 @@
+import { boundsMs } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import {
   type Codec,
@@ -9,7 +10,6 @@ import {
 } from "@octopii/rpc";
 import { isOverloadRefusal, StoreError } from "../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../definition/operations.js";
-import { boundsMs } from "../execution/executor/call-counter.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";

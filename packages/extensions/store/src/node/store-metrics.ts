@@ -1,8 +1,7 @@
+import { sampleHandler } from "@octopii/common";
 import type { Instrumentation, MetricSample } from "@octopii/core";
 import type { Histogram, Metrics } from "@octopii/interfaces";
 import type { JobTypeStatus } from "../definition/jobs.js";
-import type { HandlerTotals } from "../definition/operations.js";
-import { boundsMs } from "../execution/executor/call-counter.js";
 import type { BatchResponse } from "../execution/requests/batch.js";
 import { readStatus } from "../features/jobs/job-table.js";
 import { listUnready } from "../schema/build-indexes.js";
@@ -68,26 +67,6 @@ export class StoreMetrics {
     });
     yield* samples ?? [];
   }
-}
-
-function* sampleHandler(totals: HandlerTotals): Generator<MetricSample> {
-  const { kind, name, calls, errors, rejections, durationMs, buckets } = totals;
-  // The counters start at 0, or Prometheus would miss their first increase.
-  const counter = `octopii_store_${kind === "command" ? "commands" : "queries"}_total`;
-  yield [counter, calls - errors - rejections, { name, result: "ok" }];
-  yield [counter, rejections, { name, result: "rejected" }];
-  yield [counter, errors, { name, result: "error" }];
-  if (calls === 0) return;
-  const histogram = "octopii_store_handler_duration_seconds";
-  let cumulative = 0;
-  for (const [index, count] of buckets.entries()) {
-    const boundMs = boundsMs[index];
-    const le = boundMs === undefined ? "+Inf" : String(boundMs / 1000);
-    cumulative += count;
-    yield [`${histogram}_bucket`, cumulative, { kind, name, le }];
-  }
-  yield [`${histogram}_sum`, durationMs / 1000, { kind, name }];
-  yield [`${histogram}_count`, calls, { kind, name }];
 }
 
 /** The figures are replicated, so they cover all workers, and every node reports the same. */

@@ -1,4 +1,5 @@
 import {
+  CallCounter,
   describeCause,
   forbidPromises,
   keepWrite,
@@ -26,7 +27,6 @@ import type { HandlerTotals } from "../../definition/operations.js";
 import { isRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, validate } from "../../definition/validate.js";
-import { CallCounter } from "./call-counter.js";
 import { watchAsyncContext } from "./io/watch-async-context.js";
 import { addKeptWrite } from "./kept-writes.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
@@ -319,7 +319,7 @@ export class Handlers {
     try {
       return run();
     } catch (error) {
-      counter.recordFailure(error);
+      counter.recordFailure(isRejection(error));
       throw error;
     } finally {
       counter.record(clock.now() - startedAt);
