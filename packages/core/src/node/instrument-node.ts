@@ -6,7 +6,7 @@ import type { WalrusStatus } from "@octopii/walrus";
 import { parseAuthorities } from "../network/certificates/credentials.js";
 import type { Alarm } from "../types/events.js";
 import { getScreenHooks } from "../types/screened.js";
-import type { DiskUsage, Instrumentation, MetricSample, NodeStatus } from "../types/status.js";
+import type { Instrumentation, MetricSample, NodeStatus } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
 /** Every type has a series from the start. The compiler rejects an incomplete list. */
@@ -85,19 +85,23 @@ function sampleStatus(status: NodeStatus): MetricSample[] {
     ["octopii_node_recovering", Number(status.isRecovering)],
     ["octopii_node_halted", Number(status.halted !== null)],
     ...alarms,
-    ...(status.disk === null ? [] : sampleDisk(status.disk)),
+    ["octopii_build_info", 1, { version: status.octopiiVersion }],
+    ...sampleOptional(status),
   ];
 }
 
-function sampleDisk(disk: DiskUsage): MetricSample[] {
+function sampleOptional({ disk, version, release, stateVersion }: NodeStatus): MetricSample[] {
   return Object.entries({
-    octopii_disk_used_bytes: disk.directoryBytes,
-    octopii_disk_free_bytes: disk.freeBytes,
-    octopii_disk_free_inodes: disk.freeInodes,
-    octopii_disk_size_bytes: disk.totalBytes,
-    octopii_data_size_bytes: disk.dataBytes,
-    octopii_data_quota_bytes: disk.maxDataBytes,
-  }).flatMap(([name, bytes]): MetricSample[] => (bytes === null ? [] : [[name, bytes]]));
+octopii_code_version: version,
+octopii_code_release: release,
+octopii_state_version: stateVersion,
+    octopii_disk_used_bytes: disk?.directoryBytes,
+    octopii_disk_free_bytes: disk?.freeBytes,
+    octopii_disk_free_inodes: disk?.freeInodes,
+    octopii_disk_size_bytes: disk?.totalBytes,
+    octopii_data_size_bytes: disk?.dataBytes,
+    octopii_data_quota_bytes: disk?.maxDataBytes,
+  }).flatMap(([name, value]): MetricSample[] => (typeof value === "number" ? [[name, value]] : []));
 }
 
 /** Only current members have series, which bounds the `peer` label. */

@@ -1,7 +1,11 @@
 import { listMembers, type RaftStatus } from "@octopii/raft";
-import { screenKey } from "../types/screened.js";
+import { getScreenHooks } from "../types/screened.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
+
+/** The build inlines it, because a bundled application has no `package.json` of ours to read. */
+declare const packageVersion: string | undefined;
+const octopiiVersion = typeof packageVersion === "string" ? packageVersion : "unbuilt";
 
 const voteWaits = {
   catchUp: "it is catching up with the leader.",
@@ -24,12 +28,15 @@ export function getStatus(
   const group = running?.group;
   const raft = group?.raft.status();
   const halted = group?.stateMachine.halt ?? null;
+  const typed = getScreenHooks(dependencies.stateMachine);
   return {
     id,
     cluster,
     address,
     stateMachine: dependencies.stateMachine.name ?? null,
-    ...(screenKey in dependencies.stateMachine && { isTyped: true }),
+    octopiiVersion,
+...(typed && { isTyped: true, version: typed.release.version, release: typed.release.number, stateVersion: typed.stateVersion }),
+...dependencies.getVersions?.(running !== null && !isStopped),
     ...(running?.releaseLeader?.trial.hasPassed === false && { cannotUseState: true }),
     ...(running && !isStopped && !dependencies.canUseState() && { cannotUseState: true }),
     role: isStopped ? "stopped" : (raft?.role ?? "stopped"),

@@ -45,6 +45,7 @@ import {
   isStateMachineName,
   type StateMachine,
 } from "../types/state-machine.js";
+import type { Versions } from "../types/status.js";
 import { PollScheduler } from "./poll-scheduler.js";
 
 /** A time that an application derives from `clusterTime` and keeps in its state. */
@@ -174,6 +175,8 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly findAlarms?: () => readonly Alarm[];
   /** While it returns false, the status has `cannotUseState`. Default: always true. */
   readonly canUseState?: () => boolean;
+  /** Returns the versions for the status. The state is open only while `isRunning`. */
+  readonly getVersions?: (isRunning: boolean) => Versions;
 }
 
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
@@ -202,6 +205,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly measureLeaderWork: () => number;
   readonly findAlarms: () => readonly Alarm[];
   readonly canUseState: () => boolean;
+  readonly getVersions: ((isRunning: boolean) => Versions) | null;
   readonly continuousBackup: BackupExtension | null;
   readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
@@ -253,6 +257,7 @@ export function validateDependencies(
       measureLeaderWork: aFunction,
       findAlarms: aFunction,
       canUseState: aFunction,
+      getVersions: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       continuousBackup: withMethods("the export of @octopii/backup", "configure"),
       faults: withMethods("a fault table", "of"),
@@ -340,6 +345,7 @@ export function resolveDependencies(
     measureLeaderWork: provided.measureLeaderWork ?? (() => 0),
     findAlarms: provided.findAlarms ?? (() => []),
     canUseState: provided.canUseState ?? (() => true),
+    getVersions: provided.getVersions ?? null,
     continuousBackup: provided.continuousBackup ?? null,
     faults: provided.faults ?? null,
     tasks,

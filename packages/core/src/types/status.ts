@@ -79,6 +79,8 @@ export interface CommitLatency {
   readonly totalMs: number;
 }
 
+export type Versions = Pick<NodeStatus, "version" | "release" | "stateVersion">;
+
 /** A node's view of itself and its cluster. */
 export interface NodeStatus {
   readonly id: NodeId;
@@ -88,6 +90,14 @@ export interface NodeStatus {
   readonly stateMachine: string | null;
   /** Set if that state machine is from `defineStateMachine`. */
   readonly isTyped?: true;
+  /** The version of `@octopii/core`. */
+  readonly octopiiVersion: string;
+  /** The `version` of this node's definition. Only typed machines and stores have one. */
+  readonly version?: number;
+  /** The `release` of that definition. */
+  readonly release?: number;
+  /** The `version` of the state that this node has applied. Null while it cannot be read. */
+  readonly stateVersion?: number | null;
   /**
    * Set on a typed machine or a store until the node has caught up and found that its code can use
    * the state or migrate it. It stays set while its migration fails, or if the node started on a

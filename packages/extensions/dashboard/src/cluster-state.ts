@@ -13,6 +13,10 @@ export interface MemberRow {
   readonly id: number;
   readonly address: string | null;
   readonly role: NodeStatus["role"] | "learner" | "down";
+  readonly octopiiVersion: string | null;
+  readonly version: number | null;
+  readonly release: number | null;
+  readonly stateVersion: number | null;
   readonly term: number | null;
   readonly appliedIndex: number | null;
   /** The number of committed entries that the member lacks. */
@@ -34,6 +38,8 @@ export interface Sample {
 /** The body of `/dashboard.json`. Fields are copied one by one, so that no stored value leaks. */
 export interface DashboardState {
   readonly cluster: string;
+  /** False once a member has reported another kind of state machine. */
+  readonly mayBeStore: boolean;
   readonly leaderId: number | null;
   readonly term: number;
   /** The newest moment that the continuous backup can restore, as the leader reports it. */

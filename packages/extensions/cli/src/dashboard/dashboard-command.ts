@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { getErrorMessage } from "@octopii/common";
 import type { Client } from "@octopii/core";
 import { createDashboardHandler, type MemberReport } from "@octopii/http";
+import { isStoreError } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { isTimeoutOrUnavailable } from "../client/requests.js";
@@ -20,8 +21,9 @@ import { oneLine } from "../errors.js";
 import { pollNodes } from "../status/status-command.js";
 
 const help = `
-It shows the cluster, tables, jobs, timers, cron, locks, and the rate, errors
-and latency of each handler. Changes need a certificate with the admin role.
+It shows the cluster of any state machine. For a store, it also shows tables,
+jobs, timers, cron, locks, and the rate, errors and latency of each handler.
+Changes need a certificate with the admin role.
 
 It listens only on loopback. Anyone on this machine who has the printed URL can
 act with your certificate until you press Ctrl-C.
@@ -80,6 +82,8 @@ async function describeAccess(admin: AdminClient, signal: AbortSignal): Promise<
       ? "This certificate is an admin's, so the pages can change data."
       : "The pages are read-only, because this certificate is not an admin's.";
   } catch (error) {
+    if (isStoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH"))
+      return "It shows only the cluster, because the data pages need a store.";
     if (!isTimeoutOrUnavailable(error)) throw error;
     return `The cluster does not respond: ${oneLine(getErrorMessage(error))}`;
   }

@@ -1,6 +1,7 @@
 // Saves a screenshot of each stage, in both themes, to `.cache/screenshots`.
 
 import { join } from "node:path";
+import { keyValueStore } from "@octopii/core";
 import { createDashboardHandler, serveHttp } from "@octopii/http";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -14,6 +15,8 @@ import {
 } from "../support/browser.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, start } from "../support/program.js";
+import { handWrittenCounter, Service, typedCounter } from "../support/service.js";
+import { readVersion } from "../../src/version.js";
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();
@@ -55,6 +58,7 @@ describe("the dashboard in Chromium", () => {
     await waitFor(page, "#throughput .figure", /[1-9]/);
     await waitFor(page, "#latency .figure", /[1-9]/);
     await waitFor(page, "#members", /iB.* free/);
+    await waitFor(page, "#members", `State version 1 · Octopii ${readVersion()}`);
 
     const leader = Number((await page.locator("tr.leader td").first().textContent())?.at(-1));
     process.kill(pids.splice(leader - 1, 1)[0] as number, "SIGKILL");
@@ -155,4 +159,26 @@ describe("the dashboard in Chromium", () => {
     const widths = "[...document.querySelectorAll('.bar div')].map((bar) => bar.style.width)";
     expect(await page.evaluate(widths)).toEqual(["70%", "90%", "100%"]);
   });
+});
+
+it.for([
+  ["typed", typedCounter.create, /^Version 1, release 0State version 1 · Octopii/],
+  ["hand-written", handWrittenCounter.create, /^Octopii/],
+  ["key-value", keyValueStore, /^Octopii/],
+] as const)("octopii dashboard shows a %s machine", async ([kind, create, code], { skip }) => {
+  skip(executablePath === undefined, "chromium is not on PATH");
+  const ids = [1, 2, 3];
+  const service = await Service.create({ ...typedCounter, create }, ids);
+  await Promise.all(ids.map((id) => service.launch(id, {})));
+  const run = start(["dashboard", "--http", "0"], { env: process.env });
+  onTestFinished(() => void run.child.kill("SIGKILL"));
+  await run.seen(/shows only the cluster/);
+  await run.seen(/dashboard is at/);
+  const page = await open(/http:\S+/.exec(run.output.stdout)?.[0] ?? "");
+  await waitFor(page, "#summary", /is the leader.*3 of 3 up/);
+  await waitFor(page, "tr.leader td", code);
+  expect(await page.locator("#pages").count()).toBe(0);
+  if (kind === "typed") await saveScreenshots(page, kind);
+  run.child.kill("SIGTERM");
+  expect((await run.ended).code).toBe(0);
 });

@@ -7,6 +7,7 @@ const headings = [
   "Node",
   "Role",
   "Address",
+  "Code",
   "#Term",
   "#Applied",
   "#Lag",
@@ -74,6 +75,7 @@ function renderMember(member: MemberRow, index: number) {
         <span class={`badge ${roleTones[role] ?? "warn"}`}>{role}</span>
       </td>
       <td class="muted">{member.address ?? "–"}</td>
+<td><Code {...member} /></td>
       <td class="number">{formatCount(member.term)}</td>
       <td class="number">{formatCount(member.appliedIndex)}</td>
       <td class="number">{formatCount(member.lag)}</td>
@@ -84,6 +86,17 @@ function renderMember(member: MemberRow, index: number) {
         {connectionError !== null && <small>{connectionError}</small>}
       </td>
     </tr>
+  );
+}
+
+function Code({ octopiiVersion, version, release, stateVersion }: MemberRow) {
+  if (octopiiVersion === null) return "–";
+  if (version === null) return `Octopii ${octopiiVersion}`;
+  return (
+    <>
+      <div>Version {version}, release {release}</div>
+      <small>State version {stateVersion ?? "unknown"} · Octopii {octopiiVersion}</small>
+    </>
   );
 }
 

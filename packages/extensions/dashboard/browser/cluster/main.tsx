@@ -1,17 +1,9 @@
 import { render } from "preact";
-import { ClusterPage } from "./cluster-page.js";
-import { Header, useCluster } from "./header.js";
+import { ClusterApp } from "./cluster-app.js";
+import { useCluster } from "./header.js";
 
 function App() {
-  const cluster = useCluster();
-  return (
-    <>
-      <Header {...cluster} />
-      <main class={cluster.error === undefined ? "" : "stale"}>
-        {cluster.data && <ClusterPage state={cluster.data} />}
-      </main>
-    </>
-  );
+  return <ClusterApp {...useCluster()} />;
 }
 
 render(<App />, document.body);

@@ -1,4 +1,5 @@
 import { render } from "preact";
+import { ClusterApp } from "../cluster/cluster-app.js";
 import { ClusterPage } from "../cluster/cluster-page.js";
 import { Header, useCluster } from "../cluster/header.js";
 import { useRead } from "./api.js";
@@ -22,8 +23,13 @@ const pages = [
 const advice = "If you have restarted the command, open the new URL that it printed.";
 
 function App() {
-  const route = useRoute();
   const cluster = useCluster();
+  if (cluster.data?.mayBeStore === false) return <ClusterApp {...cluster} advice={advice} />;
+  return <StoreApp {...cluster} />;
+}
+
+function StoreApp(cluster: ReturnType<typeof useCluster>) {
+  const route = useRoute();
   const { data: store, error } = useRead("describe", null, 3_000);
   const available = pages.filter(
     ({ table }) => table === undefined || store?.tables.some(({ name }) => name === table),

@@ -70,6 +70,7 @@ export class Monitor {
     this.#samples.splice(0, this.#samples.length - maxSamples);
     return {
       cluster: known[0]?.cluster ?? "",
+      mayBeStore: known.every((one) => !one.isTyped && one.stateMachine?.startsWith("store/")),
       leaderId: leader?.id ?? null,
       term,
       lastBackupAt: leader?.lastBackupAt ?? null,
@@ -125,6 +126,10 @@ function toRow(
     id,
     address,
     role: status === null ? "down" : isLearner ? "learner" : status.role,
+    octopiiVersion: last?.octopiiVersion ?? null,
+    version: last?.version ?? null,
+    release: last?.release ?? null,
+    stateVersion: last?.stateVersion ?? null,
     term: last?.term ?? null,
     appliedIndex: last?.appliedIndex ?? null,
     lag: replicated === null ? null : Math.max(0, committed - replicated),

@@ -18,7 +18,7 @@ const eventLoopDelay = "octopii_event_loop_delay_seconds";
 
 /** prom-client rejects a label that was not declared. A metric need not use all of them. */
 const labelNames =
-  "cluster node peer ballot cause kind name obstacle part phase reason result role state step type verdict".split(
+  "cluster node peer ballot cause kind name obstacle part phase reason result role state step type verdict version".split(
     " ",
   );
 

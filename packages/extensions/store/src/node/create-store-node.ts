@@ -62,6 +62,7 @@ import { Leadership } from "./leadership.js";
 import { addNodeLink } from "./node-link.js";
 import { serveCalls } from "./serve-calls.js";
 import { defaultCloseTimeoutMs, Shutdown } from "./shutdown.js";
+import { createVersionReader } from "./create-version-reader.js";
 import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
@@ -195,6 +196,7 @@ function createParts(
     // Reject entries that clients propose directly, because they would bypass the handlers.
     remoteProposals: false,
     ...hooks,
+    getVersions: createVersionReader(definition, machine),
     // Core moves the leadership away from a busy process. The target must run the same release, and
     // the store's own work does not count as a reason, because it would follow the leadership.
     mayHandOverTo: (id) => releaseGate.isRunBy(id),
