@@ -92,9 +92,9 @@ function sampleStatus(status: NodeStatus): MetricSample[] {
 
 function sampleOptional({ disk, version, release, stateVersion }: NodeStatus): MetricSample[] {
   return Object.entries({
-octopii_code_version: version,
-octopii_code_release: release,
-octopii_state_version: stateVersion,
+    octopii_code_version: version,
+    octopii_code_release: release,
+    octopii_state_version: stateVersion,
     octopii_disk_used_bytes: disk?.directoryBytes,
     octopii_disk_free_bytes: disk?.freeBytes,
     octopii_disk_free_inodes: disk?.freeInodes,

@@ -256,6 +256,8 @@ function print(
   const backupAt = findLeader(rows)?.status?.lastBackupAt;
   if (typeof backupAt === "number")
     stdout.write(`\nThe backup can restore up to ${new Date(backupAt).toISOString()}.\n`);
+  const versions = describeVersions(rows);
+  if (versions.length > 0) stdout.write(`\n${versions.join("\n")}\n`);
   for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
   const failures = [...rows.flatMap((row) => describeFailures(row, rows)), ...describeQuorum(rows)];
   if (voters.length > 0 && !hasExpectedVoters(rows, flags))
@@ -292,6 +294,20 @@ function describeQuorum(rows: readonly NodeRow[]): string[] {
       `Nodes ${leaders.join(" and ")} each claim to lead. If this lasts, they belong to different clusters.`,
     );
   return lines.map((line) => sanitizeText(line, maxLineChars));
+}
+
+/** Returns a line for each group of nodes with the same versions. The table has no room for them. */
+function describeVersions(rows: readonly NodeRow[]): string[] {
+  const groups = new Map<string, number[]>();
+  for (const status of rows.flatMap((row) => row.status ?? [])) {
+    const { id, version, release, stateVersion, octopiiVersion } = status;
+    const code = `version ${version}, release ${release}, state version ${stateVersion ?? "unknown"}, `;
+    const text = `${version === undefined ? "" : code}Octopii ${octopiiVersion}`;
+    groups.set(text, [...(groups.get(text) ?? []), id]);
+  }
+  return [...groups].map(([text, ids]) =>
+    sanitizeText(`${ids.length === 1 ? "Node" : "Nodes"} ${ids.join(", ")}: ${text}`, maxLineChars),
+  );
 }
 
 /** Returns the lines about one node that follow the table. */

@@ -21,6 +21,12 @@ export interface NodeJson {
   readonly appliedIndex: number | null;
   /** The number of entries that the leader has committed and this node has not applied. */
   readonly lag: number | null;
+  /** The `version` of the node's typed machine or store. */
+  readonly version: number | null;
+  readonly release: number | null;
+  /** The `version` of the state that the node has applied. */
+  readonly stateVersion: number | null;
+  readonly octopiiVersion: string | null;
   /** The entry at which the node's state machine halted, and why. */
   readonly halted: NodeStatus["halted"];
   /** The node has lost data or changed its directory, and has not regained its vote. */
@@ -81,6 +87,10 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       commitIndex: row.status?.commitIndex ?? null,
       appliedIndex: row.status?.appliedIndex ?? null,
       lag: getLag(row, commit),
+      version: row.status?.version ?? null,
+      release: row.status?.release ?? null,
+      stateVersion: row.status?.stateVersion ?? null,
+      octopiiVersion: row.status?.octopiiVersion ?? null,
       halted: row.status?.halted ?? null,
       isRecovering: row.status?.isRecovering ?? false,
       pendingVote: findPendingVote(row, rows),

@@ -6,6 +6,7 @@ import { createDashboardHandler, serveHttp } from "@octopii/http";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
+import { readVersion } from "../../src/version.js";
 import {
   closeBrowser,
   executablePath,
@@ -16,7 +17,6 @@ import {
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, start } from "../support/program.js";
 import { handWrittenCounter, Service, typedCounter } from "../support/service.js";
-import { readVersion } from "../../src/version.js";
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();
@@ -170,7 +170,7 @@ it.for([
   const ids = [1, 2, 3];
   const service = await Service.create({ ...typedCounter, create }, ids);
   await Promise.all(ids.map((id) => service.launch(id, {})));
-  const run = start(["dashboard", "--http", "0"], { env: process.env });
+  const run = start(["dashboard", "--http", "0"]);
   onTestFinished(() => void run.child.kill("SIGKILL"));
   await run.seen(/shows only the cluster/);
   await run.seen(/dashboard is at/);

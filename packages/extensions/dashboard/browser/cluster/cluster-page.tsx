@@ -75,7 +75,9 @@ function renderMember(member: MemberRow, index: number) {
         <span class={`badge ${roleTones[role] ?? "warn"}`}>{role}</span>
       </td>
       <td class="muted">{member.address ?? "–"}</td>
-<td><Code {...member} /></td>
+      <td>
+        <Code {...member} />
+      </td>
       <td class="number">{formatCount(member.term)}</td>
       <td class="number">{formatCount(member.appliedIndex)}</td>
       <td class="number">{formatCount(member.lag)}</td>
@@ -94,8 +96,12 @@ function Code({ octopiiVersion, version, release, stateVersion }: MemberRow) {
   if (version === null) return `Octopii ${octopiiVersion}`;
   return (
     <>
-      <div>Version {version}, release {release}</div>
-      <small>State version {stateVersion ?? "unknown"} · Octopii {octopiiVersion}</small>
+      <div>
+        Version {version}, release {release}
+      </div>
+      <small>
+        State version {stateVersion ?? "unknown"} · Octopii {octopiiVersion}
+      </small>
     </>
   );
 }

@@ -1,5 +1,4 @@
 import { defineStateMachine, Rejection } from "@octopii/core";
-import { callByName } from "@octopii/core/embedding";
 import { defineStore } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
@@ -37,9 +36,10 @@ test("counts each typed call once, by name and result, and no invented name", as
     shop.client(leader()).find(result),
   ]);
   await run(Promise.allSettled(calls));
-  for (const method of ["propose", "query"] as const) {
-    const call = callByName(leader(), method, "invented", null, { stateMachine: "shop" });
-    await expect(run(call)).rejects.toMatchObject({ code: "OCTOPII_UNKNOWN_NAME" });
+  const handlers = { commands: { inventedCommand: end }, queries: { inventedQuery: end } };
+  const other = defineStateMachine({ ...older, state: {}, ...handlers }).client(leader());
+  for (const call of [other.inventedCommand, other.inventedQuery]) {
+    await expect(run(call("ok"))).rejects.toMatchObject({ code: "OCTOPII_UNKNOWN_NAME" });
   }
 
   expect(await read(registry, "commands_total", { ...onLeader, name: "pay" })).toEqual([1, 2, 3]);
@@ -51,10 +51,10 @@ test("counts each typed call once, by name and result, and no invented name", as
 test("reports the versions of a typed machine throughout a deploy", async () => {
   const { node, restart, world } = await startCluster(defineShop(older).create);
   await world.runUntil(() => node(1).status().stateVersion === 4);
-  await restart(3, { application: defineShop(newer).create });
+  await restart(3, defineShop(newer).create);
   await world.runFor(2_000);
   expect(await readVersions(node(3))).toEqual([5, 71, 4]);
-  await restart(2, { application: defineShop(newer).create });
+  await restart(2, defineShop(newer).create);
   await world.runFor(5_000);
   expect(await readVersions(node(1))).toEqual([4, 70, 5]);
 });
@@ -63,10 +63,10 @@ test("reports the versions of a store throughout a deploy", async () => {
   const { node, start, restart, run, world } = createCluster(defineStore(older));
   await start();
   await world.runUntil(() => node(1).cluster.status().stateVersion === 4);
-  await restart(3, { application: defineStore(newer) });
+  await restart(3, defineStore(newer));
   await world.runFor(2_000);
   expect(await readVersions(node(3))).toEqual([5, 71, 4]);
-  await restart(2, { application: defineStore(newer) });
+  await restart(2, defineStore(newer));
   await world.runFor(5_000);
   const oldest = node(1);
   expect(await readVersions(oldest)).toEqual([4, 70, 5]);

@@ -56,13 +56,13 @@ import { createAdminFeature } from "./admin/admin-feature.js";
 import { aDefinition, anEngine } from "./argument-rules.js";
 import { BatchClaims } from "./batch-claims.js";
 import { createHandlers } from "./create-handlers.js";
+import { createVersionReader } from "./create-version-reader.js";
 import { startWithEngine } from "./engine-claims.js";
 import { HealthMonitor } from "./health-monitor.js";
 import { Leadership } from "./leadership.js";
 import { addNodeLink } from "./node-link.js";
 import { serveCalls } from "./serve-calls.js";
 import { defaultCloseTimeoutMs, Shutdown } from "./shutdown.js";
-import { createVersionReader } from "./create-version-reader.js";
 import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
