@@ -28,7 +28,7 @@ import { formatLine } from "./lines.js";
 import { replaceFile, withTemporaryDirectory } from "./replace-file.js";
 import { TableCopier } from "./table-copier.js";
 
-export const chunkChars = 64 * 1024;
+export const chunkChars: number = 64 * 1024;
 
 export type ExportFormat = "jsonl" | "csv";
 
