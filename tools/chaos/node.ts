@@ -1,9 +1,9 @@
 /** One node of a chaos run. The argument is the path of its configuration. */
 import { readFileSync } from "node:fs";
-import { createLineLogger } from "@octopii/system";
 import { type StartOptions, startNode } from "../../packages/extensions/store/src/index.js";
 import { lmdbEngine } from "../../packages/extensions/store-lmdb/src/index.js";
 import { formatLogLine } from "../../packages/internal/common/src/index.js";
+import { createLineLogger } from "../../packages/internal/system/src/index.js";
 import { defineApplication } from "./application.js";
 
 export interface NodeConfig {
