@@ -9,7 +9,7 @@ const warningIntervalMs = 60_000;
 /** The default heartbeat interval. Ten times as long a handler causes an election. */
 const slowHandlerMs = 100;
 
-/** Counts calls, and logs failed or slow ones at a limited rate, so callers cannot flood the log. */
+/** Counts calls, and logs failed or slow ones at a limited rate, so no caller floods the log. */
 export class HandlerLog {
   readonly #host: ScreenHost;
   readonly #errors = new Map<string, { readonly at: number; suppressed: number }>();

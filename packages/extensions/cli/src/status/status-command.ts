@@ -296,7 +296,7 @@ function describeQuorum(rows: readonly NodeRow[]): string[] {
   return lines.map((line) => sanitizeText(line, maxLineChars));
 }
 
-/** Returns a line for each group of nodes with the same versions. The table has no room for them. */
+/** Returns a line for each group of nodes with the same versions. */
 function describeVersions(rows: readonly NodeRow[]): string[] {
   const groups = new Map<string, number[]>();
   for (const status of rows.flatMap((row) => row.status ?? [])) {
