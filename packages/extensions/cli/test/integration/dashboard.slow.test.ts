@@ -58,7 +58,7 @@ describe("the dashboard in Chromium", () => {
     await waitFor(page, "#throughput .figure", /[1-9]/);
     await waitFor(page, "#latency .figure", /[1-9]/);
     await waitFor(page, "#members", /iB.* free/);
-    await waitFor(page, "#members", `State version 1 · Octopii ${readVersion()}`);
+    await waitFor(page, "#versions", readVersion());
 
     const leader = Number((await page.locator("tr.leader td").first().textContent())?.at(-1));
     process.kill(pids.splice(leader - 1, 1)[0] as number, "SIGKILL");
@@ -162,10 +162,10 @@ describe("the dashboard in Chromium", () => {
 });
 
 it.for([
-  ["typed", typedCounter.create, /^Version 1, release 0State version 1 · Octopii/],
-  ["hand-written", handWrittenCounter.create, /^Octopii/],
-  ["key-value", keyValueStore, /^Octopii/],
-] as const)("octopii dashboard shows a %s machine", async ([kind, create, code], { skip }) => {
+  ["typed", typedCounter.create, ["1", "0", "1"]],
+  ["hand-written", handWrittenCounter.create, ["–", "–", "–"]],
+  ["key-value", keyValueStore, ["–", "–", "–"]],
+] as const)("octopii dashboard shows a %s machine", async ([kind, create, versions], { skip }) => {
   skip(executablePath === undefined, "chromium is not on PATH");
   const ids = [1, 2, 3];
   const service = await Service.create({ ...typedCounter, create }, ids);
@@ -176,7 +176,8 @@ it.for([
   await run.seen(/dashboard is at/);
   const page = await open(/http:\S+/.exec(run.output.stdout)?.[0] ?? "");
   await waitFor(page, "#summary", /is the leader.*3 of 3 up/);
-  await waitFor(page, "tr.leader td", code);
+  const cells = await page.locator("#versions tr:first-child td").allTextContents();
+  expect(cells).toEqual(["Node 1", ...versions, "unbuilt"]);
   expect(await page.locator("#pages").count()).toBe(0);
   if (kind === "typed") await saveScreenshots(page, kind);
   run.child.kill("SIGTERM");

@@ -7,7 +7,6 @@ const headings = [
   "Node",
   "Role",
   "Address",
-  "Code",
   "#Term",
   "#Applied",
   "#Lag",
@@ -45,6 +44,12 @@ export function ClusterPage({ state }: { readonly state: DashboardState }) {
       </section>
       <Charts {...state} />
       <section>
+        <h2>Versions</h2>
+        <Grid id="versions" headings={["Node", "Version", "Release", "State version", "Octopii"]}>
+          {state.members.map(renderVersions)}
+        </Grid>
+      </section>
+      <section>
         <h2>Recent elections and alarms</h2>
         <ol id="events">
           {state.events.map(({ time, kind, text }) => (
@@ -75,9 +80,6 @@ function renderMember(member: MemberRow, index: number) {
         <span class={`badge ${roleTones[role] ?? "warn"}`}>{role}</span>
       </td>
       <td class="muted">{member.address ?? "–"}</td>
-      <td>
-        <Code {...member} />
-      </td>
       <td class="number">{formatCount(member.term)}</td>
       <td class="number">{formatCount(member.appliedIndex)}</td>
       <td class="number">{formatCount(member.lag)}</td>
@@ -91,18 +93,15 @@ function renderMember(member: MemberRow, index: number) {
   );
 }
 
-function Code({ octopiiVersion, version, release, stateVersion }: MemberRow) {
-  if (octopiiVersion === null) return "–";
-  if (version === null) return `Octopii ${octopiiVersion}`;
+function renderVersions({ id, version, release, stateVersion, octopiiVersion }: MemberRow) {
   return (
-    <>
-      <div>
-        Version {version}, release {release}
-      </div>
-      <small>
-        State version {stateVersion ?? "unknown"} · Octopii {octopiiVersion}
-      </small>
-    </>
+    <tr key={id}>
+      <td>Node {id}</td>
+      <td>{version ?? "–"}</td>
+      <td>{release ?? "–"}</td>
+      <td>{stateVersion ?? "–"}</td>
+      <td>{octopiiVersion ?? "–"}</td>
+    </tr>
   );
 }
 
