@@ -90,13 +90,13 @@ Run these commands, and then repeat the upgrade. If one fails, fix the cause and
   {{ $kubectl }} exec {{ $admin }} -- octopii members remove {{ add1 . }} &&
 {{- end }}
 {{- if and (not $surplus) (gt .from 1) }}
-  {{ $kubectl }} exec {{ $admin }} -- octopii status &&
+  {{ $kubectl }} exec {{ $admin }} -- octopii status --timeout 60 &&
 {{- end }}
   {{ $kubectl }} delete statefulset {{ $name }} --cascade=
   {{- eq .from 1 | ternary "foreground" "orphan" }}
 {{- if $surplus }} &&
   {{ $kubectl }} delete pod {{- range $surplus }} {{ $name }}-{{ . }}{{ end }} &&
-  {{ $kubectl }} exec {{ $admin }} -- octopii status &&
+  {{ $kubectl }} exec {{ $admin }} -- octopii status --timeout 60 &&
   {{ $kubectl }} delete pvc {{- range $surplus }} data-{{ $name }}-{{ . }}{{ end }}
 {{- end }}
 {{- end }}

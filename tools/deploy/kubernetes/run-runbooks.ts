@@ -23,17 +23,10 @@ const blockPattern = /\/kubernetes\.long\.test\.ts -->\s*```sh\n(.*?)```/gs;
 const blocks = [...guide.matchAll(blockPattern)].map(([, code = ""]) => code);
 const unusedBlocks = new Set(blocks);
 
-// All pods share one machine, which may have fewer cores than the chart requests. When it is
-// busy, "octopii status" can time out or meet an election, so that command gets several attempts.
+// All pods share one machine, which may have fewer cores than the chart requests.
 const prelude = `IMAGE=localhost/octopii:1 NEW_IMAGE=localhost/octopii:2
 octopii() { node '${repositoryRoot}/packages/extensions/cli/dist/main.js' "$@"; }
 helm() { command helm "$@" --set resources.requests.cpu=10m,resources.requests.memory=10Mi; }
-kubectl() {
-  if [[ $* == *"octopii status" ]]; then
-    for _ in {1..10}; do command kubectl "$@" && return; done
-  fi
-  command kubectl "$@"
-}
 `;
 const run = (script: string) => shell(`${prelude}${script}`);
 

@@ -208,7 +208,7 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
     await shell(`kubectl delete statefulset a; helm upgrade a ${chart}`);
     await expect(shell(`helm upgrade a ${chart},replicas=1`)).rejects.toThrow("from 3 to 1");
     await expect(shell(`helm upgrade a ${chart},replicas=5`)).rejects.toThrow(
-      /octopii status &&\s+kubectl .* delete statefulset/,
+      /octopii status --timeout 60 &&\s+kubectl .* delete statefulset/,
     );
     const apply = `helm template a ${chart},replicas=1 | kubectl apply -f -`;
     for (const script of ["helm rollback a 1", apply])
@@ -248,7 +248,7 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
       "exec c-0 -- octopii members remove 2",
       "delete statefulset c --cascade=orphan",
       "delete pod c-2 c-1",
-      "exec c-0 -- octopii status",
+      "exec c-0 -- octopii status --timeout 60",
       "delete pvc data-c-2 data-c-1",
     ];
     for (const [index, failing] of commands.entries()) {

@@ -7,14 +7,7 @@ import { createHosts, type Hosts } from "./hosts.js";
 const hostIds = [1, 2, 3, 4, 5, 6];
 
 const programs = {
-  // Nodes may still be starting, and a busy machine causes elections and timeouts. Exit code 1 is
-  // therefore retried, except for the subcommand that is expected to fail.
-  octopii: `while :; do
-      code=0; output=$(node "${program}" "$@") || code=$?
-      [[ $code = 1 && $1 != "$FAILING" && $SECONDS -lt 90 ]] || break
-      sleep 0.5
-    done
-    echo "$output"; exit $code`,
+  octopii: `exec node "${program}" "$@"`,
   // A service does not inherit the operator's variables.
   systemctl: `unset \${!OCTOPII_@}
     for unit in "\${@:2}"; do HOST=$ROOT/\${unit#*@} control-service "$1"; done`,
@@ -27,8 +20,6 @@ const programs = {
     esac`,
   helm: "",
 };
-
-const curl = "curl -fsS --retry 90 --retry-delay 1 --retry-all-errors";
 
 /** The `core` template on six hosts, and the shell of its operator. */
 export class Deployment {
@@ -52,6 +43,9 @@ export class Deployment {
     this.#addToProfile("no_proxy='*'");
     // No page depends on the transport, and processes start faster without QUIC.
     this.configureAll("OCTOPII_TRANSPORT=tcp");
+    // All hosts share one machine. If that is busy, a pause of a second would start an election,
+    // and a membership change would end with an unknown outcome, so the nodes get longer timeouts.
+    this.configure("OCTOPII_TICK_MS=250 OCTOPII_REQUEST_TIMEOUT_MS=30000");
   }
 
   static async create(): Promise<Deployment> {
@@ -81,7 +75,7 @@ export class Deployment {
 
   /** Runs a script that must succeed, and returns its stdout. */
   async run(code: string): Promise<string> {
-    const script = `set -a; . $ROOT/profile; set +a\n${code}`;
+    const script = `set -o pipefail -a; . $ROOT/profile; set +a\n${code}`;
     const { stdout } = await this.#hosts.run(script).catch(async (error) => {
       const logs = await this.#hosts.run("tail -n 5 $ROOT/*/log || true");
       throw new Error(`${error.message}${error.stdout}${logs.stdout}`);
@@ -91,21 +85,21 @@ export class Deployment {
 
   /**
    * Runs a script that must fail, and returns its output. As in a terminal, a failed command does
-   * not end the script.
-   * @param subcommand - The subcommand of `octopii` that should fail.
+   * not end the script. Its `octopii status` waits less, because it will not pass.
    */
-  fail(subcommand: string, code: string): Promise<string> {
-    return this.run(`set +e; export FAILING=${subcommand}; (\n${code}\n) 2>&1; [ $? != 0 ]`);
+  fail(code: string): Promise<string> {
+    const script = code.replace(/(octopii status .*--timeout) 60/g, "$1 4");
+    return this.run(`set +e; (\n${script}\n) 2>&1; [ $? != 0 ]`);
   }
 
-  /** Starts or restarts nodes, and waits until they are ready. */
+  /** Starts or restarts nodes. Like `systemctl`, it does not wait until they are ready. */
   async start(...ids: number[]): Promise<void> {
     await this.run(`systemctl restart ${ids.join(" ")}`);
-    await this.waitUntilReady(...ids);
   }
 
   async waitUntilReady(...ids: number[]): Promise<void> {
-    for (const id of ids) await this.run(`${curl} $HTTP_${id}/readyz`);
+    for (const id of ids)
+      await this.run(`curl -fsS --retry 90 --retry-delay 1 --retry-connrefused $HTTP_${id}/readyz`);
   }
 
   async loseDisks(...ids: number[]): Promise<void> {
@@ -113,16 +107,18 @@ export class Deployment {
       await this.run(`SIGNAL=KILL systemctl stop ${id}; rm -rf $ROOT/${id}/data`);
   }
 
-  /** Writes a value through the application. */
+  /** Writes a value through the application. Like a load balancer, it needs a ready node. */
   async setSeats(seats: number): Promise<void> {
+    await this.waitUntilReady(1);
     const request = `-X PUT -H 'Authorization: Bearer token' -d '{"seats":${seats}}'`;
-    const response = await this.run(`${curl} ${request} 127.0.0.1:$PORT_1/admin/licences/ada`);
+    const response = await this.run(`curl -fsS ${request} 127.0.0.1:$PORT_1/admin/licences/ada`);
     this.#licenceKey = JSON.parse(response).key;
   }
 
   async expectSeats(seats: number, id: number): Promise<void> {
+    await this.waitUntilReady(id);
     const request = `-H 'Licence-Key: ${this.#licenceKey}' 127.0.0.1:$PORT_${id}/licence`;
-    expect(JSON.parse(await this.run(`${curl} ${request}`))).toMatchObject({ seats });
+    expect(JSON.parse(await this.run(`curl -fsS ${request}`))).toMatchObject({ seats });
   }
 
   #addToProfile(line: string): void {

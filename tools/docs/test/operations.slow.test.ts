@@ -1,5 +1,6 @@
 // Follows the task pages of docs/operations with real nodes of the `core` template. The commands
-// come from the pages. A scenario adds only what its page says in words, and the faults.
+// come from the pages. A scenario adds only what its page says in words, and the faults. No
+// step is retried: where one must wait, its page has to wait.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
@@ -23,6 +24,7 @@ const notRun = {
   "stuck-rollout": "It needs a kubelet. migrations-kubernetes.long runs its blocks.",
 };
 
+/** Only for the symptom of a fault, which may take a moment to appear. */
 const patiently = { timeout: 120_000, interval: 500 };
 
 /** Gives a script the variables of a node. */
@@ -33,18 +35,26 @@ const asAdmin = (code: string) => `${code} ${new TaskPage("credentials").span("-
 const withRestartNodes = (call: string) =>
   new TaskPage("upgrade").block("restart_nodes").replace(/restart_nodes\n$/, () => call);
 
-/** Expects that a command lists exactly these members, as voters that are up. */
-async function expectVoters(shop: Deployment, command: string, ...ids: number[]): Promise<void> {
-  const rows = ids.map((id) => ` *${id} +(leader|voter) .* up *\n`).join("");
-  await expect.poll(() => shop.run(command), patiently).toMatch(new RegExp(`^.*\n${rows}$`));
+/** Returns the page's final check, for a cluster with this number of voters. */
+const getCheck = (page: TaskPage, voters: number) =>
+  page.check("status").replace(/--voters \d/, `--voters ${voters}`);
+
+/** Expects that the page's check passes, and lists these voters and no other member. */
+async function expectVoters(shop: Deployment, page: TaskPage, ...ids: number[]): Promise<void> {
+  expect(await shop.run(getCheck(page, ids.length))).toContain(` voters: ${ids.join(", ")}.\n`);
+}
+
+/** Takes the last steps of add-node.md. */
+async function promote(shop: Deployment, ...ids: number[]): Promise<void> {
+  const command = new TaskPage("add-node").span("members promote");
+  await shop.waitUntilReady(...ids);
+  for (const id of ids) await shop.run(command.replace("ID", String(id)));
 }
 
 /** Expects that a script fails because node 3 is down, and stops no other node. */
 async function expectRefusal(shop: Deployment, code: string): Promise<void> {
   const events = shop.read("events");
-  await expect
-    .poll(() => shop.fail("status", code), patiently)
-    .toContain("Voter 3 did not respond");
+  expect(await shop.fail(code)).toContain("Voter 3 did not respond");
   expect(shop.read("events")).toBe(events);
 }
 
@@ -57,14 +67,14 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     shop.configure("OCTOPII_MEMBERS=1=$ADDRESS_1,2=$ADDRESS_2 OCTOPII_CERTIFICATES=shop-tls");
     shop.configureAll("ADDRESSES=$ADDRESS_1,$ADDRESS_2");
     await shop.start(1, 2);
-    await shop.run(asAdmin(page.check("status")));
+    await shop.run(asAdmin(getCheck(page, 2)));
   },
 
   async "rotate-certificates"(page, shop) {
     const before = await shop.run(page.check("show"));
     await shop.run(page.block("rotate"));
     expect(await shop.run(page.check("show"))).not.toBe(before);
-    await shop.run(asAdmin(page.check("status")));
+    await shop.run(asAdmin(getCheck(page, 2)));
     await shop.run(page.block("revoke"));
     const [{ serialNumber }] = JSON.parse(await shop.run("octopii certs show laptop.pem --json"));
     expect(await shop.run(asAdmin(page.check("revoked")))).toContain(serialNumber);
@@ -77,7 +87,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     shop.configureAll("OCTOPII_SECRET_FILE=shop.secret");
     shop.setMembers(1);
     await shop.start(1);
-    expect(await shop.run(onHost(1, page.check("status")))).toMatch(/1 +leader/);
+    expect(await shop.run(onHost(1, getCheck(page, 1)))).toMatch(/1 +leader/);
     await shop.setSeats(5);
   },
 
@@ -87,31 +97,31 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     await shop.expectSeats(5, 1);
     shop.configure("OCTOPII_JOIN=$ADDRESS_1", [2, 3, 4, 5, 6]);
     await shop.start(2, 3);
-    for (const id of ["2", "3"])
-      await shop.run(new TaskPage("add-node").span("members promote").replace("ID", id));
-    await expectVoters(shop, page.check("members"), 1, 2, 3);
+    await promote(shop, 2, 3);
+    await expectVoters(shop, page, 1, 2, 3);
   },
 
   async "add-node"(page, shop) {
     shop.setMembers(1, 2, 3, 4, 5);
     await shop.start(4, 5);
-    expect(await shop.run(page.check("members"))).toMatch(/4 +learner/);
-    for (const id of ["4", "5"]) await shop.run(page.span("members promote").replace("ID", id));
-    await expectVoters(shop, page.check("members"), 1, 2, 3, 4, 5);
+    await shop.waitUntilReady(4, 5);
+    expect(await shop.fail(page.check("status"))).toContain("2 learners: 4, 5.");
+    await promote(shop, 4, 5);
+    await expectVoters(shop, page, 1, 2, 3, 4, 5);
   },
 
   async "scale-release"(page, shop) {
     // With `discovery`, a removed replica that restarts does this by itself.
     const rejoin = (id: number) =>
-      `octopii members add ${id} $ADDRESS_${id}; octopii members promote ${id}`;
+      `octopii members add ${id} $ADDRESS_${id}; octopii members promote ${id} --timeout 60`;
     const shrink = page.block("replicas=3");
-    const output = await shop.fail("status", `export MEANWHILE='${rejoin(5)}'\n${shrink}`);
+    const output = await shop.fail(`export MEANWHILE='${rejoin(5)}'\n${shrink}`);
     expect(output).toContain("No status from");
     await shop.run("ls $ROOT/4/data $ROOT/5/data");
     await shop.run("octopii members add 4 $ADDRESS_4");
     shop.setMembers(1, 2, 3);
     await shop.run(shrink);
-    await expectVoters(shop, page.check("members"), 1, 2, 3);
+    await expectVoters(shop, page, 1, 2, 3);
   },
 
   async monitor(page, shop) {
@@ -132,7 +142,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     shop.configure(`OCTOPII_MIN_FREE_BYTES=${2 ** 52}`);
     await shop.start(3);
     const status = page.check("status");
-    await expect.poll(() => shop.fail("status", status), patiently).toContain("diskLow");
+    await expect.poll(() => shop.fail(status), patiently).toContain("diskLow");
     await shop.run(`${status} ${page.span("--ignore-alarm")}`);
     shop.configure("unset OCTOPII_MIN_FREE_BYTES");
   },
@@ -154,10 +164,10 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
       await shop.run(`SECRET=${step}.secret\n${restart}\n${updateClient}`);
       if (step === "new") break;
       await expect
-        .poll(() => shop.fail("status", `${status} --secret-file ${step}.secret`), patiently)
+        .poll(() => shop.fail(`${status} --secret-file ${step}.secret`), patiently)
         .toMatch(/(rotationUnfinished on node.*){3}/s);
     }
-    await expect.poll(() => shop.fail("status", status), patiently).toContain("rejected");
+    expect(await shop.fail(status)).toContain("rejected");
     shop.configureAll("OCTOPII_SECRET_FILE=new.secret");
     await shop.run(status);
     await shop.run(`${status} --certificates web-tls --addresses $ADDRESS_1`);
@@ -166,9 +176,9 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
   async "back-up"(page, shop) {
     await shop.run(page.block("backup"));
     await shop.run(`cp today.backup copy; ${page.check("verify")} copy`);
-    await shop.fail("backup", `truncate -s -1 copy; ${page.check("verify")} copy`);
+    await shop.fail(`truncate -s -1 copy; ${page.check("verify")} copy`);
     // An earlier file must not hide that the backup has failed.
-    await shop.fail("backup", `OCTOPII_SECRET_FILE=shop.secret\n${page.block("backup")}`);
+    await shop.fail(`OCTOPII_SECRET_FILE=shop.secret\n${page.block("backup")}`);
     await shop.setSeats(6);
   },
 
@@ -184,23 +194,24 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     shop.configure("OCTOPII_JOIN=true", [4]);
     await shop.run(page.block("members replace"));
     shop.setMembers(1, 2, 4);
-    await expectVoters(shop, page.check("members"), 1, 2, 4);
-    await shop.run(page.check("status"));
+    await expectVoters(shop, page, 1, 2, 4);
     for (const id of [1, 4]) await shop.expectSeats(6, id);
   },
 
   async "lost-quorum"(page, shop) {
     await shop.loseDisks(2, 4);
     await expect
-      .poll(() => shop.fail("members", `${page.check("members")} --timeout 3`), patiently)
-      .toMatch(/No leader confirmed.*4 +voter/s);
-    shop.configure("OCTOPII_BOOTSTRAP=false OCTOPII_AUTO_PROMOTE=true");
+      .poll(() => shop.fail("octopii members list --timeout 3"), patiently)
+      .toMatch(/4 +voter.*No leader confirmed/s);
+    shop.configure("OCTOPII_BOOTSTRAP=false");
     expect(await shop.run(onHost(1, page.block("stop")))).toContain("Nothing was changed");
     shop.setMembers(1, 6);
     await shop.run(onHost(1, page.block("--yes")));
     await shop.start(6);
-    await expectVoters(shop, page.check("members"), 1, 6);
-    await shop.run(page.check("status"));
+    await shop.waitUntilReady(6);
+    expect(await shop.fail(getCheck(page, 2))).toMatch(/1 learner: 6.*--voters expects 2/s);
+    await promote(shop, 6);
+    await expectVoters(shop, page, 1, 6);
     await shop.expectSeats(6, 6);
     await shop.setSeats(7);
   },
@@ -208,11 +219,11 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
   async restore(page, shop) {
     await shop.loseDisks(1, 6);
     const restore = page.block("restore");
-    expect(await shop.fail("restore", onHost(6, restore))).toContain("remove the join option");
+    expect(await shop.fail(onHost(6, restore))).toContain("remove the join option");
     shop.configure(`unset ${page.span("_JOIN")}`);
     for (const id of [1, 6]) await shop.run(onHost(id, restore));
     await shop.start(1, 6);
-    await shop.run(page.check("status"));
+    await expectVoters(shop, page, 1, 6);
     await shop.expectSeats(5, 6);
   },
 
@@ -222,7 +233,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     shop.configureAll("OCTOPII_SECRET_FILE=shop.secret");
     for (const id of [1, 6]) await shop.run(onHost(id, page.span("certs adopt")));
     await shop.start(1, 6);
-    await shop.run(page.check("status"));
+    await expectVoters(shop, page, 1, 6);
     await shop.expectSeats(5, 6);
   },
 
@@ -231,7 +242,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     await shop.loseDisks(1, 6);
     await shop.run("systemctl start 1 6");
     await expect
-      .poll(() => shop.fail("status", "octopii status"), patiently)
+      .poll(() => shop.fail("octopii status"), patiently)
       .toMatch(/(bootstrap is false.*){2}/s);
   },
 
@@ -240,12 +251,20 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     for (const id of [1, 6]) await shop.run(`cd $ROOT/${id}; ${page.span("mv ")}`);
     shop.configure("OCTOPII_BOOTSTRAP=true");
     await shop.start(1, 6);
-    await shop.run(page.check("status"));
+    await expectVoters(shop, page, 1, 6);
   },
 };
 
 it("has a scenario for every task page, or a reason why it has none", () => {
   expect([...Object.keys(scenarios), ...Object.keys(notRun)].sort()).toEqual(taskPages.toSorted());
+});
+
+it("counts the voters and waits in each final check of the cluster", () => {
+  for (const name of taskPages) {
+    const [, result = ""] = new TaskPage(name).text.split("## Check the result");
+    for (const check of result.match(/octopii (status|members)[^`]*/g) ?? [])
+      expect(check, name).toMatch(/^octopii status --voters \d --timeout 60$/);
+  }
 });
 
 it("names an existing test for each block that it does not run", () => {
