@@ -162,7 +162,7 @@ describe("a client of another cluster", () => {
     });
     expect(await statusOfRunningNodes("--config", config)).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/ up\n\n1 voter: 1\.\n$/),
+      stdout: expect.stringMatching(/ up\n\n1 voter: 1\.\n\nNode 1: .*\n$/),
     });
   });
 });
