@@ -2,7 +2,16 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, ConfigurationChange } from "./configuration/index.js";
 import type { ChangeRejection, PeerProgress } from "./core/input-output.js";
 import type { Message, PreVote, ProposalRejection, RequestVote } from "./messages.js";
-import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } from "./types.js";
+import type {
+  Entry,
+  HardState,
+  Index,
+  Role,
+  SnapshotMetadata,
+  StallingPart,
+  Term,
+  TermRun,
+} from "./types.js";
 
 /** Why a message from a peer had no effect. */
 export type DropReason =
@@ -51,9 +60,6 @@ export type CampaignObstacle =
   | "inLease"
   | "stalled"
   | "unappliedChange";
-
-/** A component that can hang while the node still sends heartbeats. */
-export type StallingPart = "storage" | "stateMachine";
 
 /** Elections. */
 export type ElectionEvent =

@@ -91,3 +91,6 @@ export interface SnapshotMetadata {
   /** The configuration as of `index`. */
   readonly configuration: Configuration;
 }
+
+/** A component that can hang while the node still sends heartbeats. */
+export type StallingPart = "storage" | "stateMachine";

@@ -1,4 +1,4 @@
-import type { StallingPart } from "../trace.js";
+import type { StallingPart } from "../types.js";
 import type { RaftState } from "./raft-state.js";
 
 /**

@@ -1,14 +1,7 @@
 import type { ChangeRejection, ReplicationState } from "../core/input-output.js";
 import type { MessageType, ProposalRejection } from "../messages.js";
-import type {
-  Ballot,
-  CampaignObstacle,
-  DropReason,
-  ProgressCause,
-  StallingPart,
-  TraceEvent,
-} from "../trace.js";
-import type { EntryKind, Role } from "../types.js";
+import type { Ballot, CampaignObstacle, DropReason, ProgressCause, TraceEvent } from "../trace.js";
+import type { EntryKind, Role, StallingPart } from "../types.js";
 
 /**
  * All values of a label. The compiler rejects an incomplete list, so cardinality is bounded and no
