@@ -50,10 +50,14 @@ const ignore = (): void => undefined;
 function writeLogLine(output: Writable, line: string): void {
   // An earlier write has failed, and its event is still due. It may be the application's.
   if (output.errored || !admitLogLine(output)) return;
+  let hasFailedAtOnce = false;
   output.write(line, (error) => {
+    // No log line follows a failed write, so the queued data and the event are the application's.
+    if (hasFailedAtOnce && output.writableLength > 0) return;
     // Queued lines fail together, with one event.
     if (error && !output.listeners("error").includes(ignore)) output.once("error", ignore);
   });
+  hasFailedAtOnce = Boolean(output.errored);
 }
 
 /** Creates a logger that writes to stdout, by default from `info` up. */

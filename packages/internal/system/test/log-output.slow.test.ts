@@ -38,6 +38,13 @@ describe.each([
       process.${name}.write("own"); ${log}`;
     expect(await run(script, {}, name)).toMatchObject({ code: 42 });
   });
+
+  it("fails an application's write that directly follows a log line", async () => {
+    const script = `
+      process.on("uncaughtException", (error) => process.exit(error.syscall === "write" ? 42 : 1));
+      ${log} process.${name}.write("own");`;
+    expect(await run(script, {}, name)).toMatchObject({ code: 42 });
+  });
 });
 
 it.each([
