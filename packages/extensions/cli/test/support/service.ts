@@ -1,4 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { continuousBackup } from "@octopii/backup";
 import { noopLogger } from "@octopii/common";
@@ -14,7 +16,6 @@ import {
 } from "@octopii/core";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, onTestFinished, vi } from "vitest";
-import { temporaryDirectory } from "./directories.js";
 import { octopii } from "./in-process.js";
 
 /** A replicated integer that uses no store. */
@@ -66,7 +67,6 @@ export const handWrittenCounter: Counter = {
   }),
 };
 
-const directory = temporaryDirectory();
 export const pollOptions = { timeout: 60_000 };
 
 /** Runs a command that must succeed, and returns its stdout. */
@@ -79,7 +79,7 @@ export async function operate(...args: string[]): Promise<string> {
 /** The nodes of an application, configured with the variables of the operations guide. */
 export class Service {
   readonly addresses = new Map<number, string>();
-  readonly #root = mkdtempSync(join(directory, "service-"));
+  readonly #root = mkdtempSync(join(tmpdir(), "octopii-service-"));
   readonly #nodes = new Map<number, Node>();
   readonly #counter: Counter;
 
@@ -88,6 +88,7 @@ export class Service {
     onTestFinished(async () => {
       await this.stop(...this.#nodes.keys());
       vi.unstubAllEnvs();
+      await rm(this.#root, { recursive: true, force: true, maxRetries: 5 });
     });
   }
 
