@@ -61,6 +61,8 @@ it("preserves types from a cluster, a backup file and a continuous backup", asyn
   const lines = expectedLines(0, rows);
   expect((await exportState()).lines).toEqual(lines);
   const { index } = await service.getNode(1).backup(file);
+  // A continuous backup whose first snapshot followed the next write would not contain `index`.
+  await vi.waitFor(() => exportState("--backup", destination), pollOptions);
   await service.add(1);
   const header = expect.objectContaining({ stateMachine: "ledger", version: 1, index });
   expect(await exportState("--at-revision", `${index}`)).toEqual({ header, lines });
