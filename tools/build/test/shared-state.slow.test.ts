@@ -120,7 +120,6 @@ const separateState = {
   "system: next": "Each copy draws its own random numbers.",
   "system: pool": "Each copy draws its own random numbers.",
   "system: reportedAt": "Only a worker thread runs that code.",
-  "system: stderr": "Each console writes to the same stream.",
   "transport-common: decoder": "It keeps nothing between calls.",
   "transport-common: encoder": "It keeps nothing between calls.",
 };

@@ -260,7 +260,7 @@ describe("create-app", () => {
     try {
       await expect.poll(() => output, { timeout: 90_000 }).toMatch(/(listening.*){3}/s);
       for (const id of [1, 2, 3]) await send(id, "/deposits", { account: "ann", amount: 10 });
-      process.kill(Number(/node 1\] listening.*process (\d+)/.exec(output)?.[1]), "SIGKILL");
+      process.kill(Number(/node 1\] .*listening.*process (\d+)/.exec(output)?.[1]), "SIGKILL");
       const transfer = (amount: number) =>
         send(2, "/transfers", { from: "ann", to: "bob", amount });
       expect(await transfer(3)).toEqual([200, '{"balance":7}']);

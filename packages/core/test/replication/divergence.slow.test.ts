@@ -308,7 +308,7 @@ describe("replicas that agree", () => {
     expect(cluster.events[id - 1]?.some(({ type }) => type === "restored")).toBe(true);
   });
 
-  it("raises no alarm for a skipped entry that one replica had applied", async () => {
+  it("reports no divergence for a skipped entry that one replica had applied", async () => {
     const createFragile = (canApply: boolean): StateMachine => {
       const inner = counter();
       const apply: StateMachine["apply"] = (command, context) => {
@@ -340,7 +340,12 @@ describe("replicas that agree", () => {
     });
     await world.runUntilSettled(wait);
     expect(calls).toBeGreaterThan(0);
-    await expectNoAlarmEvents(cluster);
+    await world.runFor(detectionMs);
+    // The delayed commit is a real stall, so that alarm comes and goes. There must be no other.
+    expect(listAlarmEvents(cluster)).toEqual([true, false]);
+    expect(cluster.events[id - 1]?.findLast(({ type }) => type === "alarm")).toMatchObject({
+      alarm: { type: "stalled" },
+    });
     expect(
       text(await world.runUntilSettled((cluster.nodes[id - 1] as Node).query(bytes("")))),
     ).toBe("3");
