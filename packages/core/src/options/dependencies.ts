@@ -88,8 +88,9 @@ export interface NodeDependencies {
   /** Called up to once a second, for the alarm `memoryLow`. Default: measures this process. */
   readonly measureMemory?: () => MemoryUsage;
   /**
-   * Runs the handlers that need the guard, and throws if one exits or `timeoutMs`
-   * passes. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
+   * Runs a migration or a guarded handler, and throws if it exits or `timeoutMs` passes. A
+   * simulator replaces it. Default: `node:vm`'s timeout, in real time. Outside production, there is
+   * no limit while a debugger can attach.
    */
   readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;
   /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */

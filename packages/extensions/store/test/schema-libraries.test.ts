@@ -52,6 +52,7 @@ it("infers the inputs and results of a typed machine", async () => {
   defineStateMachine({ ...rest, commands: { a: { input: z.number(), run } } });
   // @ts-expect-error: the input is not a schema.
   expect(() => defineStateMachine({ ...rest, commands: { a: { input: 1, run } } })).toThrow();
+  // oxlint-enable typescript/ban-ts-comment
 });
 
 it("infers the inputs of a store", () => {
