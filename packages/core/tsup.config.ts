@@ -10,6 +10,6 @@ export default defineConfig({
   entry: {
     index: "src/index.ts",
     "client/index": "src/client/index.ts",
-    embedding: "src/embedding.ts",
+    internal: "src/internal.ts",
   },
 });

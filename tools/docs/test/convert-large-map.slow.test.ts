@@ -8,13 +8,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
-import { callByName } from "../../../packages/core/src/embedding.js";
 import {
   type Client,
   connect,
   defineStateMachine,
   restoreBackup,
 } from "../../../packages/core/src/index.js";
+import { callByName } from "../../../packages/core/src/internal.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 

@@ -3,7 +3,6 @@
  * tests of core load this file, so it imports no extension: see simulated-store-cluster.ts.
  */
 
-import type { EmbeddedNodeDependencies } from "../../../packages/core/src/embedding.js";
 import {
   createNode,
   type Node,
@@ -12,6 +11,7 @@ import {
   type NodeOptions,
   type StateMachine,
 } from "../../../packages/core/src/index.js";
+import type { EmbeddedNodeDependencies } from "../../../packages/core/src/internal.js";
 import type { Logger, PeerIdentity } from "../../../packages/interfaces/src/index.js";
 import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import {

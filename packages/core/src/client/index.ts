@@ -1,8 +1,7 @@
 /**
  * The client for programs that are not cluster members. It finds the leader, retries calls that
  * certainly failed, and reports unknown outcomes. This entry point does not load the
- * WAL. Import further types, such as `CallOptions`, from `@octopii/core`. The helpers that convert
- * errors and pace retries are for client libraries.
+ * WAL. Import further types, such as `CallOptions`, from `@octopii/core`.
  *
  * @packageDocumentation
  */
@@ -19,13 +18,7 @@ export {
 export { listKeys } from "../machines/typed/list-keys.js";
 export { cloneState } from "../machines/typed/state-helpers.js";
 export { createTransport } from "../network/transport/create-transport.js";
-export {
-  isCallErrorCode,
-  isRetryable,
-  toCallerError,
-  toRpcError,
-} from "../protocol/error-mapping.js";
-export { RetryState } from "../protocol/retry.js";
+export { isRetryable, toRpcError } from "../protocol/error-mapping.js";
 export type { Session } from "../protocol/session.js";
 export type { SessionCallOptions } from "../protocol/session-call.js";
 export type { BackupInfo, DisplacedHistory } from "../types/backup.js";

@@ -1,7 +1,7 @@
 import { defaultTiming, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import type { EmbeddedNodeDependencies } from "../../src/embedding.js";
 import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
+import type { EmbeddedNodeDependencies } from "../../src/internal.js";
 import { adminIdentity, bytes } from "../support/nodes.js";
 
 /** A tenth of the default election timeout. */

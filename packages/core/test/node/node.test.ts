@@ -1,7 +1,6 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createEmbeddedNode } from "../../src/embedding.js";
 import {
   createClient,
   createNetworkFaults,
@@ -12,6 +11,7 @@ import {
   type NodeDependencies,
   type StateMachine,
 } from "../../src/index.js";
+import { createEmbeddedNode } from "../../src/internal.js";
 import { bytes, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 

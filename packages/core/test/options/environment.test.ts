@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import { nodeOptionNames } from "../../src/embedding.js";
 import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
+import { nodeOptionNames } from "../../src/internal.js";
 
 function read(variables: Record<string, string>) {
   const warn = vi.fn();

@@ -2,8 +2,8 @@ import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } fro
 import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { toRpcError } from "../../src/client/index.js";
-import type { EmbeddedNode } from "../../src/embedding.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import type { EmbeddedNode } from "../../src/internal.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { counter, counterClient } from "../support/counter.js";
 import { bytes, text } from "../support/nodes.js";

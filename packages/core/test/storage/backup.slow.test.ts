@@ -2,7 +2,6 @@ import { concatBytes } from "@octopii/common";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import type { BackupProgress } from "../../src/embedding.js";
 import {
   createClient,
   keyValueClient,
@@ -12,6 +11,7 @@ import {
   restoreBackup,
   verifyBackup,
 } from "../../src/index.js";
+import type { BackupProgress } from "../../src/internal.js";
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/nodes.js";

@@ -1,4 +1,4 @@
-import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
+import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { Clock } from "@octopii/interfaces";
 
 /** About a quarter of an hour of constant writes. More moments are thinned out. */

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
-import type { BackupMoment } from "@octopii/core/embedding";
+import type { BackupMoment } from "@octopii/core/internal";
 import type { Entry } from "@octopii/raft";
 import {
   type BackupHead,

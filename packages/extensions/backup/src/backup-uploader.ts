@@ -1,5 +1,5 @@
 import { sleep } from "@octopii/common";
-import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
+import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { AppliedMoments } from "./applied-moments.js";
 import {
   type BackupHead,

@@ -1,4 +1,4 @@
-import type { BackupExtension } from "@octopii/core/embedding";
+import type { BackupExtension } from "@octopii/core/internal";
 import { expectNoHistory } from "./expect-no-history.js";
 import { NodeBackup } from "./node-backup.js";
 import { openDestination } from "./open-destination.js";

@@ -1,6 +1,6 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
-import type { StorageDependencies } from "@octopii/core/embedding";
+import type { StorageDependencies } from "@octopii/core/internal";
 import { listHistories } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { describeDestination, openDestination } from "./open-destination.js";

@@ -1,4 +1,4 @@
-import type { StorageDependencies } from "@octopii/core/embedding";
+import type { StorageDependencies } from "@octopii/core/internal";
 import type { FileSystem, Random, Scheduler } from "@octopii/interfaces";
 import { nodeFileSystem, systemRandom, systemScheduler } from "@octopii/system";
 

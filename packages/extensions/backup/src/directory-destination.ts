@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
-import { writeFile } from "@octopii/core/embedding";
+import { writeFile } from "@octopii/core/internal";
 import type { FileStats, FileSystem, Random } from "@octopii/interfaces";
 import { maxBatchNames, sliceWithProgress } from "./limit-operations.js";
 import type { BackupDestination } from "./types.js";

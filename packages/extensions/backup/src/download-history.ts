@@ -1,6 +1,6 @@
 import { concatBytes } from "@octopii/common";
 import { type Client, CoreError } from "@octopii/core";
-import { historyMethod, type StorageDependencies } from "@octopii/core/embedding";
+import { historyMethod, type StorageDependencies } from "@octopii/core/internal";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { openDestination } from "./open-destination.js";
 

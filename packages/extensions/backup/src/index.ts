@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export type { BackupMoment } from "@octopii/core/embedding";
+export type { BackupMoment } from "@octopii/core/internal";
 export { continuousBackup } from "./continuous-backup.js";
 export { deleteBackupHistory } from "./delete-backup-history.js";
 export { downloadHistory } from "./download-history.js";

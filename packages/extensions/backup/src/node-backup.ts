@@ -1,6 +1,6 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import { CoreError } from "@octopii/core";
-import type { BackedUpNode, RunningBackup } from "@octopii/core/embedding";
+import type { BackedUpNode, RunningBackup } from "@octopii/core/internal";
 import { AppliedMoments } from "./applied-moments.js";
 import { BackupUploader } from "./backup-uploader.js";
 import { describeDestination } from "./open-destination.js";

@@ -12,7 +12,7 @@ import {
   withMethods,
 } from "@octopii/common";
 import { type BackupInfo, CoreError, isCoreError, type StateMachine } from "@octopii/core";
-import { type BackupMoment, type StorageDependencies, writeFile } from "@octopii/core/embedding";
+import { type BackupMoment, type StorageDependencies, writeFile } from "@octopii/core/internal";
 import { listHistories, type SnapshotObject } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { DestinationError } from "./limit-operations.js";

@@ -4,7 +4,7 @@ import {
   type BackupMoment,
   BackupReplica,
   type EmbeddedStateMachine,
-} from "@octopii/core/embedding";
+} from "@octopii/core/internal";
 import type { File } from "@octopii/interfaces";
 import {
   decodeLog,

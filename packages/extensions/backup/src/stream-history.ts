@@ -1,4 +1,4 @@
-import type { BackedUpNode } from "@octopii/core/embedding";
+import type { BackedUpNode } from "@octopii/core/internal";
 import { createHead, encodeHead } from "./backup-head.js";
 import { encodeLog, HistoryNames, partBytes, unknownTime } from "./backup-objects.js";
 

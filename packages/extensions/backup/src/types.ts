@@ -1,4 +1,4 @@
-import type { BackupMoment } from "@octopii/core/embedding";
+import type { BackupMoment } from "@octopii/core/internal";
 
 /**
  * Stores a continuous backup: immutable objects, and one head that is replaced conditionally. A

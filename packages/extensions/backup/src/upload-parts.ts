@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { ChunkReader } from "@octopii/common";
-import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
+import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { Entry } from "@octopii/raft";
 import {
   measureEntry,

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { concatBytes, getErrorMessage } from "@octopii/common";
-import { configurationError } from "@octopii/core/embedding";
+import { configurationError } from "@octopii/core/internal";
 import type { BackupDestination } from "../types.js";
 import { reportMissingPackage } from "./missing-package.js";
 

@@ -1,5 +1,5 @@
 import { describeCause } from "@octopii/common";
-import { configurationError } from "@octopii/core/embedding";
+import { configurationError } from "@octopii/core/internal";
 
 /** Returns the handler for a failed `import()` of an optional peer dependency. */
 export const reportMissingPackage =

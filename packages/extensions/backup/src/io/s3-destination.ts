@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { concatBytes, describeCause, isObject, noopLogger, objectOrEmpty } from "@octopii/common";
-import { configurationError } from "@octopii/core/embedding";
+import { configurationError } from "@octopii/core/internal";
 import { DestinationError, sliceWithProgress } from "../limit-operations.js";
 import type { BackupDestination } from "../types.js";
 import { reportMissingPackage } from "./missing-package.js";

@@ -1,5 +1,5 @@
 import { restoreBackup } from "@octopii/core";
-import { beginRestore } from "@octopii/core/embedding";
+import { beginRestore } from "@octopii/core/internal";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command/command.js";
 import { readStoppedNodeConfig } from "../config/node-config.js";

@@ -1,6 +1,6 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
 import { CoreError, isCoreError, isRejection } from "@octopii/core";
-import { RetryState } from "@octopii/core/client";
+import { RetryState } from "@octopii/core/internal";
 import { isStoreError, StoreError } from "@octopii/store";
 import { CliError } from "../errors.js";
 

@@ -8,7 +8,7 @@ import {
   type NodeOptions,
   readEnvironment,
 } from "@octopii/core";
-import { nodeOptionNames } from "@octopii/core/embedding";
+import { nodeOptionNames } from "@octopii/core/internal";
 import type { InvalidOption } from "@octopii/interfaces";
 import { usageError } from "../command/command.js";
 import { suggest } from "../command/suggest.js";

@@ -1,6 +1,6 @@
 import { OptionValidator } from "@octopii/common";
 import { createTransport } from "@octopii/core";
-import type { TransportOptions } from "@octopii/core/embedding";
+import type { TransportOptions } from "@octopii/core/internal";
 import type { RotatingTransport, TlsTransportOptions } from "@octopii/interfaces";
 import type { ConfigFile } from "./config-file.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";

@@ -1,5 +1,5 @@
 import { isRejection } from "@octopii/core";
-import { callByName, listHandlers } from "@octopii/core/embedding";
+import { callByName, listHandlers } from "@octopii/core/internal";
 import { isStoreError, StoreRejection } from "@octopii/store";
 import { type Command, Option } from "commander";
 import {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type BackupInfo, decodeTypedState, readBackupState } from "@octopii/core/embedding";
+import { type BackupInfo, decodeTypedState, readBackupState } from "@octopii/core/internal";
 import { systemClock } from "@octopii/system";
 import { cannotExportError } from "../backup/create-replay-machine.js";
 import type { ClusterCall } from "../client/cluster-command.js";

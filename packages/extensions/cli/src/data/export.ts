@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
-import type { BackupInfo, BackupProgress } from "@octopii/core/embedding";
+import type { BackupInfo, BackupProgress } from "@octopii/core/internal";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
 import { usageError } from "../command/command.js";
 import { connect } from "../config/client-config.js";

@@ -5,7 +5,8 @@ import {
   isObject,
   objectOrEmpty,
 } from "@octopii/common";
-import { type CallErrorCode, isCallErrorCode, Rejection } from "@octopii/core/client";
+import { type CallErrorCode, Rejection } from "@octopii/core/client";
+import { isCallErrorCode } from "@octopii/core/internal";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 import type { Key } from "./table.js";
 

@@ -12,7 +12,7 @@ import {
   runContained as runInVm,
 } from "@octopii/common";
 import type { Alarm, NodeEvent, NodeOptions } from "@octopii/core";
-import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
+import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/internal";
 import type { Clock, Logger } from "@octopii/interfaces";
 import { createRouter } from "@octopii/rpc";
 import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";

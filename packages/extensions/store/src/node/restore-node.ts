@@ -6,7 +6,7 @@ import {
   restoreBackup,
   verifyBackup,
 } from "@octopii/core";
-import { beginRestore, type StorageDependencies } from "@octopii/core/embedding";
+import { beginRestore, type StorageDependencies } from "@octopii/core/internal";
 import type { StoreDefinition } from "../definition/definition.js";
 import { completeOptions } from "./io/environment.js";
 import type { StartOptions } from "./start-node.js";

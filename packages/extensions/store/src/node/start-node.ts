@@ -12,7 +12,7 @@ import {
   optional,
 } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
-import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";

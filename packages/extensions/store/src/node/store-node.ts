@@ -1,6 +1,6 @@
 import type { ContinuousBackupOptions } from "@octopii/backup";
 import type { Instrumentation, Node, NodeDependencies, NodeOptions } from "@octopii/core";
-import type { EmbeddedNode, EmbeddedStateMachine } from "@octopii/core/embedding";
+import type { EmbeddedNode, EmbeddedStateMachine } from "@octopii/core/internal";
 import type { Metrics } from "@octopii/interfaces";
 import type { Engine } from "../data/engine/engine.js";
 import type { ModuleDefinition } from "../definition/definition.js";

@@ -1,4 +1,4 @@
-import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { EmbeddedNode } from "@octopii/core/internal";
 import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
 import type { StoreMachine } from "../data/machine/store-machine.js";

@@ -1,6 +1,6 @@
 import { hideRaftLimits } from "@octopii/common";
 import type { Member } from "@octopii/core";
-import { nodeOptionNames } from "@octopii/core/embedding";
+import { nodeOptionNames } from "@octopii/core/internal";
 import type { SeededRandom, World } from "@octopii/testing";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { drawLimits } from "../plan/draw.js";

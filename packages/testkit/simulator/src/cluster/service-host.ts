@@ -7,7 +7,7 @@ import type {
   StateMachine,
 } from "@octopii/core";
 import type { ClientDependencies } from "@octopii/core/client";
-import type { MessageTap } from "@octopii/core/embedding";
+import type { MessageTap } from "@octopii/core/internal";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
 import type { Calls } from "./calls.js";

@@ -9,7 +9,7 @@ import {
   type NodeOptions,
   type StateMachine,
 } from "@octopii/core";
-import type { MessageTap } from "@octopii/core/embedding";
+import type { MessageTap } from "@octopii/core/internal";
 import type { FileSystem } from "@octopii/interfaces";
 import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer, OfferHandler, RequestHandler } from "@octopii/shipping-lane";

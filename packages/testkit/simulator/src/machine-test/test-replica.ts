@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { defaultMaxEntryBytes, isIterable } from "@octopii/common";
 import { isRejection, type Rejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getScreenHooks } from "@octopii/core/embedding";
+import { getScreenHooks } from "@octopii/core/internal";
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { withEnvironment } from "../io/handler-environment.js";
 import { splitChunks } from "../service/guarded-machine.js";

@@ -1,5 +1,5 @@
 import type { NodeOptions } from "@octopii/core";
-import type { NodeTuning } from "@octopii/core/embedding";
+import type { NodeTuning } from "@octopii/core/internal";
 import { type DiskConfig, diskDefaults } from "@octopii/testing";
 import type { ChangeKind, FaultKind } from "./kinds.js";
 

@@ -5,7 +5,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from "@octopii/core";
-import { type EmbeddedStateMachine, getScreenHooks, screenKey } from "@octopii/core/embedding";
+import { type EmbeddedStateMachine, getScreenHooks, screenKey } from "@octopii/core/internal";
 import { quoteBytes } from "../oracles/command-ledger.js";
 
 /** Observes the calls to one state machine. */

@@ -1,6 +1,6 @@
 import { objectOrEmpty } from "@octopii/common";
 import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getScreenHooks } from "@octopii/core/embedding";
+import { getScreenHooks } from "@octopii/core/internal";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
 import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";

@@ -1,6 +1,6 @@
 import { concatBytes, describeCause, getErrorCode, readU32, writeU32 } from "@octopii/common";
 import { Rejection, type StatePersistence } from "@octopii/core";
-import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/embedding";
+import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/internal";
 import type { Logger } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import {

@@ -1,4 +1,4 @@
-import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { EmbeddedNode } from "@octopii/core/internal";
 import { encodeKey } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
 import type { EngineReader } from "../../data/engine/engine.js";

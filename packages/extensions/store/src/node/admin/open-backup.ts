@@ -1,5 +1,5 @@
 import { CoreError, verifyBackup } from "@octopii/core";
-import { readBackupState, type StorageDependencies } from "@octopii/core/embedding";
+import { readBackupState, type StorageDependencies } from "@octopii/core/internal";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
 import { type Structures, structuresTable } from "../../data/encoding/structures.js";

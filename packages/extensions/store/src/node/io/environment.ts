@@ -1,7 +1,7 @@
 import { isAbsolute, join as joinPath, resolve } from "node:path";
 import { isDebugging, mergeOptions } from "@octopii/common";
 import { type NodeOptions, readEnvironment } from "@octopii/core";
-import { configurationError } from "@octopii/core/embedding";
+import { configurationError } from "@octopii/core/internal";
 import type { Logger } from "@octopii/interfaces";
 import type { StoreDefinition } from "../../definition/definition.js";
 import type { CertificateOptions } from "../../remote/client/certificate-options.js";

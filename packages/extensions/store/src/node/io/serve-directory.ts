@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { chmod, readdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { createTransport } from "@octopii/core/client";
-import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { EmbeddedNode } from "@octopii/core/internal";
 import type { Transport, TransportDependencies } from "@octopii/interfaces";
 import { rm, withShortPath } from "@octopii/system";
 import { socketName, writeOwnerFile } from "../../remote/client/io/owner-file.js";

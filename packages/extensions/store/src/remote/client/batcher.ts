@@ -6,7 +6,7 @@ import {
   TurnShortcut,
   toHex,
 } from "@octopii/common";
-import { RetryState } from "@octopii/core/client";
+import { RetryState } from "@octopii/core/internal";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
 import {
   isOverloadRefusal,

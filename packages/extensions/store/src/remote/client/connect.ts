@@ -28,8 +28,8 @@ import {
   type ClientOptions,
   connect as connectToCluster,
   createClient,
-  toCallerError,
 } from "@octopii/core/client";
+import { toCallerError } from "@octopii/core/internal";
 import type { Clock, DuplexTransport, TlsCredentials } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
 import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";

@@ -1,6 +1,6 @@
 import { objectOrEmpty, shorten } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
-import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { EmbeddedNode } from "@octopii/core/internal";
 import type { RpcContext } from "@octopii/rpc";
 import { formatKey } from "../../data/encoding/keys.js";
 import type { Access, ModuleDefinition } from "../../definition/definition.js";

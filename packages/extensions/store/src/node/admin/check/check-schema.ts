@@ -7,7 +7,7 @@ import {
   runContained,
 } from "@octopii/common";
 import { verifyBackup } from "@octopii/core";
-import { readBackupState, type StorageDependencies } from "@octopii/core/embedding";
+import { readBackupState, type StorageDependencies } from "@octopii/core/internal";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Engine } from "../../../data/engine/engine.js";

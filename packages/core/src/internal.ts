@@ -1,6 +1,6 @@
 /**
- * The hooks for a layer that is built on a node, as `@octopii/store` is. An application with its
- * own state machine needs only `@octopii/core`.
+ * What the store, the backup, the CLI and the simulator need beyond the public API. It may change
+ * in any release.
  *
  * @packageDocumentation
  */
@@ -13,7 +13,9 @@ export { createEmbeddedNode } from "./node/create-node.js";
 export type { EmbeddedNode } from "./node/node.js";
 export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
 export { nodeOptionNames } from "./options/resolve-options.js";
+export { isCallErrorCode, toCallerError } from "./protocol/error-mapping.js";
 export { historyMethod } from "./protocol/methods.js";
+export { RetryState } from "./protocol/retry.js";
 export type { Session } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
 export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
