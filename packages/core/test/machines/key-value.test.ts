@@ -146,14 +146,14 @@ describe("key listing", () => {
           let rest = keys
             .filter((one) => one.startsWith(prefix) && (start === null || one > start))
             .sort();
-          let after = start;
+          let cursor: string | null | undefined = start;
           do {
-            const page = await kv.keyPage(prefix, { after, limit });
+            const page = await kv.keyPage(prefix, { cursor, limit });
             expect(page.keys).toEqual(rest.slice(0, limit));
             rest = rest.slice(limit);
-            after = page.next;
-            expect(after === null).toBe(rest.length === 0);
-          } while (after !== null);
+            cursor = page.cursor;
+            expect(cursor === undefined).toBe(rest.length === 0);
+          } while (cursor !== undefined);
         },
       ),
     );
@@ -164,10 +164,10 @@ describe("key listing", () => {
     const keys = Array.from({ length: 5_000 }, (_, i) => String(i).padStart(96, "0"));
     for (const one of keys) await kv.put(one, value);
     const visits = vi.spyOn(String.prototype, "startsWith");
-    const page = await kv.keyPage("0", { after: keys[2_000] as string, limit: 1e9 });
+    const page = await kv.keyPage("0", { cursor: keys[2_000] as string, limit: 1e9 });
     const visited = visits.mock.calls.length;
     visits.mockRestore();
-    expect(page).toEqual({ keys: keys.slice(2_001, 2_309), next: keys[2_308] });
+    expect(page).toEqual({ keys: keys.slice(2_001, 2_309), cursor: keys[2_308] });
     expect(visited).toBe(310);
     expect(await kv.keys()).toEqual(keys);
   });
@@ -182,7 +182,7 @@ describe("key listing", () => {
   it("rejects an invalid limit or cursor", async () => {
     const { kv } = createLocalStore();
     await expect(kv.keyPage("", { limit: 0 })).rejects.toThrow(/limit must be an integer/);
-    await expect(kv.keyPage("", { after: 1 as never })).rejects.toThrow(/after option must be/);
+    await expect(kv.keyPage("", { cursor: 1 as never })).rejects.toThrow(/cursor option must be/);
   });
 });
 

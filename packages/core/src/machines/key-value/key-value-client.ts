@@ -10,8 +10,8 @@ import {
 
 /** Options of {@link KeyValueClient.keyPage}. */
 export interface KeyPageOptions extends QueryOptions {
-  /** Lists only keys that sort after this one. Pass the previous page's `next`. Default: null. */
-  readonly after?: string | null;
+  /** Lists only keys that sort after this one. Pass the previous page's `cursor`. Default: none. */
+  readonly cursor?: string | null | undefined;
   /** The most keys to return. A page also ends at about 30 KiB. Default: only that size limit. */
   readonly limit?: number;
 }
@@ -58,7 +58,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
   const named = addressToStore(target);
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
     checkArgument("keyPage()", "options", options, anObject);
-    const { after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
+    const { cursor: after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
     const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
     return decodeKeyPage(await named.query(request, rest));
   };
@@ -81,12 +81,12 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
     keyPage,
     async keys(prefix, options) {
       const keys: string[] = [];
-      let after: string | null = null;
+      let cursor: string | undefined;
       do {
-        const page: KeyPage = await keyPage(prefix, { ...options, after });
+        const page: KeyPage = await keyPage(prefix, { ...options, cursor });
         keys.push(...page.keys);
-        after = page.next;
-      } while (after !== null);
+        cursor = page.cursor;
+      } while (cursor !== undefined);
       return keys;
     },
   };

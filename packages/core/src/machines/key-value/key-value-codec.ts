@@ -24,8 +24,8 @@ export interface KeysRequest {
 export interface KeyPage {
   /** The keys, sorted by UTF-16 code unit. */
   readonly keys: string[];
-  /** The `after` option for the next page, or null if this page is the last. */
-  readonly next: string | null;
+  /** The `cursor` option for the next page, or undefined if this page is the last. */
+  readonly cursor: string | undefined;
 }
 
 /** The name of the state machine that `keyValueStore()` creates. */
@@ -69,7 +69,7 @@ function encodeText(what: string, text: string): Uint8Array {
 function encodeRange({ after, limit }: KeysRequest): Uint8Array {
   if (!Number.isInteger(limit) || limit < 1)
     throw new RangeError(`limit must be an integer of at least 1, got ${String(limit)}.`);
-  const cursor = after === null ? empty : encodeText("The after option", after);
+  const cursor = after === null ? empty : encodeText("The cursor option", after);
   const bytes = new Uint8Array(rangeHeaderBytes + cursor.length);
   writeU32(bytes, 0, Math.min(limit, 0xffff_ffff));
   bytes[4] = after === null ? 0 : 1;
@@ -162,5 +162,5 @@ export function decodeKeyPage(bytes: Uint8Array): KeyPage {
     keys.push(decoder.decode(bytes.subarray(position + 4, position + 4 + length)));
     position += 4 + length;
   }
-  return { keys, next: bytes[0] === 1 ? (keys.at(-1) ?? null) : null };
+  return { keys, cursor: bytes[0] === 1 ? keys.at(-1) : undefined };
 }
