@@ -43,6 +43,8 @@ async function handshake(
   const accepted = new Promise<string | null>((resolve) => {
     server.once("secureConnection", (socket) => {
       resolve(seen(socket));
+      // The client destroys its socket after the handshake, which can reset this one.
+      socket.on("error", () => socket.destroy());
       socket.end();
     });
     server.once("tlsClientError", () => resolve(null));
