@@ -14,6 +14,11 @@ const packages = listPublicPackages(repositoryRoot);
 describe.for(packages)("$folder", ({ path, directory, manifest }) => {
   const readme = join(directory, "README.md");
 
+  it("has the project's keyword and some of its own", () => {
+    expect(manifest.keywords).toContain("octopii");
+    expect(manifest.keywords).not.toHaveLength(1);
+  });
+
   it("pins only the dependencies whose internals it uses", () => {
     for (const [name, range] of Object.entries(resolveThirdParty(manifest.dependencies)))
       expect(range, name).toMatch(pinned.includes(name) ? /^\d/ : /^\^/);
