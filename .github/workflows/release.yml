@@ -12,16 +12,10 @@ jobs:
     name: CI
     uses: ./.github/workflows/ci.yml
 
-  publish:
-    name: Publish to npm
-    needs: ci
+  pack:
+    name: Build and pack
     runs-on: ubuntu-latest
     timeout-minutes: 20
-    environment: npm
-    permissions:
-      contents: read
-      # npm signs the provenance statement with this job's OIDC identity.
-      id-token: write
     steps:
       - uses: actions/checkout@v6
         with:
@@ -29,23 +23,45 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: "24"
-          registry-url: https://registry.npmjs.org
           package-manager-cache: false
-      - name: Check that the tag names the version and that no changeset is pending
-        run: |
-          test "$GITHUB_REF_NAME" = "v$(jq -r .version packages/core/package.json)"
-          test -z "$(find .changeset -name '*.md')"
       - run: npx -y pnpm@12 install --frozen-lockfile
-      - run: npx -y pnpm@12 build
-      # npm accepts provenance only if the manifest names the repository that built the package.
-      - name: Add this repository to the manifests
-        run: |
-          for directory in $(git ls-files 'packages/*/package.json' | xargs dirname); do
-            npm --prefix "$directory" pkg set repository.type=git \
-              "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" \
-              "repository.directory=$directory"
-          done
-      # Skips the versions that are already on npm, so a job that failed halfway can be rerun.
-      - run: npx -y pnpm@12 publish --recursive --no-git-checks --provenance
+      # Fails unless the commit has the tag of its version and no changeset is pending.
+      - run: npx -y pnpm@12 release:publish "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --pack-only
+      - uses: actions/upload-artifact@v7
+        with:
+          name: tarballs
+          path: .cache/release
+          include-hidden-files: true
+          if-no-files-found: error
+
+  # Any code in this job can publish, so it installs no dependencies. Each package's trusted
+  # publisher on npm names this file and the environment, so do not rename either.
+  publish:
+    name: Publish to npm
+    needs: [ci, pack]
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    environment: npm
+    permissions:
+      contents: read
+      # npm exchanges this job's OIDC token for a short-lived one, and signs the provenance with it.
+      id-token: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      # Trusted publishing needs npm 11.5.1, and Node.js 24 includes a later one. `registry-url`
+      # would add a placeholder token, with which npm reports a failed exchange as a 404.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+          package-manager-cache: false
+      - uses: actions/download-artifact@v8
+        with:
+          name: tarballs
+          path: .cache/release
+      # Skips the versions that npm has, after a manual release or a job that failed halfway.
+      - run: node tools/release/upload.ts .cache/release
         env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+          # npm logs the reason for a failed exchange only at this level.
+          NPM_CONFIG_LOGLEVEL: verbose

@@ -24,7 +24,7 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
     type,
     engines,
     sideEffects: false,
-    // The release workflow sets it.
+    // `pnpm release:publish` adds it to the packed manifest.
     repository: undefined,
     scripts: {
       ...(manifest.scripts as object),

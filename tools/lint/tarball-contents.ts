@@ -54,7 +54,7 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
     ...[...files.keys()]
       .filter((path) => /^\/\/# sourceMappingURL=/m.test(text(path)))
       .map((path) => `${path} refers to a source map`),
-    ...checkProtocols(manifest),
+    ...checkRanges(manifest),
     ...[...files.keys()]
       .filter((path) => /^dist\/.+\.(js|d\.ts)$/.test(path))
       .flatMap((path) =>
@@ -99,18 +99,20 @@ function listEntryFiles(manifest: Manifest): string[] {
   return [...scripts, ...declarations].map((path) => posix.normalize(path));
 }
 
-/** `pnpm pack` must replace these protocols, which other package managers do not support. */
-function checkProtocols(manifest: Manifest): string[] {
+/** Packing must replace the protocols that only pnpm supports, and pin our own packages. */
+export function checkRanges(manifest: Manifest): string[] {
   const ranges = {
     ...manifest.dependencies,
     ...manifest.peerDependencies,
     ...manifest.optionalDependencies,
   };
-  return Object.entries(ranges)
-    .filter(([, range]) => /^(workspace|catalog|link|file):/.test(range))
-    .map(
-      ([name, range]) => `the packed package.json has the unresolved range ${range} for ${name}`,
-    );
+  return Object.entries(ranges).flatMap(([name, range]) => {
+    if (/^(workspace|catalog|link|file):/.test(range))
+      return [`the packed package.json has the unresolved range ${range} for ${name}`];
+    if (name.startsWith("@octopii/") && range !== manifest.version)
+      return [`the packed package.json must pin ${name} to ${manifest.version}, not ${range}`];
+    return [];
+  });
 }
 
 function checkImport(

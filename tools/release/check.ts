@@ -4,20 +4,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
-import { scriptCommand } from "../shared/run.js";
 import { formatSeconds } from "../shared/tally.js";
 import { listPublicPackages } from "../shared/workspace.js";
 import { publishCopy, startRegistry } from "./registry.js";
-import { runStep } from "./run-step.js";
 import { installTools, nodeVersions } from "./tools.js";
 import { usePackage } from "./use-package.js";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm release:check [--keep] [PACKAGE...]
 
-Versions a temporary copy of the packages and publishes it to a Verdaccio on 127.0.0.1. Installs
-each package into empty projects with npm and with pnpm, without install scripts, and checks:
+Runs release:version and release:publish in a temporary copy, against a Verdaccio on 127.0.0.1.
+Installs each package into empty projects with npm and pnpm, without install scripts, and checks:
 
+  - the exact versions of other @octopii packages, "repository", and the README's links
   - import and require of every entry point, on Node.js ${nodeVersions.join(", ")}
   - the first example of the README, on the same versions
   - esbuild bundles of the entry points (CommonJS) and of the example (ES module)
@@ -55,9 +54,8 @@ function finish(passed: boolean, detail: string): never {
 }
 
 async function prepare(): Promise<{ env: NodeJS.ProcessEnv; version: string }> {
-  const [node, build] = scriptCommand("tools/build/main.ts");
-  console.error("Building the packages");
-  await Promise.all([runStep({}, node, ...build), installTools()]);
+  await installTools();
+  console.error("Versioning, building and publishing a copy");
   const registry = await startRegistry(directory);
   const version = await publishCopy(registry, join(directory, "repository"));
   console.error(`Published version ${version} to ${registry.url}`);

@@ -3,9 +3,16 @@ import { rmSync } from "node:fs";
 import { relative } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
 import { readJson } from "../shared/workspace.js";
+import { repositoryUrlVariable } from "./repository-url.js";
 import { stagePackage, stagingFolder } from "./stage-package.js";
+
+if (process.env.npm_command === "publish") {
+  console.error('This would publish without a repository. Run "pnpm release:publish URL" instead.');
+  process.exit(1);
+}
 
 const directory = process.cwd();
 rmSync(stagingFolder, { recursive: true, force: true });
 const path = relative(repositoryRoot, directory).replaceAll("\\", "/");
-stagePackage({ directory, path }, stagingFolder, readJson("package.json"));
+const repositoryUrl = process.env[repositoryUrlVariable];
+stagePackage({ directory, path }, stagingFolder, readJson("package.json"), repositoryUrl);

@@ -1,12 +1,12 @@
 import { once } from "node:events";
-import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import type { Server } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
-import { basename, delimiter, join } from "node:path";
-import { isDocument, listFiles } from "../shared/files.js";
+import { delimiter, join } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
 import { readJson } from "../shared/workspace.js";
+import { placeholderUrl } from "./inspect-published.js";
 import { runStep } from "./run-step.js";
 import { locateTool } from "./tools.js";
 
@@ -53,24 +53,26 @@ export async function startRegistry(directory: string): Promise<Registry> {
   return { url, env: { ...unset, HOME: home, PATH: path, TMPDIR: directory, NO_COLOR: "1" } };
 }
 
-/** Versions a copy of the built packages in `cwd`, publishes it, and returns the version. */
-export async function publishCopy({ url, env }: Registry, cwd: string): Promise<string> {
-  const paths = ["packages", ".changeset", "tools", "package.json", "pnpm-workspace.yaml"];
-  for (const path of [...paths, ...listFiles(repositoryRoot, ".", isDocument)]) {
-    cpSync(join(repositoryRoot, path), join(cwd, path), {
-      recursive: true,
-      // pnpm reads the versions of workspace dependencies through these relative links.
-      verbatimSymlinks: true,
-      filter: (source) => basename(source) !== ".turbo",
-    });
-  }
-  await runStep({ cwd }, "changeset", "version");
-  // The prepack script needs the root's dependencies. pnpm's own files describe the original.
-  mkdirSync(join(cwd, "node_modules"), { recursive: true });
-  for (const name of readdirSync(join(repositoryRoot, "node_modules")))
-    if (!name.startsWith("."))
-      symlinkSync(join(repositoryRoot, "node_modules", name), join(cwd, "node_modules", name));
-  const options = ["--recursive", "--no-git-checks", "--registry", url];
-  await runStep({ cwd, env }, "pnpm", "publish", ...options);
-  return readJson<{ version: string }>(join(cwd, "packages/core/package.json")).version;
+/** Follows the steps of a manual release in a copy of the working tree. Returns the version. */
+export async function publishCopy({ env }: Registry, cwd: string): Promise<string> {
+  const selection = ["--cached", "--others", "--exclude-standard"];
+  const files = await runStep({}, "git", "ls-files", "-z", ...selection);
+  for (const path of files.split("\0"))
+    if (path !== "" && existsSync(join(repositoryRoot, path)))
+      cpSync(join(repositoryRoot, path), join(cwd, path));
+  const author = ["-c", "user.name=Release check", "-c", "user.email=check@example.invalid"];
+  const git = (...args: string[]) => runStep({ cwd, env }, "git", ...author, ...args);
+  // The user's own environment has a pnpm store with all dependencies.
+  const install = () => runStep({ cwd }, "pnpm", "install", "--frozen-lockfile");
+  await git("init");
+  await install();
+  await runStep({ cwd, env }, "pnpm", "release:version");
+  // The workflow installs the versioned commit, so the lockfile must still match.
+  await install();
+  const { version } = readJson<{ version: string }>(join(cwd, "packages/core/package.json"));
+  await git("add", "--all");
+  await git("commit", "--message", `release: ${version}`);
+  await git("tag", `v${version}`);
+  await runStep({ cwd, env, timeoutMs: 900_000 }, "pnpm", "release:publish", placeholderUrl);
+  return version;
 }

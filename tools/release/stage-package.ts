@@ -12,12 +12,15 @@ const codeOrLink = /(`+)[\s\S]*?\1|!?\[([^\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)]*)
 
 /**
  * Writes the files that users install to `target`: the build without its source maps and internal
- * declarations, the README, and the pages that the README links to.
+ * declarations, and the README.
+ * @param repositoryUrl - The README links to the version's tag there. Without it, as in
+ *   `install-into`, the package includes the pages that the README links to.
  */
 export function stagePackage(
   { directory, path: packagePath }: Pick<WorkspacePackage, "directory" | "path">,
   target: string,
   manifest: Manifest,
+  repositoryUrl?: string,
 ): void {
   const write = (path: string, text: string, mode?: number) => {
     mkdirSync(dirname(join(target, path)), { recursive: true });
@@ -29,14 +32,49 @@ export function stagePackage(
     const text = readFileSync(source, "utf8").replace(/^\/\/# sourceMappingURL=.*\n?/gm, "");
     write(path, text, statSync(source).mode);
   }
-  const pages = selectPages(`${packagePath}/README.md`);
-  for (const [source, path] of pages) write(path, rewriteLinks(source, path, pages));
+  const readme = `${packagePath}/README.md`;
+  if (repositoryUrl === undefined) {
+    const pages = selectPages(readme);
+    for (const [source, path] of pages) write(path, rewriteLinks(source, path, pages));
+  } else {
+    const tag = `v${manifest.version}`;
+    write("README.md", linkToRepository(readPage(readme), packagePath, repositoryUrl, tag));
+  }
   const fields = {
     files: ["dist", "docs"],
     scripts: undefined,
     publishConfig: { access: "public" },
+    dependencies: pinOwnRanges(manifest.dependencies, manifest.version),
+    optionalDependencies: pinOwnRanges(manifest.optionalDependencies, manifest.version),
+    peerDependencies: pinOwnRanges(manifest.peerDependencies, manifest.version),
+    ...(repositoryUrl !== undefined && {
+      repository: { type: "git", url: `git+${repositoryUrl}.git`, directory: packagePath },
+    }),
   };
   write("package.json", JSON.stringify({ ...manifest, ...fields }, null, 2));
+}
+
+/** Any release may change the `/internal` entry points that the packages share. */
+function pinOwnRanges(ranges: Manifest["dependencies"], version: string): Manifest["dependencies"] {
+  if (ranges === undefined) return undefined;
+  return Object.fromEntries(
+    Object.entries(ranges).map(([name, range]) => [
+      name,
+      range.startsWith("workspace:") ? version : range,
+    ]),
+  );
+}
+
+/** Points the relative links and images of a page in `folder` at a tag on GitHub. */
+export function linkToRepository(page: string, folder: string, url: string, tag: string): string {
+  return page.replace(codeOrLink, (match, code, label, file, anchor = "") => {
+    if (code !== undefined) return match;
+    const path = `${tag}/${posix.join(folder, file)}${anchor}`;
+    // For a folder, GitHub redirects from `blob` to `tree`.
+    return match.startsWith("!")
+      ? `![${label}](${url}/raw/${path})`
+      : `[${label}](${url}/blob/${path})`;
+  });
 }
 
 function readPage(source: string): string {

@@ -11,6 +11,7 @@ import { delimiter, dirname, join } from "node:path";
 import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, readJson, type WorkspacePackage } from "../shared/workspace.js";
+import { inspectPublished } from "./inspect-published.js";
 import { type Example, readExample } from "./read-example.js";
 import { runStep } from "./run-step.js";
 import { locateTool, type NodeVersion, nodeVersions } from "./tools.js";
@@ -70,6 +71,8 @@ export async function usePackage(
     for (const program of Object.keys(pkg.manifest.bin ?? {}))
       await runOn(oldestNode, project, join("node_modules", ".bin", program), "--help");
   }
+  const problems = inspectPublished(join(npm.cwd, "node_modules", name), pkg.path);
+  if (problems.length > 0) throw new Error(problems.join("\n"));
   const size = measure(npm);
   await runBundle(npm, "import.mts", "cjs", externals[name]);
 

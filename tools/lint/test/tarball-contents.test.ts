@@ -18,7 +18,7 @@ const manifest: Manifest = {
     "./package.json": "./package.json",
   },
   bin: { sample: "./dist/main.js" },
-  dependencies: { "xxhash-wasm": "1.1.0", "@octopii/interfaces": "^1.0.0" },
+  dependencies: { "xxhash-wasm": "1.1.0", "@octopii/interfaces": "1.0.0" },
 };
 
 describe("inspectContents", () => {
@@ -45,6 +45,16 @@ describe("inspectContents", () => {
   it("accepts a valid package", () => {
     expect(problems({})).toEqual([]);
   });
+
+  it.each(["dependencies", "optionalDependencies", "peerDependencies"])(
+    "rejects a range for one of our packages in %s",
+    (field) => {
+      const ranges = { ...manifest.dependencies, "@octopii/raft": "^1.0.0" };
+      expect(
+        problems({ "package.json": JSON.stringify({ ...manifest, [field]: ranges }) }),
+      ).toEqual(["the packed package.json must pin @octopii/raft to 1.0.0, not ^1.0.0"]);
+    },
+  );
 
   it("allows a bundled package only in declarations that no entry point reaches", () => {
     const devDependencies = { "@octopii/common": "0.0.0" };

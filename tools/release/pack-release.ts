@@ -1,0 +1,52 @@
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { repositoryRoot } from "../shared/root.js";
+import {
+  listPublicPackages,
+  type Manifest,
+  readJson,
+  type WorkspacePackage,
+} from "../shared/workspace.js";
+import { repositoryUrlVariable } from "./repository-url.js";
+import { runStep } from "./run-step.js";
+import type { Tarball } from "./upload.js";
+
+/** Rejects unless the files in `cwd` are those of the version's tag, to which the READMEs link. */
+export async function checkReleaseCommit(cwd: string): Promise<void> {
+  if (readdirSync(join(cwd, ".changeset")).some((file) => file.endsWith(".md")))
+    throw new Error('A changeset is pending. Run "pnpm release:version", and commit the result.');
+  const changes = await runStep({ cwd }, "git", "status", "--porcelain");
+  if (changes !== "") throw new Error(`Commit or remove these changes first:\n${changes}`);
+  const tag = `v${readJson<Manifest>(join(cwd, "packages/core/package.json")).version}`;
+  const tags = await runStep({ cwd }, "git", "tag", "--points-at", "HEAD");
+  if (!tags.split("\n").includes(tag))
+    throw new Error(`This commit lacks the tag ${tag}. Run "git tag ${tag}", or check it out.`);
+}
+
+/** Puts dependencies first, so that users can install what an interrupted release has published. */
+export function sortByDependencies(packages: readonly WorkspacePackage[]): WorkspacePackage[] {
+  const sorted = new Set<WorkspacePackage>();
+  const visit = (pkg: WorkspacePackage) => {
+    if (sorted.has(pkg)) return;
+    const ranges = { ...pkg.manifest.dependencies, ...pkg.manifest.optionalDependencies };
+    for (const other of packages) if (other.manifest.name in ranges) visit(other);
+    sorted.add(pkg);
+  };
+  for (const pkg of packages) visit(pkg);
+  return [...sorted];
+}
+
+/** Packs the built packages into `target`, with the list that `upload.ts` reads. */
+export async function packRelease(repositoryUrl: string, target: string): Promise<void> {
+  mkdirSync(target, { recursive: true });
+  const env = { [repositoryUrlVariable]: repositoryUrl };
+  const packages = sortByDependencies(listPublicPackages(repositoryRoot));
+  const tarballs: Tarball[] = [];
+  for (const { folder, directory, manifest } of packages) {
+    const tarball = { id: `${manifest.name}@${manifest.version}`, file: `${folder}.tgz` };
+    console.error(`Packing ${tarball.id}`);
+    await runStep({ cwd: directory, env }, "pnpm", "pack", "--out", join(target, tarball.file));
+    tarballs.push(tarball);
+  }
+  writeFileSync(join(target, "tarballs.json"), JSON.stringify(tarballs, null, 2));
+}

@@ -1,0 +1,27 @@
+/** Each note and its replacement. A space in a pattern also matches a line break. */
+const notes: readonly (readonly [RegExp, string])[] = [
+  [/are not on npm yet[;,] see \[Install\]\(\S+\)\. They are/, "are"],
+  [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
+  [
+    /\*\*The packages are not published to npm yet\.\*\* To \[use them\]/,
+    "The packages are on npm. To [install them from a copy of the source]",
+  ],
+  [
+    /\*\*The packages are not published to npm yet\.\*\* Install them/,
+    "Install the packages with `npm install @octopii/NAME`, or, as this page describes,",
+  ],
+  [/Use this command wherever the documentation says/, "This command takes the place of"],
+];
+
+/**
+ * Rewrites a page's note that the packages are not on npm, for the first release.
+ * @throws if the page has a note with another wording.
+ */
+export function removeUnpublishedNote(path: string, page: string): string {
+  let text = page;
+  for (const [{ source }, replacement] of notes)
+    text = text.replace(new RegExp(source.replaceAll(" ", "\\s+")), replacement);
+  if (/not (yet )?(on|published to) npm/.test(text.replace(/\s+/g, " ")))
+    throw new Error(`${path} says that a package is not on npm. Use the wording of other pages.`);
+  return text;
+}

@@ -1,0 +1,61 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { isDocument, listFiles } from "../../shared/files.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { listPublicPackages } from "../../shared/workspace.js";
+import { sortByDependencies } from "../pack-release.js";
+import { removeUnpublishedNote } from "../remove-unpublished-note.js";
+import { parseRepositoryUrl } from "../repository-url.js";
+import { linkToRepository } from "../stage-package.js";
+
+const url = "https://github.com/some-owner/name.js";
+
+it.each(["", "/", ".git", ".git/"])("accepts a repository URL with the suffix %j", (suffix) => {
+  expect(parseRepositoryUrl(url + suffix)).toBe(url);
+});
+
+it.each([
+  "",
+  "owner/name",
+  "git@github.com:owner/name.git",
+  "http://github.com/owner/name",
+  "https://user:secret@github.com/owner/name",
+  "https://github.com.example.com/owner/name",
+  "https://github.com/owner",
+  "https://github.com/owner/..",
+  `${url}/tree/main`,
+  `${url}?token=secret`,
+  `${url}#readme`,
+  `${url}\n`,
+])("refuses the repository URL %j, and prints no secret", (text) => {
+  expect(() => parseRepositoryUrl(text)).toThrow(/^(?!.*secret).*missing or invalid/);
+});
+
+it("points relative links and images at the tag, and leaves the rest", () => {
+  const rest = "[c](#c) [d](https://example.com/d) `[e](e.md)`\n```ts\nf[0](g);\n```";
+  const page = `[\`a\`](../../docs/a.md#a) ![b](b.png) ${rest}`;
+  expect(linkToRepository(page, "packages/core", url, "v1.2.3")).toBe(
+    `[\`a\`](${url}/blob/v1.2.3/docs/a.md#a) ![b](${url}/raw/v1.2.3/packages/core/b.png) ${rest}`,
+  );
+});
+
+it("removes every page's note that the packages are not on npm", () => {
+  for (const path of listFiles(repositoryRoot, ".", isDocument)) {
+    const page = readFileSync(join(repositoryRoot, path), "utf8");
+    expect(removeUnpublishedNote(path, page), path).not.toMatch(/npm\s+yet/);
+  }
+  expect(() => removeUnpublishedNote("a.md", "It is not yet\non npm.")).toThrow("a.md says");
+});
+
+it("publishes each package after its dependencies", () => {
+  const packages = listPublicPackages(repositoryRoot);
+  const pending = new Set(packages.map(({ manifest }) => manifest.name));
+  for (const { manifest } of sortByDependencies(packages)) {
+    expect(Object.keys(manifest.dependencies ?? {}).filter((name) => pending.has(name))).toEqual(
+      [],
+    );
+    pending.delete(manifest.name);
+  }
+  expect(pending.size).toBe(0);
+});

@@ -1,0 +1,29 @@
+/** `pnpm release:version`: turns the changesets into a version and changelogs. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseCommandLine } from "../shared/command-line.js";
+import { isDocument, listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
+import { scriptCommand } from "../shared/run.js";
+import { type Manifest, readJson } from "../shared/workspace.js";
+import { removeUnpublishedNote } from "./remove-unpublished-note.js";
+import { runStep } from "./run-step.js";
+
+parseCommandLine(
+  `Usage: pnpm release:version
+
+Turns the changesets into a version and changelogs, and removes the notes that the packages are
+unpublished. Commits nothing.`,
+  {},
+);
+
+for (const path of listFiles(repositoryRoot, ".", isDocument)) {
+  const page = readFileSync(join(repositoryRoot, path), "utf8");
+  const updated = removeUnpublishedNote(path, page);
+  if (updated !== page) writeFileSync(join(repositoryRoot, path), updated);
+}
+await runStep({}, "changeset", "version");
+const [node, format] = scriptCommand("tools/lint/format-markdown.ts");
+await runStep({}, node, ...format);
+const { version } = readJson<Manifest>(join(repositoryRoot, "packages/core/package.json"));
+console.log(`The version is ${version}. Commit the changes, and tag that commit v${version}.`);
