@@ -68,6 +68,9 @@ export const renewalIntervalMs = 10_000;
 
 const headFormat = 2;
 
+/** The head is intact, but has another release's format. The message includes the remedy. */
+export class HeadFormatError extends Error {}
+
 /** The head is two lines of text: JSON, and its CRC-32. */
 export function encodeHead(head: BackupHead): Uint8Array {
   const json = JSON.stringify({ format: headFormat, ...head });
@@ -83,7 +86,9 @@ export function decodeHead(bytes: Uint8Array): BackupHead {
     );
   const { format, ...head } = JSON.parse(json) as BackupHead & { format: number };
   if (format !== headFormat)
-    throw new Error(`its head has format ${format}, but this release reads format ${headFormat}`);
+    throw new HeadFormatError(
+      `its head has format ${format}, but this release reads format ${headFormat}. Read it with the release that wrote it, and give the nodes of this release another destination`,
+    );
   return head;
 }
 

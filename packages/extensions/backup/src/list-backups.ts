@@ -1,6 +1,7 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackupMoment, StorageDependencies } from "@octopii/core/internal";
+import { HeadFormatError } from "./backup-head.js";
 import { type HistoryObject, HistoryObjects, listHistories } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { describeDestination, openDestination } from "./open-destination.js";
@@ -36,7 +37,11 @@ export async function listBackups(
 /** Creates the `BACKUP_FAILED` error for a destination that fails. */
 export function unreadableError(source: BackupSource, cause: unknown): CoreError {
   const path = describeDestination(source);
-  const message = `Cannot read the backup in ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the destination and the access to it, and retry.`;
+  const remedy =
+    cause instanceof HeadFormatError
+      ? ""
+      : " Check the destination and the access to it, and retry.";
+  const message = `Cannot read the backup in ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}.${remedy}`;
   return new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause, details: { path } });
 }
 

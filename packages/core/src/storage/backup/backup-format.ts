@@ -18,7 +18,7 @@ import {
   type SnapshotError,
 } from "@octopii/raft-server/internal";
 import type { BackupInfo } from "../../types/backup.js";
-import { CoreError } from "../../types/errors.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
 
 /**
  * A backup is a snapshot file (see snapshot-format.ts) with one more chunk at the start:
@@ -71,7 +71,7 @@ export async function streamBackup(
 ): Promise<{ manifest: Manifest; metadata: SnapshotMetadata; chunks: AsyncIterable<Uint8Array> }> {
   const { metadata } = await readSnapshotHeader(file, path);
   const chunks = readSnapshotChunks(file, path);
-  const manifest = decodeManifest((await chunks.next()).value ?? new Uint8Array(0));
+  const manifest = decodeManifest((await chunks.next()).value ?? new Uint8Array(0), path);
   return { manifest, metadata, chunks };
 }
 
@@ -95,8 +95,9 @@ export async function readBackup(file: File, path: string): Promise<VerifiedBack
     if (Math.max(index, term) > maxIndexOrTerm)
       throw new Error(`its index ${index} or term ${term} is out of range`);
     let manifest: Manifest | undefined;
-    for await (const chunk of readSnapshotChunks(file, path)) manifest ??= decodeManifest(chunk);
-    manifest ??= decodeManifest(new Uint8Array(0));
+    for await (const chunk of readSnapshotChunks(file, path))
+      manifest ??= decodeManifest(chunk, path);
+    manifest ??= decodeManifest(new Uint8Array(0), path);
     const bytes = await file.size();
     const checksum = new Uint8Array(checksumBytes);
     await file.read(checksum, bytes - checksumBytes);
@@ -111,13 +112,15 @@ export async function readBackup(file: File, path: string): Promise<VerifiedBack
   }
 }
 
-function decodeManifest(chunk: Uint8Array): Manifest {
+function decodeManifest(chunk: Uint8Array, path: string): Manifest {
   const decoder = new TextDecoder();
   if (decoder.decode(chunk.subarray(0, magic.length)) !== magic)
     throw new Error("it is a node's snapshot, not a backup");
   const version = readU32(chunk, magic.length);
-  if (version !== formatVersion)
-    throw new Error(`it has format ${version}, but this release reads format ${formatVersion}`);
+  if (version !== formatVersion) {
+    const message = `The backup ${path} has format ${version}, but this release reads format ${formatVersion}. Read it with the release that wrote it.`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path } });
+  }
   const { cluster, stateMachine, isTyped, createdAt } = objectOrEmpty(
     JSON.parse(decoder.decode(chunk.subarray(manifestOffset))),
   );
@@ -134,8 +137,9 @@ function decodeManifest(chunk: Uint8Array): Manifest {
 
 /** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */
 export function invalidBackupError(path: string, cause: unknown): CoreError {
+  if (isCoreError(cause, "OCTOPII_CORE_BACKUP_INVALID")) return cause;
   if (getErrorCode(cause) !== "OCTOPII_RAFT_SNAPSHOT_CORRUPT") {
-    const message = `Cannot read the backup ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the path and the release, or use another backup.`;
+    const message = `Cannot read the backup ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the path, or use another backup.`;
     return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { cause, details: { path } });
   }
   const { offset, problem } = (cause as SnapshotError).details;
