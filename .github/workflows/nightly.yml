@@ -66,6 +66,7 @@ jobs:
           - slow-migrations
           - without-quic
           - frameworks
+          - upgrade
           - model
           - demo
           - windows
@@ -78,6 +79,9 @@ jobs:
           - mutation-6
     steps:
       - uses: actions/checkout@v6
+        with:
+          # `upgrade` builds the last release, so it needs the history and the tags.
+          fetch-depth: ${{ matrix.part == 'upgrade' && '0' || '1' }}
       - uses: actions/setup-node@v6
         with:
           node-version: "24"

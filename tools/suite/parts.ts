@@ -82,6 +82,8 @@ function listLongParts(directory: string): Part[] {
     ...listLongModeParts(directory),
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
+    // Both files build the working tree, so they must not run together.
+    createVitestPart(directory, "upgrade", ["--project=long", "--maxWorkers=1", "compatibility/"]),
     createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "demo", ["--project=long", "demo.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),

@@ -1,0 +1,116 @@
+// Runs the packed packages of the last release and of the working tree in one cluster.
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { BackupHistory } from "../../../packages/extensions/backup/src/index.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { findBaseline } from "../upgrade/find-baseline.js";
+import { installRelease } from "../upgrade/install-release.js";
+import { LedgerLoad } from "../upgrade/ledger-load.js";
+import { MixedCluster } from "../upgrade/mixed-cluster.js";
+import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.js";
+
+const baseline = findBaseline(repositoryRoot);
+const projects = mkdtempSync(join(tmpdir(), "octopii-upgrade-"));
+const oldRelease = join(projects, "old");
+const newRelease = join(projects, "new");
+
+beforeAll(async () => {
+  await installRelease(oldRelease, baseline.commit);
+  await installRelease(newRelease);
+}, 1_200_000);
+
+afterAll(() => rmSync(projects, { recursive: true, force: true }));
+
+it.for(["typed", "store", "lmdb"])(
+  `upgrades the %s ledger from ${baseline.name} under load`,
+  { timeout: 600_000 },
+  async (kind) => {
+    const { root, members, addresses } = await createRealCluster();
+    const oldClient = new ReleaseProcess(oldRelease, "client");
+    const newClient = new ReleaseProcess(newRelease, "client");
+    const secret = await oldClient.call<string>("createSecret", { cluster: "test" });
+    const destination = join(root, "continuous");
+    mkdirSync(destination);
+    const load = new LedgerLoad();
+    const cluster = new MixedCluster({ kind, root, members, secret, backup: destination }, load);
+
+    async function runPhase(name: string, change: () => Promise<unknown>): Promise<void> {
+      console.log(`Phase: ${name}, after ${load.acknowledgedRows} rows`);
+      await change();
+      await load.expectProgress();
+      await cluster.verify();
+    }
+
+    async function expectRestore(backup: string, rows: number): Promise<void> {
+      const target = await createRealCluster({ size: 1 });
+      const directory = join(target.root, "data");
+      const options = { cluster: "test", id: 1, members: target.members, directory, secret };
+      const config = join(target.root, "config.json");
+      writeFileSync(config, JSON.stringify(options));
+      const { code, output } = await runCli(newRelease, "restore", backup, "--config", config);
+      expect(code, output).toBe(0);
+      const node = await startLedger(newRelease, kind, options);
+      await load.expectRows(node, rows);
+      expect(await node.call("append", [{}])).toBeGreaterThanOrEqual(rows);
+      await node.close();
+    }
+
+    async function expectContinuousRestore(): Promise<void> {
+      const rows = load.acknowledgedRows;
+      const now = Date.now();
+      await load.waitFor("the continuous backup", async () => {
+        const [history] = await newClient.call<BackupHistory[]>("listBackups", { destination });
+        return history !== undefined && history.completeAt > now;
+      });
+      await expectRestore(destination, rows);
+    }
+
+    await runPhase("all nodes are old", async () => {
+      await Promise.all(members.map(({ id }) => cluster.start(id, oldRelease)));
+      for (let batch = 0; batch < 20; batch++) await load.append(cluster.getNode(1), 500);
+      for (const client of [oldClient, newClient]) {
+        await client.call("connect", kind, addresses, secret);
+        await client.expectOwnRelease();
+        load.addClient(client);
+      }
+    });
+    await runPhase("the new release restores the old backups", async () => {
+      const file = join(root, "old.backup");
+      const rows = load.acknowledgedRows;
+      await cluster.getNode(1).call("callNode", "backup", file);
+      await expectRestore(file, rows);
+      await expectContinuousRestore();
+    });
+    await runPhase("node 1 is upgraded", async () => {
+      await cluster.stop(1, "close");
+      await cluster.start(1, newRelease);
+    });
+    await runPhase("old sends a snapshot to new", () => cluster.restartFromSnapshot(1, newRelease));
+    await runPhase("new leads and crashes, and old receives the resent calls", async () => {
+      await cluster.lead(1);
+      await cluster.verify();
+      await cluster.stop(1, "kill");
+      await cluster.start(1, newRelease);
+    });
+    await runPhase("node 2 is upgraded while it leads", async () => {
+      await cluster.lead(2);
+      await cluster.stop(2, "close");
+      await cluster.start(2, newRelease);
+    });
+    await runPhase("new sends a snapshot to old", () => cluster.restartFromSnapshot(3, oldRelease));
+    await runPhase("old leads and crashes, and new receives its calls and directory", async () => {
+      await cluster.lead(3);
+      await cluster.verify();
+      await cluster.stop(3, "kill");
+      await cluster.start(3, newRelease);
+    });
+
+    await load.stop();
+    expect(await oldClient.call("count")).toBe(load.acknowledgedRows);
+    // By now, leaders of both releases have continued each other's uploads.
+    await expectContinuousRestore();
+  },
+);

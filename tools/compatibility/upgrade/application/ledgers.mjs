@@ -1,0 +1,142 @@
+// One ledger on each kind of state machine. `append` is not idempotent: a command that is applied
+// twice leaves its rows twice. Every release under test runs this file, so it uses only public APIs.
+import { json } from "node:stream/consumers";
+import { continuousBackup } from "@octopii/backup";
+import * as core from "@octopii/core";
+import * as store from "@octopii/store";
+
+const listNumbers = ({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at);
+const encode = (value) => Buffer.from(JSON.stringify(value));
+const decode = (bytes) => JSON.parse(Buffer.from(bytes).toString());
+
+const typedLedger = core.defineStateMachine({
+  name: "ledger",
+  state: { rows: new Map() },
+  commands: {
+    append(state, rows) {
+      const first = state.rows.size;
+      for (const row of rows) state.rows.set(state.rows.size, row);
+      return first;
+    },
+  },
+  queries: {
+    count: (state) => state.rows.size,
+    read: (state, range) => listNumbers(range).map((number) => state.rows.get(number)),
+  },
+});
+
+const storeLedger = store.defineStore({
+  name: "ledger",
+  tables: { rows: store.table(), counts: store.table() },
+  commands: {
+    append({ db }, rows) {
+      const first = db.counts.get("rows") ?? 0;
+      for (const [at, row] of rows.entries()) db.rows.set(first + at, row);
+      db.counts.set("rows", first + rows.length);
+      return first;
+    },
+  },
+  queries: {
+    count: ({ db }) => db.counts.get("rows") ?? 0,
+    read: ({ db }, range) => listNumbers(range).map((number) => db.rows.get(number)),
+  },
+});
+
+function createHandWrittenLedger() {
+  let rows = [];
+  return {
+    name: "ledger",
+    apply(command) {
+      const first = rows.length;
+      rows.push(...decode(command));
+      return encode(first);
+    },
+    query: () => encode(rows.length),
+    snapshot: () => [encode(rows)],
+    async restore(chunks) {
+      rows = await json(chunks);
+    },
+  };
+}
+
+const bindTyped = (target) => ({
+  ...typedLedger.client(target),
+  followCount: () => typedLedger.live(target, "count"),
+  close: () => target.close(),
+});
+
+const bindStore = (target) => ({
+  append: target.commands.append,
+  count: target.queries.count,
+  read: target.queries.read,
+  async *followCount() {
+    for await (const { result } of target.live.count()) yield result;
+  },
+  close: () => target.close(),
+});
+
+async function startCore(options, stateMachine) {
+  const node = core.createNode(options, { stateMachine, continuousBackup });
+  await node.start();
+  return node;
+}
+
+async function startStore(options) {
+  const started = await store.startNode(storeLedger, options);
+  return { ...bindStore(started), node: started.cluster };
+}
+
+const connectStore = (options) => bindStore(store.connect(options));
+
+export const ledgers = {
+  typed: {
+    async start(options) {
+      const node = await startCore(options, typedLedger.create());
+      return { ...bindTyped(node), node };
+    },
+    connect: async (options) => bindTyped(await core.connect(options)),
+  },
+  store: { start: startStore, connect: connectStore },
+  lmdb: {
+    async start(options) {
+      const { lmdbEngine } = await import("@octopii/store-lmdb");
+      return startStore({ ...options, engine: lmdbEngine() });
+    },
+    connect: connectStore,
+  },
+  "hand-written": {
+    async start(options) {
+      const node = await startCore(options, createHandWrittenLedger());
+      const session = await node.openSession();
+      return {
+        node,
+        append: async (rows) => decode(await session.propose(encode(rows))),
+        count: async () => decode(await node.query(encode("count"))),
+        close: () => node.close(),
+      };
+    },
+  },
+  "raft-server": {
+    async start({ cluster, id, members, directory, credentials }) {
+      const { startRaftServer } = await import("@octopii/raft-server");
+      const ledger = createHandWrittenLedger();
+      const stateMachine = {
+        apply: (commands) => commands.map(({ data }) => ledger.apply(data)),
+        async *snapshot() {
+          yield* ledger.snapshot();
+        },
+        restore: ledger.restore,
+      };
+      const transport = await core.createTransport({ transport: "tcp", credentials });
+      const options = { cluster, id, members, directory };
+      const { node, close } = await startRaftServer(options, { transport, stateMachine });
+      await node.waitForLeader();
+      return {
+        node,
+        append: async (rows) => decode(await node.propose(encode(rows))),
+        count: () => node.readIndex().then(() => decode(ledger.query())),
+        close,
+      };
+    },
+  },
+};

@@ -1,0 +1,81 @@
+// A node or a client of the release that is installed beside this file. It runs the operations that
+// the test sends over IPC.
+import assert from "node:assert/strict";
+import { Session } from "node:inspector";
+import { listBackups } from "@octopii/backup";
+import { createSecret, loadSecret } from "@octopii/certificates";
+import { openWalrus } from "@octopii/walrus";
+import { ledgers } from "./ledgers.mjs";
+
+/** No call may fail, even if a failover is slow on a busy machine. */
+const patient = { timeoutMs: 60_000 };
+const pageRows = 1_000;
+let ledger;
+let log;
+let liveCount = 0;
+
+const operations = {
+  async start(kind, options) {
+    ledger = await ledgers[kind].start(options);
+  },
+  async connect(kind, addresses, secret) {
+    const issuer = await loadSecret({ secret });
+    const credentials = await issuer.issueClientCredentials({ name: "client" });
+    ledger = await ledgers[kind].connect({ addresses, credentials });
+  },
+  close: () => (ledger ?? log).close(),
+  createSecret,
+  listBackups,
+  callNode: (method, ...args) => ledger.node[method](...args),
+  append: (rows) => ledger.append(rows, patient),
+  count: () => ledger.count(undefined, patient),
+
+  /** Returns the rows of this node's own replica, once it has every acknowledged one. */
+  async readReplica() {
+    const count = await operations.count();
+    const rows = [];
+    for (let from = 0; from < count; from += pageRows) {
+      const range = { from, to: Math.min(count, from + pageRows) };
+      rows.push(...(await ledger.read(range, { ...patient, consistency: "stale" })));
+    }
+    return rows;
+  },
+
+  async followCount() {
+    for await (const count of ledger.followCount()) {
+      assert(count >= liveCount, `The live query went back from ${liveCount} to ${count}.`);
+      liveCount = count;
+    }
+  },
+  getLiveCount: () => liveCount,
+
+  /** Appends to a Walrus log. Returns what its cursor has left, and moves it by one entry. */
+  async useLog(directory, texts) {
+    log = await openWalrus({ directory });
+    for (const text of texts) await log.append("topic", Buffer.from(text));
+    const cursor = log.cursor("topic", "reader");
+    const entries = await cursor.consume();
+    await cursor.checkpoint(entries[0].index);
+    return entries.map(({ payload }) => Buffer.from(payload).toString());
+  },
+
+  /** Returns the URL of each file that V8 has compiled. */
+  listScripts() {
+    const urls = [];
+    const session = new Session();
+    session.connect();
+    session.on("Debugger.scriptParsed", ({ params }) => urls.push(params.url));
+    session.post("Debugger.enable");
+    session.disconnect();
+    return urls.filter((url) => url.startsWith("file:"));
+  },
+};
+
+process.on("message", async ({ id, operation, args }) => {
+  try {
+    process.send({ id, result: await operations[operation](...args) });
+  } catch (error) {
+    process.send({ id, error: `${error.code}: ${error.message}` });
+  }
+});
+process.on("disconnect", () => process.exit(1));
