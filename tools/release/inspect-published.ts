@@ -7,7 +7,7 @@ import { repositoryRoot } from "../shared/root.js";
 import { type Manifest, readJson } from "../shared/workspace.js";
 
 /** The URL with which `pnpm release:check` publishes. It is never requested. */
-export const placeholderUrl = "https://github.com/OWNER/NAME";
+export const placeholderUrl = "https://github.com/example/release-check";
 
 /** Checks the manifest and README in `directory`, which were published from the folder `path`. */
 export function inspectPublished(directory: string, path: string): string[] {

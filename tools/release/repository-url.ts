@@ -8,6 +8,8 @@ export const repositoryUrlVariable = "RELEASE_REPOSITORY_URL";
  */
 export function parseRepositoryUrl(text: string): string {
   const url = text.replace(/(\.git)?\/?$/, "");
+  if (/\/(OWNER|NAME)(\/|$)/.test(url))
+    throw new Error("The URL has a placeholder. Replace OWNER/NAME with your repository.");
   if (/^https:\/\/github\.com\/\w[\w-]*\/(?!\.+$)[\w.-]+$/.test(url)) return url;
   throw new Error(
     "The repository's URL is missing or invalid. Pass https://github.com/OWNER/NAME, without " +

@@ -32,6 +32,10 @@ it.each([
   expect(() => parseRepositoryUrl(text)).toThrow(/^(?!.*secret).*missing or invalid/);
 });
 
+it.each(["OWNER/NAME", "OWNER/name", "owner/NAME.git"])("refuses the placeholder in %s", (path) => {
+  expect(() => parseRepositoryUrl(`https://github.com/${path}`)).toThrow("has a placeholder");
+});
+
 it("points relative links and images at the tag, and leaves the rest", () => {
   const rest = "[c](#c) [d](https://example.com/d) `[e](e.md)`\n```ts\nf[0](g);\n```";
   const page = `[\`a\`](../../docs/a.md#a) ![b](b.png) ${rest}`;
