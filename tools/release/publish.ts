@@ -1,16 +1,18 @@
 /** `pnpm release:publish`: builds, packs and publishes the tagged commit. */
 import { spawnSync } from "node:child_process";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
 import { scriptCommand } from "../shared/run.js";
+import { listPackages } from "../shared/workspace.js";
 import { checkReleaseCommit, packRelease } from "./pack-release.js";
 import { parseRepositoryUrl } from "./repository-url.js";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm release:publish URL [--pack-only]
 
-Builds the packages, packs them into .cache/release, and publishes those that your npm registry
+Rebuilds the packages, packs them into .cache/release, and publishes those that your npm registry
 does not have. The commit must have the tag vVERSION. Changes no tracked file, so run it again after
 a failure. Needs Linux or macOS. tools/release/README.md lists all steps of a release.
 
@@ -27,10 +29,21 @@ function runScript(path: string, ...args: string[]): void {
   if (status !== 0) process.exit(1);
 }
 
+/**
+ * An incremental build can differ from the commit: tsc keeps an edited declaration file, and Turbo
+ * restores whatever it cached for the inputs that it tracks. A release therefore reuses neither.
+ */
+function rebuild(): void {
+  for (const { directory } of listPackages(repositoryRoot))
+    rmSync(join(directory, "dist"), { recursive: true, force: true });
+  process.env.TURBO_FORCE = "true";
+  runScript("tools/build/main.ts");
+}
+
 try {
   const repositoryUrl = parseRepositoryUrl(positionals[0] ?? "");
   await checkReleaseCommit(repositoryRoot);
-  runScript("tools/build/main.ts");
+  rebuild();
   const target = join(repositoryRoot, ".cache/release");
   await packRelease(repositoryUrl, target);
   if (values["pack-only"] !== true) runScript("tools/release/upload.ts", target);
