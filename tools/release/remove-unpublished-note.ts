@@ -4,13 +4,18 @@ const notes: readonly (readonly [RegExp, string])[] = [
   [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
   [
     /\*\*The packages are not published to npm yet\.\*\* To \[use them\]/,
-    "The packages are on npm. To [install them from a copy of the source]",
+    "Install a package with `npm install @octopii/NAME`. To [use a copy of the source]",
   ],
   [
     /\*\*The packages are not published to npm yet\.\*\* Install them/,
     "Install the packages with `npm install @octopii/NAME`, or, as this page describes,",
   ],
   [/Use this command wherever the documentation says/, "This command takes the place of"],
+  [
+    /Run `install-into` again from/,
+    "With packages from npm, update all of them in one command, such as " +
+      "`npm install @octopii/core@latest @octopii/cli@latest`. Otherwise, run `install-into` again from",
+  ],
 ];
 
 /**
