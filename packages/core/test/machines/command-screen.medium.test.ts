@@ -153,12 +153,12 @@ it.each<[string, (session: number) => Uint8Array[]]>([
   const { run, leader, nodes, world } = await startCluster(stack.create);
   const spy = vi.spyOn(RaftGroup.prototype, "propose");
   onTestFinished(() => spy.mockRestore());
-  await run(leader().openSession());
+  // A call that first had to open its session would run only after the entries below are applied.
+  const client = stack.client(await run(leader().openSession()));
   const group = spy.mock.contexts.at(-1) as RaftGroup;
   const send = (data: Uint8Array) => settle(group.propose(data, { timeoutMs: 1_000 }));
   const id = Number(Buffer.from((await run(send(encodeOpen()))) as Uint8Array));
   const sent = createEntries(id).map(send);
-  const client = stack.client(leader());
   const popped = settle(client.pop());
   await run(Promise.all(sent));
   expect(await run(popped)).toBe("OCTOPII_HANDLER_FAILED");
