@@ -86,7 +86,13 @@ function startClientWorker(
     if (rollout.completed === code)
       return void (rollout.isDone || scheduler.setTimer(pollMs, poll));
     void worker.close();
-    startClientWorker(store, scheduler, rollout, runner);
+    try {
+      startClientWorker(store, scheduler, rollout, runner);
+    } catch (error) {
+      // A process that was paused during the last deploy may resume only when the run closes its
+      // client. This timer is then overdue, and fires after the close.
+      if (!rollout.isDone || getErrorCode(error) !== "OCTOPII_CLOSED") throw error;
+    }
   };
   poll();
 }
