@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -49,7 +49,7 @@ it("releases only a versioned, committed and tagged tree", async () => {
 it("continues a publication that failed halfway, and publishes nothing twice", async () => {
   const stored = new Map<string, string>();
   const uploads: string[] = [];
-  const server = createServer(async (request, response) => {
+  async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const name = request.url?.slice(1) ?? "";
     const body = await text(request);
     if (request.method === "PUT") {
@@ -58,7 +58,8 @@ it("continues a publication that failed halfway, and publishes nothing twice", a
       else stored.set(name, body);
     } else if (!stored.has(name)) response.statusCode = 404;
     response.end(stored.get(name) ?? "{}");
-  });
+  }
+  const server = createServer((request, response) => void respond(request, response));
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
   const host = `//127.0.0.1:${(server.address() as AddressInfo).port}/`;

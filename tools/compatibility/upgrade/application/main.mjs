@@ -71,11 +71,13 @@ const operations = {
   },
 };
 
-process.on("message", async ({ id, operation, args }) => {
+async function respond({ id, operation, args }) {
   try {
     process.send({ id, result: await operations[operation](...args) });
   } catch (error) {
     process.send({ id, error: `${error.code}: ${error.message}` });
   }
-});
+}
+
+process.on("message", (request) => void respond(request));
 process.on("disconnect", () => process.exit(1));
