@@ -113,7 +113,7 @@ const rpcCodes: Partial<Record<RpcStatus, CoreErrorCode>> = {
 };
 
 /**
- * Converts a Raft or RPC error to a `CoreError` or {@link Rejection}. Other errors pass
+ * Converts a Raft or RPC error to a `CoreError` or `Rejection`. Other errors pass
  * through.
  */
 export function toCallerError(error: unknown): unknown {
@@ -130,7 +130,7 @@ export function toCallerError(error: unknown): unknown {
 }
 
 /**
- * Converts a {@link Rejection}, or an error with one of core's codes, to the `RpcError` from which
+ * Converts a `Rejection`, or an error with one of core's codes, to the `RpcError` from which
  * a client or another member restores it. Other errors pass through.
  */
 export function toRpcError(error: unknown): unknown {
