@@ -5,7 +5,7 @@ import { runInNewContext } from "node:vm";
 import { noopLogger } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import type { QuicTransportDependencies } from "../src/quic-transport.js";
@@ -60,7 +60,12 @@ async function udpSocket(): Promise<Socket> {
 }
 
 setFlagsFromString("--expose-gc");
-const collectGarbage: () => void = runInNewContext("gc");
+const collectGarbage: (options?: object) => void = runInNewContext("gc");
+
+// After an ordinary collection, Node.js 26 keeps the freed pages resident in a pool outside the
+// heap. The garbage of earlier tests in this process would then count as a test's own growth. A
+// last-resort collection returns those pages to the operating system.
+beforeEach(() => collectGarbage({ type: "major", execution: "sync", flavor: "last-resort" }));
 
 /**
  * Returns the resident memory outside V8's heap plus the live objects in it. The heap's garbage and
