@@ -6,7 +6,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { createMarkdownRenderer, disposeMdItInstance, type MarkdownRenderer } from "vitepress";
-import { findLinks, inspectLinks, isApiPage, toAnchor } from "../lint/documents.js";
+import { findLinks, inspectLinks, parseApiLink, toAnchor } from "../lint/documents.js";
 import { isDocument, listFiles } from "../shared/files.js";
 
 const isSitePage = (path: string) => path.startsWith("docs/") && path.endsWith(".md");
@@ -39,7 +39,7 @@ function resolveLink(from: string, target: string): string {
   return file === "" ? from : posix.join(posix.dirname(from), file).replace(/\/$/, "");
 }
 
-/** A Markdown plugin that points relative links at the pages of {@link writeSourcePages}. */
+/** A Markdown plugin that points relative links at the API and {@link writeSourcePages}. */
 export function linkToSourcePages(markdown: MarkdownRenderer): void {
   markdown.core.ruler.push("source-links", ({ tokens, env }) => {
     const from = posix.join("docs", env.relativePath ?? "index.md");
@@ -47,6 +47,11 @@ export function linkToSourcePages(markdown: MarkdownRenderer): void {
       const attribute = token.type === "image" ? "src" : "href";
       const target = token.attrGet(attribute);
       if (target === null || /^(#|[a-z]+:)/.test(target)) continue;
+      const api = parseApiLink(target);
+      if (api !== undefined) {
+        token.attrSet("href", `${toRelativeUrl(from, `docs/api/${api.page}.md`)}#${api.name}`);
+        continue;
+      }
       const to = resolveLink(from, target);
       // VitePress handles the links between its own pages, and their images.
       if (isSitePage(from) && (isSitePage(to) || attribute === "src")) continue;
@@ -89,8 +94,9 @@ function listLinkedPaths(root: string, path: string): string[] {
   const text = readFileSync(join(root, path), "utf8");
   const problems = inspectLinks(root, path, text);
   if (problems.length > 0) throw new Error(`Fix these links:\n${problems.join("\n")}`);
-  const paths = findLinks(text).map(({ target }) => resolveLink(path, target));
-  return paths.filter((linked) => !isApiPage(linked));
+  return findLinks(text)
+    .filter(({ target }) => parseApiLink(target) === undefined)
+    .map(({ target }) => resolveLink(path, target));
 }
 
 function renderPage(root: string, path: string, markdown: MarkdownRenderer): string {

@@ -27,9 +27,13 @@ export function findLinks(text: string): { target: string; line: number }[] {
   );
 }
 
-/** Whether a path, relative to the repository, is that of a generated API page. */
-export function isApiPage(path: string): boolean {
-  return path.startsWith("docs/api/");
+/**
+ * Parses a link to a declaration, `FILE.ts#PAGE:NAME`. GitHub opens the file, and the site opens
+ * the generated API page instead. Returns undefined for any other link.
+ */
+export function parseApiLink(target: string): { page: string; name: string } | undefined {
+  const [, page, name] = /\.ts#([\w.-]+):(\w+)$/.exec(target) ?? [];
+  return page === undefined || name === undefined ? undefined : { page, name };
 }
 
 /**
@@ -40,10 +44,10 @@ export function isApiPage(path: string): boolean {
 export function inspectSourceLinks(path: string, text: string): string[] {
   if (!path.startsWith("docs/") || path === "docs/architecture.md") return [];
   const lines = text.split("\n");
-  const remedy = "link to api/PACKAGE.md#NAME, or use the file's name as the text";
+  const remedy = "append #PACKAGE:NAME, or use the file's name as the text";
   return findLinks(text).flatMap(({ target, line }) => {
     const file = /packages\/.+\/src\/.+\.ts/.exec(target)?.[0];
-    if (file === undefined) return [];
+    if (file === undefined || parseApiLink(target) !== undefined) return [];
     const namesFile = lines[line - 1]?.includes(`[${posix.basename(file)}](${target})`);
     return namesFile ? [] : [`${path}:${line}: ${target} is source code; ${remedy}`];
   });
@@ -55,10 +59,14 @@ function checkLink(root: string, path: string, text: string, target: string): st
   const decoded = decodeURIComponent(file);
   const linked = decoded === "" ? path : posix.join(posix.dirname(path), decoded);
   if (linked.startsWith("../")) return "points outside the repository";
-  // A fresh clone has no API pages. `pnpm docs:build` generates them, and checks the links to them.
-  if (isApiPage(linked)) return null;
+  if (linked.startsWith("docs/api/")) return "is not in git; link to FILE.ts#PACKAGE:NAME";
   const absolute = join(root, linked);
   if (decoded !== "" && !existsSync(absolute)) return "does not exist";
+  const name = parseApiLink(target)?.name;
+  if (name !== undefined) {
+    const declaration = new RegExp(`^[a-z ]*(class|const|function|interface|type) ${name}\\b`, "m");
+    return declaration.test(readFileSync(absolute, "utf8")) ? null : `does not declare ${name}`;
+  }
   if (anchor === undefined || !linked.endsWith(".md")) return null;
   const content = decoded === "" ? text : readFileSync(absolute, "utf8");
   return listAnchors(content).has(anchor) ? null : "refers to a missing heading";

@@ -21,7 +21,7 @@ async function build(files: Record<string, string>): Promise<Record<string, stri
 
 it("writes a page for each file that links lead to, and for no other", async () => {
   const pages = await build({
-    "docs/index.md": "# Top\n[a](../README.md) [generated](api/store.md#Table)",
+    "docs/index.md": "# Top\n[a](../README.md)",
     "README.md": "[b](.ci/) [c](docs/index.md#top)",
     ".ci/a.ts": "<script>",
     ".ci/tls.key": "secret",
@@ -31,6 +31,17 @@ it("writes a page for each file that links lead to, and for no other", async () 
     "source/README.md.html": expect.stringMatching(/href="_ci.html".*href="..\/index.html#top"/),
     "source/_ci.html": expect.stringContaining('href="_ci/a.ts.html"'),
     "source/_ci/a.ts.html": expect.stringContaining("<pre>&lt;script&gt;</pre>"),
+  });
+});
+
+it("points a link to a declaration at its API page, and writes no page for its file", async () => {
+  const pages = await build({
+    "docs/index.md": "[a](../README.md)",
+    "README.md": "[b](table.ts#store.admin:Table)",
+    "table.ts": "export interface Table {}",
+  });
+  expect(pages).toEqual({
+    "source/README.md.html": expect.stringContaining('../api/store.admin.html#Table"'),
   });
 });
 

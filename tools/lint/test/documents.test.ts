@@ -14,6 +14,8 @@ it.each([
   ["[a]: ./gone.md", "does not exist"],
   ['[a](../outside.md "title")', "points outside the repository"],
   ["[a](CONTRIBUTING.md#nowhere)", "refers to a missing heading"],
+  ["[a](docs/api/core.md#NodeOptions)", "is not in git"],
+  ["[a](tools/lint/documents.ts#lint:findLink)", "does not declare findLink"],
   ["[a](/etc/hosts)", "is an absolute path"],
 ])("rejects the link %s", (text, problem) => {
   expect(inspectLinks(repositoryRoot, "a.md", text)).toEqual([expect.stringContaining(problem)]);
@@ -35,14 +37,11 @@ it.each([
   expect(inspect("etcd-io")).toEqual([]);
 });
 
-it("accepts a link to an API page that has not been generated", () => {
-  expect(inspectLinks(repositoryRoot, "docs/a.md", "[a](api/absent.md#A)")).toEqual([]);
-});
-
 it.each([
   ["docs/a.md", "[`Options`](../packages/a/src/options.ts)", 1],
   ["docs/a.md", "[the options](../packages/a/b/src/options.ts#L3)", 1],
   ["docs/a.md", "[options]: ../packages/a/src/options.ts", 1],
+  ["docs/a.md", "[`Options`](../packages/a/src/options.ts#a:Options)", 0],
   ["docs/a.md", "[frame.ts](../packages/a/src/frame.ts)", 0],
   ["docs/a.md", "[a test](../packages/a/test/a.test.ts)", 0],
   ["docs/architecture.md", "[`Driver`](../packages/a/src/driver.ts)", 0],
