@@ -9,6 +9,7 @@ import {
 } from "../shared/workspace.js";
 import { repositoryUrlVariable } from "./repository-url.js";
 import { runStep } from "./run-step.js";
+import { readGitHead } from "./stage-package.js";
 import type { Tarball } from "./upload.js";
 
 /** Rejects unless the files in `cwd` are those of the version's tag, to which the READMEs link. */
@@ -41,9 +42,10 @@ export async function packRelease(repositoryUrl: string, target: string): Promis
   mkdirSync(target, { recursive: true });
   const env = { [repositoryUrlVariable]: repositoryUrl };
   const packages = sortByDependencies(listPublicPackages(repositoryRoot));
+  const gitHead = readGitHead();
   const tarballs: Tarball[] = [];
   for (const { folder, directory, manifest } of packages) {
-    const tarball = { id: `${manifest.name}@${manifest.version}`, file: `${folder}.tgz` };
+    const tarball = { id: `${manifest.name}@${manifest.version}`, file: `${folder}.tgz`, gitHead };
     console.error(`Packing ${tarball.id}`);
     await runStep({ cwd: directory, env }, "pnpm", "pack", "--out", join(target, tarball.file));
     tarballs.push(tarball);

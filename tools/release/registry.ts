@@ -74,5 +74,7 @@ export async function publishCopy({ env }: Registry, cwd: string): Promise<strin
   await git("commit", "--message", `release: ${version}`);
   await git("tag", `v${version}`);
   await runStep({ cwd, env, timeoutMs: 900_000 }, "pnpm", "release:publish", placeholderUrl);
+  // After a manual release, the workflow uploads again. It must recognize every package.
+  await runStep({ cwd, env }, "pnpm", "exec", "tsx", "tools/release/upload.ts", ".cache/release");
   return version;
 }

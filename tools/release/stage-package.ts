@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { findReachableFiles } from "../lint/tarball-contents.js";
@@ -49,9 +50,15 @@ export function stagePackage(
     peerDependencies: pinOwnRanges(manifest.peerDependencies, manifest.version),
     ...(repositoryUrl !== undefined && {
       repository: { type: "git", url: `git+${repositoryUrl}.git`, directory: packagePath },
+      gitHead: readGitHead(),
     }),
   };
   write("package.json", JSON.stringify({ ...manifest, ...fields }, null, 2));
+}
+
+/** Returns the hash of the commit that is checked out. */
+export function readGitHead(): string {
+  return execFileSync("git", ["rev-parse", "HEAD"], { cwd: repositoryRoot }).toString().trim();
 }
 
 /** Any release may change the `/internal` entry points that the packages share. */

@@ -14,6 +14,8 @@ export interface Tarball {
   /** `NAME@VERSION`. */
   readonly id: string;
   readonly file: string;
+  /** The commit that was packed. The tarball's manifest has the same field. */
+  readonly gitHead: string;
 }
 
 function fail(problem: string): never {
@@ -21,13 +23,20 @@ function fail(problem: string): never {
   process.exit(1);
 }
 
-function isPublished({ id }: Tarball): boolean {
-  const args = ["view", "--json", "--", id, "version"];
+function isPublished({ id, gitHead }: Tarball): boolean {
+  const args = ["view", "--json", "--", id, "version", "gitHead"];
   const { status, stdout, stderr, error } = spawnSync("npm", args, { encoding: "utf8" });
   if (error !== undefined) fail(`Cannot run npm: ${error.message}`);
-  if (status === 0) return stdout.trim() !== "";
   if (stdout.includes('"E404"')) return false;
-  return fail(`Cannot look up ${id}:\n${stderr}`);
+  if (status !== 0) fail(`Cannot look up ${id}:\n${stderr}`);
+  if (stdout.trim() === "") return false;
+  // The packages of one version share internal code, so all of them must come from one commit.
+  if (!stdout.includes(gitHead))
+    fail(
+      `${id} was published from another commit than ${gitHead}:\n${stdout}` +
+        "Move the tag back to that commit, or release a new version.",
+    );
+  return true;
 }
 
 const directory = process.argv[2] ?? ".";

@@ -46,7 +46,7 @@ it("releases only a versioned, committed and tagged tree", async () => {
   await expect(checkReleaseCommit(cwd)).rejects.toThrow("lacks the tag v1.2.3");
 });
 
-it("continues a publication that failed halfway, and publishes nothing twice", async () => {
+it("continues a publication that failed halfway, once and from the same commit", async () => {
   const stored = new Map<string, string>();
   const uploads: string[] = [];
   async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -64,10 +64,11 @@ it("continues a publication that failed halfway, and publishes nothing twice", a
   onTestFinished(() => void server.close());
   const host = `//127.0.0.1:${(server.address() as AddressInfo).port}/`;
   write(".npmrc", `registry=http:${host}\n${host}:_authToken=local\nupdate-notifier=false\n`);
+  const gitHead = "1".repeat(40);
   const tarballs = ["a", "b"].map((name) => {
-    write("package/package.json", JSON.stringify({ name, version: "1.0.0" }));
+    write("package/package.json", JSON.stringify({ name, version: "1.0.0", gitHead }));
     create({ cwd, file: join(cwd, `${name}.tgz`), gzip: true, sync: true }, ["package"]);
-    return { id: `${name}@1.0.0`, file: `${name}.tgz` };
+    return { id: `${name}@1.0.0`, file: `${name}.tgz`, gitHead };
   });
   write("tarballs.json", JSON.stringify(tarballs));
   // As in the workflow, the copy cannot import any dependency.
@@ -76,6 +77,9 @@ it("continues a publication that failed halfway, and publishes nothing twice", a
   const upload = () => runStep({ cwd, env }, tsx, "upload.mts", cwd);
 
   await expect(upload()).rejects.toThrow("Publishing b@1.0.0 failed");
+  write("tarballs.json", JSON.stringify(tarballs).replaceAll(gitHead, "2".repeat(40)));
+  await expect(upload()).rejects.toThrow("a@1.0.0 was published from another commit");
+  write("tarballs.json", JSON.stringify(tarballs));
   expect(await upload()).toContain("Published: 1. Already there: 1.");
   expect(await upload()).toContain("Published: 0. Already there: 2.");
   expect(uploads).toEqual(["a", "b", "b"]);
