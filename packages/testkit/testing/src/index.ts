@@ -18,7 +18,6 @@ export { createMemoryNetwork, type MemoryNetwork } from "./memory-transport/memo
 export { createMemoryTransport } from "./memory-transport/memory-transport.js";
 export type { MemoryTransportLimits } from "./memory-transport/options.js";
 export { DatagramSocket } from "./network/datagram-socket.js";
-export type { Link } from "./network/link.js";
 export type { LinkOptions } from "./network/options.js";
 export type { NetworkFault } from "./network/simulated-network.js";
 export { createRandom, SeededRandom } from "./random/seeded-random.js";

@@ -196,7 +196,10 @@ export class SimulatedNetwork {
     return this.link(from, to).cuts === 0;
   }
 
-  /** The link from one host to another. */
+  /**
+   * The link from one host to another.
+   * @internal
+   */
   link(from: string, to: string): Link {
     let row = this.#links.get(from);
     if (row === undefined) {
@@ -217,6 +220,7 @@ export class SimulatedNetwork {
    * is dropped. Always draws the same random numbers, so that removing one fault does not affect
    * the others.
    * @param bytes - The message size, for `maxPacketBytes` and `bytesPerSecond`.
+   * @internal
    */
   transmit(link: Link, arrive: () => void, lost: (() => void) | null, bytes: number = 0): void {
     this.counts.sent += 1;
