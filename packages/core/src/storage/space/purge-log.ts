@@ -87,10 +87,11 @@ export async function purgeLog(
   await expectSpaceForSnapshot(context, running, "purge");
   // `previous` compacts the log up to the snapshot before the new one. `unretained` compacts up to
   // the new one, without the usual trailing entries. Both obey `retainLog`.
-  const compaction = keepsPrevious ? "previous" : "unretained";
+  const compact = keepsPrevious ? "previous" : "unretained";
   // If a snapshot is already running, `snapshot()` returns that one, which may be older than
   // `committed` and still hold deleted values. Repeat until a snapshot is new enough.
-  for (let taken = 0; taken < committed; ) taken = (await raft.snapshot(limits, compaction)).index;
+  for (let taken = 0; taken < committed; )
+    taken = (await raft.snapshot({ ...limits, compact })).index;
   await waitUntil(
     async () =>
       wal.bounds(entryTopic(memberGroup)).first > index && (await hasOnlySnapshotsFrom(index)),

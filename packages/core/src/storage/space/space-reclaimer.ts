@@ -42,7 +42,9 @@ export class SpaceReclaimer {
     if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
       this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
       // `true` also drops the entries that Raft keeps for slow followers or the continuous backup.
-      await this.#raft.snapshot({ timeoutMs: snapshotTimeoutMs }, true).catch(() => undefined);
+      await this.#raft
+        .snapshot({ timeoutMs: snapshotTimeoutMs, compact: "all" })
+        .catch(() => undefined);
     }
     this.#isBusy = false;
   }

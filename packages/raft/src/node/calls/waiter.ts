@@ -4,6 +4,7 @@ import {
   aSignal,
   boolean,
   findOptionsError,
+  oneOf,
   type Rules,
   removeAbortListener,
 } from "@octopii/common";
@@ -11,7 +12,7 @@ import type { Clock } from "@octopii/interfaces";
 import type { Index, Term } from "../../types.js";
 import { findTimeoutError } from "../call-errors.js";
 
-const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions> = {
+const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions & SnapshotOptions> = {
   signal: aSignal,
   timeoutMs: anything,
   copy: boolean,
@@ -20,6 +21,7 @@ const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions> = {
   membersOnly: boolean,
   context: anything,
   keepVote: boolean,
+  compact: oneOf("unretained", "previous", "all"),
 };
 
 /** Returns the error for invalid options of a call to a node, or null. */
@@ -42,6 +44,20 @@ export interface ProposeOptions extends WaitOptions {
    * later time then makes the replicas diverge. Default true.
    */
   readonly copy?: boolean;
+}
+
+/** Options of `snapshot`. */
+export interface SnapshotOptions extends WaitOptions {
+  /**
+   * Which entries before the snapshot to remove. By default, `trailingEntries` of them remain, and
+   * those that `retainLog` holds. Entries that are held for a follower always remain.
+   *
+   * - `"unretained"`: all that `retainLog` does not hold.
+   * - `"previous"`: the same, but only up to the previous snapshot. That snapshot remains until the
+   *   next one begins, so that the states in between can still be replayed.
+   * - `"all"`: also those that `retainLog` holds, to free disk space.
+   */
+  readonly compact?: "unretained" | "previous" | "all";
 }
 
 /** Options of a linearizable read. */

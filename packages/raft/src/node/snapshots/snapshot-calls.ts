@@ -1,7 +1,7 @@
 import type { Logger } from "@octopii/interfaces";
 import type { GroupId, SnapshotMetadata } from "../../types.js";
 import { snapshotFailed, timeoutError } from "../call-errors.js";
-import type { Waiter } from "../calls/waiter.js";
+import type { SnapshotOptions, Waiter } from "../calls/waiter.js";
 import type { Snapshots } from "./snapshots.js";
 
 /** Pending snapshot requests, from callers and from the thresholds. */
@@ -38,16 +38,10 @@ export class SnapshotCalls {
     return this.#isDue || this.#waiting.length > 0 || this.#copies.length > 0;
   }
 
-  /**
-   * Queues a call. `dropTrailing` selects what remains of the log before the snapshot: `false`
-   * keeps `trailingEntries`, `true` nothing, and `"unretained"` only what `retainLog` asks for.
-   * `"previous"` keeps that too, and the previous snapshot with the entries after it. In every
-   * case, the entries that `RetainedLog` holds for a follower remain.
-   */
-  add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean | "unretained" | "previous"): void {
-    if (dropTrailing === true || dropTrailing === "unretained")
-      this.#snapshots?.dropTrailingOnce(dropTrailing === true);
-    else if (dropTrailing === "previous") this.#snapshots?.keepPreviousOnce();
+  /** Queues a call. */
+  add(waiter: Waiter<SnapshotMetadata>, compact: SnapshotOptions["compact"]): void {
+    if (compact === "previous") this.#snapshots?.keepPreviousOnce();
+    else if (compact !== undefined) this.#snapshots?.dropTrailingOnce(compact === "all");
     if (this.#snapshots === null)
       waiter.reject(snapshotFailed("this node has no snapshot storage"));
     else this.#waiting.push(waiter);

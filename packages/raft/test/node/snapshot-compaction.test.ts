@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { Group } from "./group.js";
+
+it.each([
+  [{}, 0],
+  [{ compact: "previous" }, 11],
+  [{ compact: "unretained" }, 15],
+  [{ compact: "all" }, 21],
+] as const)("with %j, a second snapshot compacts the log up to %i", async (options, expected) => {
+  const group = await Group.open({ voters: [1], options: { trailingEntries: 100 } });
+  const leader = await group.elect();
+  leader.node.retainLog(15);
+  await group.write(leader, 10);
+  expect(await group.waitFor(leader.node.snapshot())).toMatchObject({ index: 11 });
+  await group.write(leader, 10);
+  expect(await group.waitFor(leader.node.snapshot(options))).toMatchObject({ index: 21 });
+  // The node compacts in a later turn, which this write waits for.
+  await group.write(leader, 1);
+  expect(leader.node.status().compactedIndex).toBe(expected);
+  await group.close();
+});
+
+it("rejects an unknown kind of compaction", async () => {
+  const group = await Group.open({ voters: [1] });
+  const { node } = await group.elect();
+  await expect(node.snapshot({ compact: true as never })).rejects.toThrow("compact must be one of");
+  await group.close();
+});
