@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
 import {
@@ -9,7 +9,7 @@ import {
 } from "../shared/workspace.js";
 import { repositoryUrlVariable } from "./repository-url.js";
 import { runStep } from "./run-step.js";
-import { readGitHead } from "./stage-package.js";
+import { readGitHead, stagingFolder } from "./stage-package.js";
 import type { Tarball } from "./upload.js";
 
 /** Rejects unless the files in `cwd` are those of the version's tag, to which the READMEs link. */
@@ -47,7 +47,11 @@ export async function packRelease(repositoryUrl: string, target: string): Promis
   for (const { folder, directory, manifest } of packages) {
     const tarball = { id: `${manifest.name}@${manifest.version}`, file: `${folder}.tgz`, gitHead };
     console.error(`Packing ${tarball.id}`);
-    await runStep({ cwd: directory, env }, "pnpm", "pack", "--out", join(target, tarball.file));
+    // pnpm packs the folder that `prepack` fills. If the user's settings disabled that script, pnpm
+    // would pack what an earlier run left there.
+    rmSync(join(directory, stagingFolder), { recursive: true, force: true });
+    const args = ["pack", "--config.ignore-scripts=false", "--out", join(target, tarball.file)];
+    await runStep({ cwd: directory, env }, "pnpm", ...args);
     tarballs.push(tarball);
   }
   writeFileSync(join(target, "tarballs.json"), JSON.stringify(tarballs, null, 2));

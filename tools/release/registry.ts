@@ -73,7 +73,14 @@ export async function publishCopy({ env }: Registry, cwd: string): Promise<strin
   await git("add", "--all");
   await git("commit", "--message", `release: ${version}`);
   await git("tag", `v${version}`);
-  await runStep({ cwd, env, timeoutMs: 900_000 }, "pnpm", "release:publish", placeholderUrl);
+  // Many users disable scripts in pnpm's settings, and packing must still run `prepack`.
+  const hardened = { ...env, pnpm_config_ignore_scripts: "true" };
+  await runStep(
+    { cwd, env: hardened, timeoutMs: 900_000 },
+    "pnpm",
+    "release:publish",
+    placeholderUrl,
+  );
   // After a manual release, the workflow uploads again. It must recognize every package.
   await runStep({ cwd, env }, "pnpm", "exec", "tsx", "tools/release/upload.ts", ".cache/release");
   return version;
