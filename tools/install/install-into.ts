@@ -1,4 +1,4 @@
-/** `pnpm install-into`: makes the unpublished packages usable in another project. */
+/** `pnpm install-into`: makes this checkout's packages usable in another project. */
 
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { installPackages, reportErrors, resolveProject } from "./install-packages.js";

@@ -141,7 +141,7 @@ it("type-checks every entry point of core without the transports", limits, () =>
   const source = `
     export * as core from "@octopii/core";
     export * as client from "@octopii/core/client";
-    export * as embedding from "@octopii/core/internal";`;
+    export * as internal from "@octopii/core/internal";`;
   writeFileSync(join(project, "main.mts"), source);
   const compiler = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
   const options = ["--noEmit", "--strict", "--module", "nodenext", "--types", "node"];
