@@ -1,26 +1,11 @@
-import {
-  anything,
-  aSignal,
-  boolean,
-  findOptionsError,
-  formatValue,
-  getErrorMessage,
-  oneOf,
-  type Rules,
-} from "@octopii/common";
+import { anything, boolean, findOptionsError, formatValue, getErrorMessage } from "@octopii/common";
 import type { Clock, Outcome } from "@octopii/interfaces";
-import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CallOptions } from "../types/call-options.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
+import { callRules } from "./call-rules.js";
 import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
 
-const callRules: Rules<QueryOptions> = {
-  signal: aSignal,
-  timeoutMs: anything,
-  consistency: oneOf("linearizable", "lease", "stale"),
-  retry: boolean,
-  stateMachine: anything,
-};
 const rulesByKind = {
   call: callRules,
   session: { ...callRules, again: anything, inSession: boolean },

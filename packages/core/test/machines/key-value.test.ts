@@ -183,6 +183,7 @@ describe("key listing", () => {
     const { kv } = createLocalStore();
     await expect(kv.keyPage("", { limit: 0 })).rejects.toThrow(/limit must be an integer/);
     await expect(kv.keyPage("", { cursor: 1 as never })).rejects.toThrow(/cursor option must be/);
+    await expect(kv.keyPage("", { after: "a" } as never)).rejects.toThrow(/unknown.*cursor, limit/);
   });
 });
 

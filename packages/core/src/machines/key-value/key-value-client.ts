@@ -1,4 +1,5 @@
-import { anObject, checkArgument, rule } from "@octopii/common";
+import { anObject, anything, checkArgument, checkOptions, rule } from "@octopii/common";
+import { callRules } from "../../protocol/call-rules.js";
 import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
 import {
   decodeFound,
@@ -50,6 +51,9 @@ const aTarget = rule("a node, client or session", (value) => {
   return typeof target?.query === "function" && target.apply === undefined;
 });
 
+/** The encoder checks the values of `cursor` and `limit`. */
+const keyPageRules = { ...callRules, cursor: anything, limit: anything };
+
 /** Creates a client for a cluster whose state machine is `keyValueStore()`. */
 export function keyValueClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
@@ -57,7 +61,7 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
   checkArgument("keyValueClient()", "target", target, aTarget);
   const named = addressToStore(target);
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
-    checkArgument("keyPage()", "options", options, anObject);
+    checkOptions("keyPage()", options, keyPageRules);
     const { cursor: after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
     const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
     return decodeKeyPage(await named.query(request, rest));
