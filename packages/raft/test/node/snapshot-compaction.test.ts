@@ -1,5 +1,5 @@
-import { expect, it } from "vitest";
-import { Group } from "./group.js";
+import { expect, it, vi } from "vitest";
+import { catchError, Group } from "./group.js";
 
 it.each([
   [{}, 0],
@@ -19,6 +19,27 @@ it.each([
   expect(leader.node.status().compactedIndex).toBe(expected);
   await group.close();
 });
+
+it.each(["an empty log", "a full disk"])(
+  "obeys retainLog after %s failed a call",
+  async (cause) => {
+    const group = await Group.open({ options: { trailingEntries: 0 } });
+    const member = group.member(1);
+    if (cause === "a full disk") {
+      await group.write(await group.elect(1), 1);
+      vi.spyOn(member.snapshots, "create").mockRejectedValueOnce(new Error("ENOSPC"));
+    }
+    const error = await group.waitFor(catchError(member.node.snapshot({ compact: "all" })));
+    expect(error).toMatchObject({ code: "OCTOPII_RAFT_SNAPSHOT_FAILED" });
+    if (cause === "an empty log") await group.elect(1);
+    member.node.retainLog(5);
+    await group.write(member, 10);
+    await group.waitFor(member.node.snapshot());
+    await group.write(member, 1);
+    expect(member.node.status().compactedIndex).toBe(5);
+    await group.close();
+  },
+);
 
 it("rejects an unknown kind of compaction", async () => {
   const group = await Group.open({ voters: [1] });

@@ -87,6 +87,7 @@ export class SnapshotCalls {
       (error: unknown) => {
         // Stopping cancels the snapshot, and has already rejected the calls.
         if (this.#isStopped) return;
+        this.#snapshots?.keepRetained();
         // Not fatal: the log grows until a later snapshot succeeds.
         this.#logger?.error({ error }, "Failed to take a snapshot");
         this.#onFailure(error);
@@ -113,6 +114,7 @@ export class SnapshotCalls {
   #nothingToTake(): void {
     // An automatic snapshot waits until one can be taken.
     if (this.#isDue) return;
+    this.#snapshots?.keepRetained();
     const error = snapshotFailed(
       "nothing was applied yet, or the leader's snapshot is being restored",
     );

@@ -126,6 +126,14 @@ export class Snapshots {
     this.#isDroppingTrailing = true;
   }
 
+  /**
+   * Call it when a requested snapshot fails. The next one has another caller, who has not agreed to
+   * lose the entries after `retainedIndex`.
+   */
+  keepRetained(): void {
+    this.#isDroppingRetained = false;
+  }
+
   /** Makes the next snapshot keep the current one and the log after it, and nothing older. */
   keepPreviousOnce(): void {
     this.#indexToKeep = this.#lastIndex;
