@@ -90,8 +90,11 @@ export async function purgeLog(
   const compact = keepsPrevious ? "previous" : "unretained";
   // If a snapshot is already running, `snapshot()` returns that one, which may be older than
   // `committed` and still hold deleted values. Repeat until a snapshot is new enough.
-  for (let taken = 0; taken < committed; )
-    taken = (await raft.snapshot({ ...limits, compact })).index;
+  let snapshotIndex = 0;
+  while (snapshotIndex < committed) {
+    const snapshot = await raft.snapshot({ ...limits, compact });
+    snapshotIndex = snapshot.index;
+  }
   await waitUntil(
     async () =>
       wal.bounds(entryTopic(memberGroup)).first > index && (await hasOnlySnapshotsFrom(index)),

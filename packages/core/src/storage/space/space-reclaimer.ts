@@ -41,7 +41,7 @@ export class SpaceReclaimer {
       await this.#walrus.reclaim().catch(() => undefined);
     if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
       this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
-      // `true` also drops the entries that Raft keeps for slow followers or the continuous backup.
+      // A full disk would stop the node, so this also drops the entries kept for a backup.
       await this.#raft
         .snapshot({ timeoutMs: snapshotTimeoutMs, compact: "all" })
         .catch(() => undefined);
