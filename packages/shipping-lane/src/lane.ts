@@ -15,7 +15,7 @@ import {
   type Rules,
   Semaphore,
   TransferWindow,
-  withStream,
+  withSource,
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
 import { resolvePath } from "@octopii/system";
@@ -194,8 +194,10 @@ class Lane implements ShippingLane {
     checkArgument("sendStream()", "source", source, anAsyncIterable);
     checkOptions("sendStream()", options, sendRules);
     checkArgument("sendStream()", "options.name", options?.name, aString);
-    const open = async () => new StreamSource(source, this.#dependencies.scheduler);
-    return withStream(source, () => this.#send(connection, { name: options.name, open }, options));
+    return withSource("sendStream()", source, (taken) => {
+      const open = async () => new StreamSource(taken, this.#dependencies.scheduler);
+      return this.#send(connection, { name: options.name, open }, options);
+    });
   }
 
   async fetchFile(

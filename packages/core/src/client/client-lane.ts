@@ -12,7 +12,7 @@ import {
   integer,
   noopLogger,
   rule,
-  withStream,
+  withSource,
 } from "@octopii/common";
 import type {
   Clock,
@@ -155,9 +155,9 @@ export class ClientTransfers {
     },
     sendStream: async (member, source, options) => {
       checkArgument("sendStream()", "source", source, anAsyncIterable);
-      return withStream(source, () =>
+      return withSource("sendStream()", source, (taken) =>
         this.#run("sendStream()", member, options, (lane, connection, laneOptions) =>
-          lane.sendStream(connection, source, laneOptions),
+          lane.sendStream(connection, taken, laneOptions),
         ),
       );
     },

@@ -6,7 +6,7 @@ import {
   aUint8Array,
   checkArgument,
   integer,
-  withStream,
+  withSource,
 } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
@@ -140,8 +140,8 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       const { connectTimeoutMs, ...sendOptions } = options;
       // A stream can be read only once, so it could not be sent again if the bulk TCP connection
       // failed. Send it on the member's main connection.
-      return withStream(source, async () =>
-        lane.sendStream((await findRoute(connect, member, options)).shared, source, sendOptions),
+      return withSource("sendStream()", source, async (taken) =>
+        lane.sendStream((await findRoute(connect, member, options)).shared, taken, sendOptions),
       );
     },
     async fetchFile(member, name, path, options = {}) {

@@ -57,6 +57,16 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return bytes.length === 0 ? bytes : Uint8Array.prototype.slice.call(bytes);
 }
 
+/**
+ * Returns `bytes` as a plain `Uint8Array` over the same memory. Whether bytes are a Buffer depends
+ * on their path, and a Buffer's `toString` and `slice` behave differently. Code that called them
+ * would otherwise give different results on the leader, on a follower and in a replay.
+ */
+export function plainView(bytes: Uint8Array): Uint8Array {
+  if (bytes.constructor === Uint8Array) return bytes;
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** Registered globally, because each package bundles its own copy of this module. */
 export const allocatingKey: unique symbol = /* @__PURE__ */ Symbol.for("octopii.allocating");
 

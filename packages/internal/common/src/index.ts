@@ -31,12 +31,12 @@ export {
   withMethods,
 } from "./arguments.js";
 export { andThen, isIterable, isThenable } from "./awaitable.js";
-export { anAsyncIterable, withStream } from "./byte-stream.js";
 export {
   allocatingKey,
   concatBytes,
   copyBytes,
   markAllocating,
+  plainView,
   readU32,
   readU64,
   toDataView,
@@ -118,6 +118,13 @@ export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { shareAcrossCopies } from "./share-across-copies.js";
 export { Slab } from "./slab.js";
+export {
+  anAsyncIterable,
+  claimOnce,
+  type TakenSource,
+  takeSource,
+  withSource,
+} from "./take-source.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
 export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";
