@@ -50,7 +50,7 @@ export interface IdentityRejection {
 /**
  * Derives a peer's identity from its certificate chain (DER, leaf first), and accepts or rejects
  * the peer. The transport has already verified the signatures and validity periods against the
- * trusted authorities. Must not throw.
+ * trusted authorities. Must be synchronous, and must not throw.
  */
 export type Identify = (chain: readonly Uint8Array[]) => Identification;
 
@@ -126,8 +126,8 @@ export interface Transport {
   /** Present if this transport has both QUIC and TCP. Dials TCP only, and closes with this one. */
   readonly tcp?: Transport;
   /**
-   * Closes all listeners and connections and releases all handles. Repeated calls return the same
-   * promise.
+   * Closes all listeners and connections and releases all handles. Like {@link Connection.close},
+   * it aborts open streams. Repeated calls return the same promise.
    */
   close(): Promise<void>;
 }
@@ -148,8 +148,10 @@ export interface ListenOptions {
   /** The `host:port` to listen on. Port 0 selects a free port. */
   readonly address: string;
   /**
-   * Called for each authenticated connection, before any of its streams is delivered. The return
-   * value is ignored.
+   * Called for each authenticated connection, before any of its streams is delivered. If it returns
+   * a promise, the built-in transports keep the peer's streams waiting until `onStream` is set or
+   * the promise settles. They do not handle its rejection. A custom transport may ignore the
+   * promise.
    */
   readonly onConnection: (connection: Connection) => void;
 }
@@ -219,13 +221,14 @@ export interface Connection {
    */
   openStream(protocol: string, options?: OpenStreamOptions): Stream;
   /**
-   * Called for each stream that the peer opens. While it is null, incoming streams are rejected.
-   * Set it in {@link ListenOptions.onConnection}, or directly after `connect()` resolves and before
-   * any other `await`.
+   * Called for each stream that the peer opens. While it is null, incoming streams are rejected,
+   * unless they wait for {@link ListenOptions.onConnection}. Set it there, or directly after
+   * `connect()` resolves and before any other `await`.
    */
   onStream: ((stream: Stream) => void) | null;
   /**
-   * Closes the connection and all its streams immediately, and notifies the peer.
+   * Closes the connection and all its streams immediately, and notifies the peer. Bytes that the
+   * peer has not read are lost, also after `end()`, so wait for its response first.
    *
    * @param code - An application code from 0 to 2^32-1. 0 means no error.
    */
@@ -293,8 +296,9 @@ export interface Stream {
   /** Called when new bytes are available, `ended` becomes true, or `resetCode` is set. */
   onReadable: (() => void) | null;
   /**
-   * Ends the sending side after the queued bytes. `end()`, `reset()` and `stop()` never throw, and
-   * do nothing if that side is already finished.
+   * Ends the sending side after the queued bytes. Unlike in Node.js, it takes no last chunk.
+   * `end()`, `reset()` and `stop()` throw only for an invalid argument, and do nothing if that side
+   * is already finished.
    */
   end(): void;
   /**

@@ -201,7 +201,7 @@ export class TcpTransport
     origin?.pending.delete(connection);
     const onConnection = origin?.onConnection ?? null;
     if (onConnection === null) connection.closeWith(listenerClosed);
-    else connection.call(() => onConnection(connection));
+    else connection.announce(onConnection);
   }
 
   onClosed(connection: TcpConnection, close: ConnectionClose, failure: TlsFailure | null): void {

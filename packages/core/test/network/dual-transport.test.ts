@@ -45,6 +45,25 @@ it("serves QUIC and TCP on one port, and rotates the certificate of both", async
   expect(await getIds()).toEqual([2, 2]);
 });
 
+it.each([
+  ["node", second],
+  ["client", client],
+])("keeps a %s's TCP streams for an asynchronous onConnection", async (_kind, credentials) => {
+  const accepted: Connection[] = [];
+  const onConnection = (connection: Connection): unknown => {
+    accepted.push(connection);
+    return connection.closed;
+  };
+  const server = track(await createTransport({ credentials: first, findRefusal }));
+  const { address } = await server.listen({ address: "127.0.0.1:0", onConnection });
+  const connection = await track(createTcpTransport({ credentials, identify })).connect(address);
+  for (const protocol of ["a", "b"]) connection.openStream(protocol);
+  await vi.waitFor(() => expect(accepted[0]?.stats().openStreams).toBe(2), timeout);
+  const protocols: string[] = [];
+  for (const one of accepted) one.onStream = (stream) => void protocols.push(stream.protocol);
+  await vi.waitFor(() => expect(protocols).toEqual(["a", "b"]), timeout);
+});
+
 it("opens no QUIC port and dials only TCP without findRefusal", async () => {
   const { address } = await listen(
     await createTransport({ credentials: first }),

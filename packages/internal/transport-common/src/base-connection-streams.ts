@@ -1,8 +1,8 @@
 import { TransportError } from "@octopii/common";
-import type { Stream, TlsTransportConfig } from "@octopii/interfaces";
+import type { TlsTransportConfig } from "@octopii/interfaces";
 import type { BaseStream } from "./base-stream.js";
 import type { BaseStreamTable } from "./base-stream-table.js";
-import { transportCodes } from "./close.js";
+import type { StreamBacklog } from "./stream-backlog.js";
 
 /** How many local streams of each kind may wait for the peer's credit on one connection. */
 const maxWaitingStreams = 4_096;
@@ -13,7 +13,7 @@ export interface StreamsOwner {
     readonly config: Pick<TlsTransportConfig, "sendBufferBytes" | "streamWindowBytes">;
   };
   readonly remoteAddress: string;
-  readonly onStream: ((stream: Stream) => void) | null;
+  readonly backlog: StreamBacklog;
   /** Requests a flush, normally in a microtask, so that consecutive writes leave together. */
   wake(): void;
   /** Runs an application callback. An exception is rethrown in the next event loop turn. */
@@ -37,25 +37,22 @@ export abstract class BaseConnectionStreams<
     this.owner = owner;
     this.table = table;
     this.sendBufferBytes = owner.context.config.sendBufferBytes;
+    owner.backlog.onRelease = (stream) => {
+      if (table.removeIfDone(stream)) owner.wake();
+    };
   }
 
   call(callback: () => void): void {
     this.owner.call(callback);
   }
 
-  /** Passes an incoming stream to `onStream`, or rejects it if no callback is set. */
   deliver(stream: BaseStream): void {
-    const { onStream } = this.owner;
-    if (onStream !== null) {
-      this.owner.call(() => onStream(stream));
-      return;
-    }
-    stream.abortSend(transportCodes.streamRejected);
-    stream.abortReceive(transportCodes.streamRejected);
+    this.owner.backlog.add(stream);
   }
 
   /** Closes every stream because the connection is closing. Callbacks run later. */
   closeAll(code: number): void {
+    this.owner.backlog.clear();
     for (const stream of this.table.all()) stream.closeWithConnection(code);
   }
 

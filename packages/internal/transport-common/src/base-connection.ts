@@ -16,9 +16,11 @@ import type {
   Stream,
   TlsTransportConfig,
 } from "@octopii/interfaces";
+import { callIdentify } from "./call-identify.js";
 import { findPeerProblem } from "./certificate-policy.js";
 import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
 import type { TransportContext } from "./context.js";
+import { StreamBacklog } from "./stream-backlog.js";
 import type { TrustStore } from "./trust-store.js";
 
 /** The operations that a connection calls on the listener or socket that owns it. */
@@ -45,8 +47,8 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
   readonly accepted: boolean;
   readonly remoteAddress: string;
   readonly closed: Promise<ConnectionClose>;
+  readonly backlog: StreamBacklog;
   peer: PeerIdentity = unknownPeer;
-  onStream: ((stream: Stream) => void) | null = null;
   protected state: ConnectionState = "handshake";
   /** Why the connection is closing. Null before that. */
   protected pendingClose: ConnectionClose | null = null;
@@ -61,6 +63,7 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
     this.#rejections = owner.rejections;
     this.accepted = accepted;
     this.remoteAddress = remoteAddress;
+    this.backlog = new StreamBacklog(owner.context.scheduler, (callback) => this.call(callback));
     this.closed = new Promise((resolve) => {
       this.resolveClosed = resolve;
     });
@@ -72,6 +75,14 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
   protected abstract createStream(protocol: string, unidirectional: boolean): Stream;
   /** Returns the peer's DER certificates, leaf first. */
   protected abstract getPeerChain(): readonly Uint8Array[];
+
+  get onStream(): Connection["onStream"] {
+    return this.backlog.onStream;
+  }
+
+  set onStream(callback: Connection["onStream"]) {
+    this.backlog.onStream = callback;
+  }
 
   /** Whether the two sides have yet to accept each other. */
   get isHandshaking(): boolean {
@@ -95,6 +106,11 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
     checkArgument("close()", "reason", reason, aString);
     validateApplicationCode(code);
     this.closeWith({ by: "local", code, reason: truncateReason(reason) });
+  }
+
+  /** Passes an accepted connection to the application. */
+  announce(onConnection: (connection: this) => unknown): void {
+    this.call(() => this.backlog.waitFor(onConnection(this)));
   }
 
   /** Closes the connection because the peer violated the protocol. */
@@ -188,7 +204,7 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
       const reason = findPeerProblem(chain, this.accepted ? null : serverName);
       if (reason !== null) return { accepted: false, reason };
       this.#peerChain = chain;
-      const result = identify(chain);
+      const result = callIdentify(identify, chain);
       // The handshake may have begun before a rotation.
       const problem = result.accepted ? this.#findTrustProblem() : null;
       return problem === null ? result : { accepted: false, reason: problem };

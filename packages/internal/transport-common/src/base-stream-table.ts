@@ -142,7 +142,7 @@ export abstract class BaseStreamTable<S extends BaseStream> {
    */
   removeIfDone(stream: S): boolean {
     if (!stream.isFinished || !stream.isWireReceiveDone || !stream.isWireSendDone) return false;
-    if (this.streams.get(stream.id) !== stream) return false;
+    if (stream.isInBacklog || this.streams.get(stream.id) !== stream) return false;
     this.remove(stream);
     return true;
   }

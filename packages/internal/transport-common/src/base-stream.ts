@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { TransportError } from "@octopii/common";
+import { createArgumentError, TransportError } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { validateApplicationCode } from "./close.js";
 import { SendQueue } from "./send-queue.js";
@@ -50,6 +50,8 @@ export abstract class BaseStream<Host extends StreamOwner = StreamOwner> impleme
   isAwaitingFlush = false;
   /** Both directions are closed for the application. */
   isFinished = false;
+  /** The peer has opened the stream, and it has not reached `onStream` yet. */
+  isInBacklog = false;
   /** The end or reset of the sending direction has been handed to the network. */
   isWireSendDone: boolean;
   /** The end or reset of the receiving direction has been taken from the network. */
@@ -122,7 +124,10 @@ export abstract class BaseStream<Host extends StreamOwner = StreamOwner> impleme
     return false;
   }
 
-  end(): void {
+  end(unexpected?: unknown): void {
+    // The streams of Node.js accept a last chunk here, which must not be dropped silently.
+    if (unexpected !== undefined)
+      throw createArgumentError("end()", "it takes no arguments. Pass the last bytes to write()");
     if (this.sendState !== "open") return;
     this.sendState = "ending";
     this.owner.markSendable(this);

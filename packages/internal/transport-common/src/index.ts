@@ -18,6 +18,7 @@ export {
 } from "./base-stream.js";
 export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.js";
 export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.js";
+export { callIdentify } from "./call-identify.js";
 export {
   maxApplicationCode,
   maxReasonBytes,
@@ -44,3 +45,4 @@ export {
 } from "./multiplexer/framed-streams.js";
 export { resolveTransportOptions, sharedTable } from "./options.js";
 export { SendQueue } from "./send-queue.js";
+export { StreamBacklog } from "./stream-backlog.js";

@@ -95,9 +95,10 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
     return bytes;
   }
 
-  override end(): void {
-    if (this.sendState === "open") this.queue.push(endMarkBytes);
-    super.end();
+  override end(unexpected?: unknown): void {
+    const wasOpen = this.sendState === "open";
+    super.end(unexpected);
+    if (wasOpen) this.queue.push(endMarkBytes);
   }
 
   abortSend(code: number): void {
@@ -116,6 +117,7 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
   accept(protocol: string, rest: Uint8Array | null, isLast: boolean): void {
     this.protocol = protocol;
     this.partialPreamble = null;
+    this.isInBacklog = true;
     if (rest !== null) this.buffer(rest);
     if (!isLast) return;
     this.bufferEnd();

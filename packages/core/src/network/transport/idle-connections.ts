@@ -1,3 +1,4 @@
+import { isThenable, returnToBacklog } from "@octopii/common";
 import type { Connection, NodeId, Scheduler, Stream, Timer } from "@octopii/interfaces";
 
 /** Longer than a dialer normally needs to choose between QUIC and TCP. */
@@ -16,15 +17,19 @@ const maxIdlePerNode = 4;
 export class IdleConnections {
   readonly #scheduler: Scheduler;
   readonly #counts = new Map<NodeId, number>();
-  #onConnection: ((connection: Connection) => void) | null;
+  #onConnection: ((connection: Connection) => unknown) | null;
 
   constructor(onConnection: (connection: Connection) => void, scheduler: Scheduler) {
     this.#onConnection = onConnection;
     this.#scheduler = scheduler;
   }
 
-  /** @param hasQuic - Whether the listener also accepts QUIC. If not, TCP cannot lose a race. */
-  add(connection: Connection, hasQuic: boolean): void {
+  /**
+   * @param hasQuic - Whether the listener also accepts QUIC. If not, TCP cannot lose a race.
+   * @returns The result of `onConnection`, or a promise of it, for which the transport's streams
+   *   wait.
+   */
+  add(connection: Connection, hasQuic: boolean): unknown {
     const { nodeId } = connection.peer;
     const isReserved = nodeId !== null && (this.#counts.get(nodeId) ?? 0) < maxIdlePerNode;
     // A client dials only TCP, and must receive a rejection before it sends a request.
@@ -36,14 +41,17 @@ export class IdleConnections {
       if (isIdle && isReserved) this.#count(nodeId, -1);
       isIdle = false;
     };
-    if (isReserved) this.#count(nodeId, 1);
-    else timer = this.#scheduler.setTimer(maxIdleMs, () => this.#pass(connection));
     void connection.closed.then(release);
-    connection.onStream = (stream) => {
-      release();
-      this.#pass(connection);
-      deliverStream(connection, stream);
-    };
+    return new Promise((resolve) => {
+      if (isReserved) this.#count(nodeId, 1);
+      else timer = this.#scheduler.setTimer(maxIdleMs, () => resolve(this.#pass(connection)));
+      connection.onStream = (stream) => {
+        release();
+        const result = this.#pass(connection);
+        resolve(result);
+        return isThenable(result) ? returnToBacklog : deliverStream(connection, stream);
+      };
+    });
   }
 
   /**
@@ -54,10 +62,10 @@ export class IdleConnections {
     this.#onConnection = null;
   }
 
-  #pass(connection: Connection): void {
+  #pass(connection: Connection): unknown {
     connection.onStream = null;
-    if (this.#onConnection === null) connection.close(0, "listener closed");
-    else this.#onConnection(connection);
+    if (this.#onConnection === null) return connection.close(0, "listener closed");
+    return this.#onConnection(connection);
   }
 
   #count(nodeId: NodeId, change: number): void {

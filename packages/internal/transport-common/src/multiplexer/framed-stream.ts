@@ -115,6 +115,7 @@ export class FramedStream extends BaseStream<FramedStreamOwner> {
   /** Schedules the delivery of an incoming stream to `onStream`. */
   scheduleDelivery(): void {
     this.#isDeliveryPending = true;
+    this.isInBacklog = true;
     this.owner.scheduleEvents(this);
   }
 

@@ -1,3 +1,5 @@
+import { plainView } from "@octopii/common";
+
 /**
  * A chunk is copied if its backing buffer exceeds twice its size plus this much, which is about the
  * overhead of a stream. Otherwise a few unread bytes could keep a whole TLS record alive. A record
@@ -102,8 +104,9 @@ export class ReceiveQueue {
   }
 }
 
-/** Copies `bytes` if they occupy only a small part of their backing buffer. */
+/** Returns a plain `Uint8Array`: a copy if `bytes` occupy only a small part of their buffer. */
 function copyIfWasteful(bytes: Uint8Array): Uint8Array {
   // Not `slice`, which returns a view when called on a Buffer.
-  return bytes.buffer.byteLength > 2 * bytes.length + maxSpareBytes ? new Uint8Array(bytes) : bytes;
+  if (bytes.buffer.byteLength > 2 * bytes.length + maxSpareBytes) return new Uint8Array(bytes);
+  return plainView(bytes);
 }

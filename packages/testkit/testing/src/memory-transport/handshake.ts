@@ -1,5 +1,6 @@
 import { getErrorMessage } from "@octopii/common";
 import type { Identification, Identify, Listener } from "@octopii/interfaces";
+import { callIdentify } from "@octopii/transport-common";
 import type { Endpoint } from "./endpoint.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
@@ -38,7 +39,7 @@ export interface HandshakeListener extends Listener {
  */
 export function identifyPeer(identify: Identify, chain: readonly Uint8Array[]): Identification {
   try {
-    return identify(chain);
+    return callIdentify(identify, chain);
   } catch (error) {
     return {
       accepted: false,

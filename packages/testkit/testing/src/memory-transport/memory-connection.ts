@@ -9,6 +9,7 @@ import type {
 } from "@octopii/interfaces";
 import {
   type FramedStreamsOwner,
+  StreamBacklog,
   truncateReason,
   validateApplicationCode,
 } from "@octopii/transport-common";
@@ -42,7 +43,7 @@ export class MemoryConnection implements Connection {
   readonly peer: PeerIdentity;
   readonly remoteAddress: string;
   readonly closed: Promise<ConnectionClose>;
-  onStream: ((stream: Stream) => void) | null = null;
+  readonly #backlog: StreamBacklog;
   readonly #options: ConnectionOptions;
   readonly #multiplexer: Multiplexer;
   readonly #order = new FrameOrder((frame) => {
@@ -71,6 +72,7 @@ export class MemoryConnection implements Connection {
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve;
     });
+    this.#backlog = new StreamBacklog(endpoint.scheduler, (callback) => this.#call(callback));
     const owner = MemoryConnection.#createStreamsOwner(this);
     this.#multiplexer = createMultiplexer(owner, options.initiator, limits, (packet, bytes) =>
       this.#transmit(packet, bytes, () => this.#isClosed),
@@ -84,6 +86,19 @@ export class MemoryConnection implements Connection {
       onTimeout,
     );
     this.#idleMonitor.start();
+  }
+
+  get onStream(): Connection["onStream"] {
+    return this.#backlog.onStream;
+  }
+
+  set onStream(callback: Connection["onStream"]) {
+    this.#backlog.onStream = callback;
+  }
+
+  /** Passes an accepted connection to the application. */
+  announce(onConnection: (connection: Connection) => unknown): void {
+    this.#backlog.waitFor(onConnection(this));
   }
 
   /** Links this end to the remote end. No frames are sent before this call. */
@@ -236,9 +251,7 @@ export class MemoryConnection implements Connection {
     return {
       context: { config: connection.#options.limits.own },
       remoteAddress: connection.remoteAddress,
-      get onStream() {
-        return connection.onStream;
-      },
+      backlog: connection.#backlog,
       get isClosedLocally() {
         return connection.#isClosed;
       },
@@ -249,16 +262,18 @@ export class MemoryConnection implements Connection {
       scheduleEvents() {
         if (!connection.#inEvent) connection.#wake();
       },
-      call(callback) {
-        try {
-          callback();
-        } catch (error) {
-          connection.endpoint.scheduler.nextTurn(() => {
-            throw error;
-          });
-        }
-      },
+      call: (callback) => connection.#call(callback),
     };
+  }
+
+  #call(callback: () => void): void {
+    try {
+      callback();
+    } catch (error) {
+      this.endpoint.scheduler.nextTurn(() => {
+        throw error;
+      });
+    }
   }
 
   #ping(): void {

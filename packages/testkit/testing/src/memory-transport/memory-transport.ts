@@ -227,6 +227,6 @@ class MemoryListener implements HandshakeListener {
 
   #confirm(connection: MemoryConnection): void {
     if (this.#closed) connection.close(0, "The listener was closed.");
-    else this.#onConnection(connection);
+    else connection.announce(this.#onConnection);
   }
 }
