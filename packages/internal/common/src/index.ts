@@ -119,6 +119,7 @@ export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { shareAcrossCopies } from "./share-across-copies.js";
 export { Slab } from "./slab.js";
+export { readChunk, writeChunk } from "./stream-chunks.js";
 export {
   anAsyncIterable,
   claimOnce,

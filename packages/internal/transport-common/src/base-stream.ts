@@ -37,6 +37,8 @@ export type StreamError = NonNullable<StreamClose["error"]>;
  * and the wire protocol.
  */
 export abstract class BaseStream<Host extends StreamOwner = StreamOwner> implements Stream {
+  /** Exempts the chunks of this stream from the copies of `readChunk` and `writeChunk`. */
+  readonly isOctopiiStream = true;
   /** The stream ID, or -1 while the stream waits for credit. */
   id = -1;
   protocol: string;

@@ -1,4 +1,10 @@
-import { addLengthPrefix, FrameReader, type TransferWindow } from "@octopii/common";
+import {
+  addLengthPrefix,
+  FrameReader,
+  readChunk,
+  type TransferWindow,
+  writeChunk,
+} from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 
 /** Exchanges length-prefixed frames on a bidirectional stream, with back-pressure. */
@@ -29,7 +35,7 @@ export class FrameStream {
     while (!reader.next()) {
       if (reader.invalidLength !== null)
         throw new Error(`A frame of ${reader.invalidLength} bytes is too large.`);
-      const chunk = this.#stream.read();
+      const chunk = readChunk(this.#stream);
       if (chunk !== null) reader.push(chunk);
       else if (this.#stream.ended) return null;
       else if (this.#isClosed || this.#stream.resetCode !== null)
@@ -42,7 +48,7 @@ export class FrameStream {
   write(frame: Uint8Array): void {
     try {
       for (const chunk of addLengthPrefix([frame]))
-        if (chunk.length > 0 && !this.#stream.write(chunk)) this.#isBlocked = true;
+        if (chunk.length > 0 && !writeChunk(this.#stream, chunk)) this.#isBlocked = true;
     } catch {
       // The peer has stopped reading. `read` returns its last frames, or reports the failure.
     }

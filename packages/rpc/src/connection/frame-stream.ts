@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, readChunk } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { FrameDecoder, type FrameProblem, type FrameSink } from "../frames/frame-decoder.js";
 import type { OutgoingFrame } from "../frames/frame-encoder.js";
@@ -73,7 +73,7 @@ export class FrameStream implements FrameWriterOwner {
     this.#reading = true;
     while (this.open) {
       this.#isPaused = this.#owner.mayRead?.() === false;
-      const bytes = this.#isPaused ? null : this.#stream.read();
+      const bytes = this.#isPaused ? null : readChunk(this.#stream);
       if (bytes === null) break;
       this.#endpoint.counters.bytesReceived += bytes.length;
       const problem = this.decoder.push(bytes);

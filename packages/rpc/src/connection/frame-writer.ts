@@ -1,3 +1,4 @@
+import { writeChunk } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 import {
   encodePrefix,
@@ -269,7 +270,7 @@ export class FrameWriter {
   }
 
   #write(bytes: Uint8Array): void {
-    this.blocked = !this.#stream.write(bytes);
+    this.blocked = !writeChunk(this.#stream, bytes);
     this.#lastWriteBytes = bytes.length;
     const { counters } = this.#endpoint;
     counters.writes += 1;

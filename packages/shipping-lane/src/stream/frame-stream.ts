@@ -1,4 +1,4 @@
-import { FrameReader, minFlightBytes } from "@octopii/common";
+import { FrameReader, minFlightBytes, readChunk, writeChunk } from "@octopii/common";
 import type { Scheduler, Stream, StreamClose } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { encodeCount } from "../protocol/frames.js";
@@ -162,7 +162,7 @@ export class FrameStream {
   }
 
   #read(): Uint8Array | null {
-    const bytes = this.#stream.read();
+    const bytes = readChunk(this.#stream);
     if (bytes === null) return null;
     this.bytesRead += bytes.length;
     this.onProgress?.();
@@ -172,7 +172,7 @@ export class FrameStream {
   /** Returns false if the send buffer is full or the peer has stopped reading. */
   #put(parts: readonly Uint8Array[]): boolean {
     try {
-      for (const part of parts) this.#hasRoom = this.#stream.write(part);
+      for (const part of parts) this.#hasRoom = writeChunk(this.#stream, part);
     } catch {
       this.#isStopped = true;
       return false;

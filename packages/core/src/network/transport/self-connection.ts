@@ -1,4 +1,3 @@
-import { copyBytes } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -62,6 +61,8 @@ interface StreamHost {
 
 /** One end of a stream. Its callbacks run in a later turn, so that calls cannot starve I/O. */
 class SelfStream implements Stream {
+  /** Exempts the chunks of this stream from the copies of `readChunk` and `writeChunk`. */
+  readonly isOctopiiStream = true;
   readonly protocol: string;
   readonly other: SelfStream;
   onDrain: Stream["onDrain"] = null;
@@ -92,7 +93,7 @@ class SelfStream implements Stream {
     if (!this.#isSending) throw new Error("The stream's sending side is closed.");
     const { other } = this;
     // RPC may write a large payload without copying it, and the receiver may modify what it reads.
-    other.#unread.push(copyBytes(bytes));
+    other.#unread.push(new Uint8Array(bytes));
     other.#unreadBytes += bytes.length;
     other.#schedule();
     this.#host.writtenBytes += bytes.length;

@@ -1,0 +1,26 @@
+/**
+ * Reads and writes the chunks of a transport's stream.
+ *
+ * The protocols keep views of the chunks that they read, and write memory that they still use, such
+ * as a Raft entry that goes to several followers. A custom transport may read into one buffer
+ * again and again, or mask or transfer a written chunk, as code for sockets often does. That would
+ * change data without any error, so its chunks are copied. The built-in transports do neither.
+ */
+import { types } from "node:util";
+import type { Stream } from "@octopii/interfaces";
+
+/** Returns the next chunk as a plain `Uint8Array` that nothing else modifies, or null. */
+export function readChunk(stream: Stream): Uint8Array | null {
+  const chunk = stream.read();
+  if (chunk === null || "isOctopiiStream" in stream) return chunk;
+  // The constructor would turn text into zeros, and `undefined` into an endless series of chunks.
+  if (types.isUint8Array(chunk)) return new Uint8Array(chunk);
+  throw new TypeError(
+    `A transport's read() must return a Uint8Array or null, but it returned ${typeof chunk}.`,
+  );
+}
+
+/** Like `stream.write()`, but the transport cannot modify or detach `chunk`. */
+export function writeChunk(stream: Stream, chunk: Uint8Array): boolean {
+  return stream.write("isOctopiiStream" in stream ? chunk : new Uint8Array(chunk));
+}
