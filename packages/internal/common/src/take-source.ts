@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { Readable } from "node:stream";
+import { PassThrough, pipeline, Readable } from "node:stream";
 import { createArgumentError } from "./arguments.js";
 import { describeCause } from "./errors.js";
 import { isObject } from "./is-object.js";
@@ -158,20 +158,30 @@ function openNodeStream<Item>(call: string, stream: Readable): AsyncIterator<Ite
   stream.on("error", ignore);
   claimOnce(call, stream);
   assertUnread(call, stream);
+  const readable = stream instanceof Readable ? stream : pipeLibraryStream(stream);
   // Without a `readable` listener, a `data` listener or the exit of a child process would make the
   // stream flow, and discard its data.
-  stream.on("readable", ignore);
+  readable.on("readable", ignore);
   // By default, the iterator destroys a socket at the end of its input, before it can respond.
-  const iterator: AsyncIterator<Item> =
-    stream.iterator?.({ destroyOnReturn: false }) ?? stream[Symbol.asyncIterator]();
+  const iterator: AsyncIterator<Item> = readable.iterator({ destroyOnReturn: false });
   const close = async (): Promise<IteratorResult<Item>> => {
     if (isServerRequest(stream)) discardRest(stream);
-    else stream.destroy();
+    else for (const one of new Set([stream, readable])) one.destroy();
     // Not awaited, because the iterator handles `return()` only after its pending read.
     iterator.return?.().catch(ignore);
     return finished;
   };
   return { next: () => iterator.next(), return: close };
+}
+
+/**
+ * The iterators of streamx and minipass skip the chunks that go to a `data` listener or a pipe, or
+ * miss an error between two reads, and then report a normal end. `pipeline()` loses neither.
+ */
+function pipeLibraryStream(stream: Readable): Readable {
+  const output = new PassThrough({ objectMode: true, highWaterMark: 1 });
+  pipeline(stream, output, ignore);
+  return output;
 }
 
 function assertUnread(call: string, stream: Readable): void {
@@ -181,7 +191,9 @@ function assertUnread(call: string, stream: Readable): void {
   }
   // A stream that ended without any data is destroyed too, but nothing of it was lost.
   if (stream.readableEnded && stream.readableDidRead === false) return;
-  if (stream.readableEnded) throw createUsedError(call, "was read to its end");
+  // minipass has `emittedEnd` instead, and does not record whether any data came before.
+  const hasEnded = stream.readableEnded || ("emittedEnd" in stream && stream.emittedEnd === true);
+  if (hasEnded) throw createUsedError(call, "was read to its end");
   if (stream.destroyed) throw createUsedError(call, "was destroyed");
 }
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { Duplex, PassThrough, Readable } from "node:stream";
+import { Duplex, PassThrough, Readable, Stream } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   failingSources,
@@ -23,6 +23,58 @@ async function readAll(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
   for await (const chunk of source) chunks.push(Buffer.from(chunk));
   return Buffer.concat(chunks);
 }
+
+/** Like a stream of streamx or minipass, its iterator misses the events between two reads. */
+class LibraryStream extends Stream {
+  readable = true;
+  emittedEnd = false;
+  destroyed = false;
+
+  destroy(): void {
+    this.destroyed = true;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    yield* await once(this, "data");
+  }
+}
+
+describe("takeSource with the stream of a library", () => {
+  it("keeps the chunks that flow before they are read", async () => {
+    const stream = new LibraryStream();
+    const taken = takeSource("send()", stream);
+    await nextTurn();
+    for (const text of ["a", "b", "c"]) stream.emit("data", Buffer.from(text));
+    stream.emit("end");
+    expect(String(await readAll(taken))).toBe("abc");
+  });
+
+  it("reports an error between two reads", async () => {
+    const stream = new LibraryStream();
+    const taken = takeSource("send()", stream);
+    await nextTurn();
+    stream.emit("data", Buffer.from("a"));
+    await taken.next();
+    stream.emit("error", new Error("The disk failed"));
+    stream.emit("end");
+    await expect(readAll(taken)).rejects.toThrow("The disk failed");
+  });
+
+  it("destroys it, and rejects a pending read, when it is closed", async () => {
+    const stream = new LibraryStream();
+    const taken = takeSource("send()", stream);
+    const pending = taken.next();
+    await nextTurn();
+    await taken.return();
+    expect(stream.destroyed).toBe(true);
+    await expect(pending).rejects.toThrow();
+  });
+
+  it("refuses one that has emitted its end", () => {
+    const stream = Object.assign(new LibraryStream(), { emittedEnd: true });
+    expect(() => takeSource("send()", stream)).toThrow("was read to its end");
+  });
+});
 
 describe("takeSource", () => {
   it.for(Object.entries(readableSources))("reads %s as pipeline() does", async ([, prepare]) => {
