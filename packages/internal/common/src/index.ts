@@ -121,8 +121,14 @@ export { shareAcrossCopies } from "./share-across-copies.js";
 export { Slab } from "./slab.js";
 export { readChunk, writeChunk } from "./stream-chunks.js";
 export {
+  closeMessages,
+  iterateMessages,
+  type Messages,
+  openMessages,
+  takeMessages,
+} from "./take-messages.js";
+export {
   anAsyncIterable,
-  claimOnce,
   type TakenSource,
   takeSource,
   withSource,

@@ -91,8 +91,16 @@ export class TakenSource<Item> implements AsyncIterableIterator<Item> {
  */
 export function takeSource<Item>(call: string, source: AsyncIterable<Item>): TakenSource<Item> {
   if (takenKey in source) return source as unknown as TakenSource<Item>;
-  if (source instanceof ReadableStream) return new TakenSource(openWebStream(call, source));
-  if (isNodeStream(source)) return new TakenSource(openNodeStream(call, source));
+  return new TakenSource(openSource(call, source));
+}
+
+/**
+ * Returns an iterator of `source` whose `return()` closes a stream also during a pending read.
+ * @throws as {@link takeSource} does.
+ */
+export function openSource<Item>(call: string, source: AsyncIterable<Item>): AsyncIterator<Item> {
+  if (source instanceof ReadableStream) return openWebStream(call, source);
+  if (isNodeStream(source)) return openNodeStream(call, source);
   if (source instanceof EventEmitter) {
     // A closed readline interface has discarded its lines, and its iterator would never end.
     if ("closed" in source && source.closed === true) throw createUsedError(call, "is closed");
@@ -100,7 +108,7 @@ export function takeSource<Item>(call: string, source: AsyncIterable<Item>): Tak
   }
   const iterator = source[Symbol.asyncIterator]();
   claimOnce(call, iterator);
-  return new TakenSource(iterator);
+  return iterator;
 }
 
 /** Runs `use` with the result of {@link takeSource}, and then closes the source. */
