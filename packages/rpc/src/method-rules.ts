@@ -7,15 +7,6 @@ const isStreamMethod = (value: unknown): boolean =>
 /** Accepts the method of a streaming call. */
 export const aStreamMethod: Rule = rule("the result of defineStream()", isStreamMethod);
 
-/** Accepts the requests of a streaming call. */
-export const anIterable: Rule = rule(
-  "an iterable or async iterable of messages",
-  (value) =>
-    typeof value === "object" &&
-    value !== null &&
-    (Symbol.iterator in value || Symbol.asyncIterator in value),
-);
-
 /** Accepts the method of a call with one request and one response. */
 export const aUnaryMethod: Rule = rule(
   "the result of defineMethod()",

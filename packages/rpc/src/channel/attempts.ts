@@ -8,6 +8,7 @@ import {
   type PoolSettings,
   type StartOperation,
 } from "./connection-pool.js";
+import type { PendingCalls } from "./pending-calls.js";
 import { type ChannelPolicy, classify, type Failure } from "./policy.js";
 import type { SlowCalls } from "./slow-calls.js";
 import type { ChannelCallOptions } from "./types.js";
@@ -20,6 +21,10 @@ export interface ChannelState extends PoolSettings {
   /** The calls that are watched for a silent server. */
   readonly watched: DeadlineQueue;
   readonly slowCalls: SlowCalls;
+  /** The calls that had to connect or retry. */
+  readonly pending: PendingCalls;
+  /** Aborts when `close()` stops waiting for `pending`. */
+  readonly closed: AbortSignal;
 }
 
 /**
@@ -41,6 +46,8 @@ export class Attempts {
   protected options: ChannelCallOptions;
   /** Ends a wait for a connection or a retry. */
   protected signal: AbortSignal | undefined;
+  /** Ends such a wait when the channel closes. */
+  protected closeSignal: AbortSignal;
   #deadline: number;
   /** The number of backoffs so far, which determines the next delay. */
   #failures = 0;
@@ -60,6 +67,7 @@ export class Attempts {
     this.method = method;
     this.options = options;
     this.signal = options.signal;
+    this.closeSignal = channel.closed;
     this.#deadline = deadline;
   }
 
@@ -213,7 +221,7 @@ export class Attempts {
         stops = [
           start(resolve, reject),
           onAbort(this.signal, reject),
-          onAbort(this.channel.closing, reject),
+          onAbort(this.closeSignal, reject),
         ];
         if (this.options.address === undefined)
           stops.push(this.channel.pool.onMove(() => resolve(null)));
@@ -225,7 +233,7 @@ export class Attempts {
 
   #checkActive(): void {
     this.signal?.throwIfAborted();
-    this.channel.closing.throwIfAborted();
+    this.closeSignal.throwIfAborted();
   }
 }
 

@@ -16,18 +16,22 @@ import {
   parseAddress,
   type Rules,
   rule,
+  takeMessages,
   withMethods,
 } from "@octopii/common";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { type CloseOptions, encodeArgument } from "../connection/client.js";
+import { type CloseOptions, closeTimeoutMs } from "../connection/client.js";
+import { encodeArgument } from "../connection/payloads.js";
 import { RpcError } from "../errors.js";
+import { someMetadata } from "../frames/metadata.js";
 import type { Method, StreamMethod } from "../method.js";
-import { anIterable, aStreamMethod, aUnaryMethod } from "../method-rules.js";
+import { aStreamMethod, aUnaryMethod } from "../method-rules.js";
 import { type RpcConfig, resolveRpcOptions } from "../options.js";
 import { createRpc } from "../rpc.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelState } from "./attempts.js";
 import { ConnectionPool } from "./connection-pool.js";
+import { PendingCalls } from "./pending-calls.js";
 import { SlowCalls } from "./slow-calls.js";
 import { StreamingCall } from "./streaming-call.js";
 import type { Channel, ChannelCallOptions, ChannelDependencies, ChannelOptions } from "./types.js";
@@ -55,7 +59,7 @@ const optionRules = {
 const callRules: Rules<ChannelCallOptions> = {
   signal: aSignal,
   timeoutMs: aNumber,
-  metadata: anObject,
+  metadata: someMetadata,
   idempotent: boolean,
   retry: boolean,
   address: anAddress,
@@ -88,9 +92,24 @@ export function createChannel(options: ChannelOptions, dependencies: ChannelDepe
   return new FailoverChannel(own, resolveRpcOptions(limits), dependencies);
 }
 
+/** Creates the error of a call that `close()` has ended before it was sent. */
+export function createClosedError(): RpcError {
+  return new RpcError("CANCELLED", "The client is closed. Create a new one.", {
+    outcome: "failed",
+  });
+}
+
+/** The caller may change its options while the call connects, or before a retry. */
+function copyOptions(options: ChannelCallOptions): ChannelCallOptions {
+  const { signal, timeoutMs, idempotent, retry, address } = options;
+  const metadata = options.metadata && { ...options.metadata };
+  return { signal, timeoutMs, metadata, idempotent, retry, address } as ChannelCallOptions;
+}
+
 class FailoverChannel implements Channel {
   readonly #state: ChannelState;
   readonly #closing = new AbortController();
+  readonly #stopWaiting = new AbortController();
   readonly #listed = rule("one of addresses", (value) => this.addresses.includes(value as string));
   #closed: Promise<void> | null = null;
 
@@ -123,6 +142,8 @@ class FailoverChannel implements Channel {
       ...settings,
       pool,
       slowCalls: new SlowCalls(pool, policy, clock, scheduler),
+      pending: new PendingCalls(),
+      closed: this.#stopWaiting.signal,
       policy,
       defaultTimeoutMs: config.defaultTimeoutMs,
       watched: new DeadlineQueue(clock, scheduler),
@@ -160,7 +181,8 @@ class FailoverChannel implements Channel {
       // Encode now, so that a later change to `request` cannot alter a retry.
       const payload = encodeArgument(method.request, request, method.name);
       const now = this.#state.clock.now();
-      const call = new UnaryCall<Response>(this.#state, method, payload, options, now + timeoutMs);
+      const copied = copyOptions(options);
+      const call = new UnaryCall<Response>(this.#state, method, payload, copied, now + timeoutMs);
       return call.start(now, timeoutMs);
     } catch (error) {
       return Promise.reject(error);
@@ -173,10 +195,10 @@ class FailoverChannel implements Channel {
     options: ChannelCallOptions = {},
   ): AsyncIterable<Response> {
     checkArgument("stream()", "method", method, aStreamMethod);
-    checkArgument("stream()", "requests", requests, anIterable);
     checkOptions("stream()", options, callRules);
     this.#getTimeoutMs(options);
-    return new StreamingCall(this.#state, method, requests, options);
+    const taken = takeMessages("stream()", requests);
+    return new StreamingCall(this.#state, method, taken, copyOptions(options));
   }
 
   stats(): RpcStats {
@@ -185,7 +207,7 @@ class FailoverChannel implements Channel {
 
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions("close()", options, { timeoutMs: between(0, maxTimerMs) });
-    this.#closed ??= this.#close(options);
+    this.#closed ??= this.#close(options.timeoutMs ?? closeTimeoutMs);
     await this.#closed;
   }
 
@@ -200,12 +222,19 @@ class FailoverChannel implements Channel {
     );
   }
 
-  async #close(options: CloseOptions): Promise<void> {
-    const { rpc, transport, watched, slowCalls } = this.#state;
-    this.#closing.abort(
-      new RpcError("CANCELLED", "The client is closed. Create a new one.", { outcome: "failed" }),
-    );
-    await rpc.close(options);
+  async #close(timeoutMs: number): Promise<void> {
+    const { rpc, transport, watched, slowCalls, pool, pending, clock, scheduler } = this.#state;
+    const deadline = clock.now() + timeoutMs;
+    const error = createClosedError();
+    this.#closing.abort(error);
+    // A closing endpoint accepts no calls, so it stays open for those that are still connecting.
+    if (timeoutMs > 0 && !pending.isEmpty) {
+      pool.cancelStreams();
+      await pending.wait(scheduler, timeoutMs);
+    }
+    this.#stopWaiting.abort(error);
+    const remainingMs = Math.max(0, deadline - clock.now());
+    await rpc.close({ timeoutMs: Math.min(timeoutMs, remainingMs) });
     await transport.close();
     watched.release();
     slowCalls.close();

@@ -50,7 +50,7 @@ export interface PoolSettings {
   readonly connectTimeoutMs: number;
   readonly maxBackoffMs: number;
   readonly maxTimeoutMs: number;
-  /** Aborts when the channel closes. */
+  /** Aborts when the channel's `close()` is called. */
   readonly closing: AbortSignal;
 }
 
@@ -179,6 +179,10 @@ export class ConnectionPool {
         if (!link.keptCalls.has(call.response)) link.client.abandon(call, reason);
       this.#retire(link, "abandoned");
     }
+  }
+
+  cancelStreams(): void {
+    for (const { client } of [...this.#links.values(), ...this.#retired]) client.cancelStreams();
   }
 
   #isCurrent(link: Link): boolean {

@@ -1,11 +1,9 @@
-import { onAbort } from "@octopii/common";
+import { closeMessages, iterateMessages, type Messages, onAbort } from "@octopii/common";
 import type { CallOptions } from "../connection/client.js";
 import type { StreamMethod } from "../method.js";
 import { Attempts, type ChannelState } from "./attempts.js";
 import type { Link } from "./connection-pool.js";
 import type { ChannelCallOptions } from "./types.js";
-
-type Messages<Message> = Iterable<Message> | AsyncIterable<Message>;
 
 const done: IteratorReturnResult<undefined> = Object.freeze({ done: true, value: undefined });
 
@@ -18,6 +16,7 @@ export class StreamingCall<Request, Response>
   implements AsyncIterableIterator<Response>
 {
   readonly #method: StreamMethod<Request, Response>;
+  /** A result of `takeMessages`. */
   readonly #requests: Messages<Request>;
   /** Ends the wait for a connection or a retry. */
   readonly #opening = new AbortController();
@@ -37,11 +36,7 @@ export class StreamingCall<Request, Response>
     // The deadline 0 is a placeholder. `#open` sets the real one at the first `next()`.
     super(channel, method.name, options, 0);
     this.#method = method;
-    this.#requests = Array.isArray(requests)
-      ? requests
-      : observe(requests, () => {
-          this.#isConsumed = true;
-        });
+    this.#requests = requests;
     this.signal = this.#opening.signal;
   }
 
@@ -61,7 +56,9 @@ export class StreamingCall<Request, Response>
   async return(): Promise<IteratorResult<Response>> {
     this.#isEnded = true;
     if (this.#onError === null) this.#opening.abort();
-    await this.#responses?.return?.();
+    const returned = this.#responses?.return?.();
+    closeMessages(this.#requests);
+    await returned;
     return done;
   }
 
@@ -71,9 +68,12 @@ export class StreamingCall<Request, Response>
 
   async #open(): Promise<IteratorResult<Response>> {
     const { signal, timeoutMs = this.channel.defaultTimeoutMs } = this.options;
+    const { closing, pending } = this.channel;
     this.restartDeadline(timeoutMs);
+    if (closing.aborted || this.#method.cancelOnClose) this.closeSignal = closing;
     if (signal?.aborted) this.#opening.abort(signal.reason);
     const unlink = onAbort(signal, (reason) => this.#opening.abort(reason));
+    pending.add();
     try {
       for (;;) {
         const first = await this.#attempt(await this.connect());
@@ -82,8 +82,10 @@ export class StreamingCall<Request, Response>
     } catch (error) {
       if (this.#isEnded) return done;
       this.#isEnded = true;
+      closeMessages(this.#requests);
       throw this.toFinalError(error);
     } finally {
+      pending.remove();
       unlink();
     }
   }
@@ -96,9 +98,14 @@ export class StreamingCall<Request, Response>
     const timeoutMs = this.options.timeoutMs === undefined ? undefined : this.getRemainingMs();
     const sentAt = clock.now();
     const options = { timeoutMs, signal, metadata } as CallOptions;
-    this.#responses = link.client
-      .stream(this.#method, this.#requests, options)
-      [Symbol.asyncIterator]();
+    // An attempt that has not read the requests leaves them open for the next one.
+    const keepOpen = (): void => undefined;
+    this.#responses = link.client.streamTaken(
+      this.#method,
+      this.#lendRequests(),
+      options,
+      keepOpen,
+    );
     if (address === undefined) this.channel.slowCalls.watch();
     try {
       const first = await this.#responses.next();
@@ -124,14 +131,16 @@ export class StreamingCall<Request, Response>
     const last = await this.recover(error, link, sentAt, false).catch((thrown: unknown) => thrown);
     throw this.toFinalError(last);
   }
-}
 
-/** Returns an equivalent iterable that calls `onIterate` when an iteration starts. */
-function observe<Message>(source: Messages<Message>, onIterate: () => void): Messages<Message> {
-  const key = Symbol.asyncIterator in source ? Symbol.asyncIterator : Symbol.iterator;
-  const iterate = (): unknown => {
-    onIterate();
-    return (source as unknown as Record<symbol, () => unknown>)[key]?.();
-  };
-  return { [key]: iterate } as unknown as Messages<Message>;
+  /** Returns the requests for one attempt, and records when that attempt starts to consume them. */
+  #lendRequests(): Messages<Request> {
+    const requests = this.#requests;
+    if (Array.isArray(requests)) return requests;
+    const key = Symbol.asyncIterator in requests ? Symbol.asyncIterator : Symbol.iterator;
+    const iterate = (): unknown => {
+      this.#isConsumed = true;
+      return iterateMessages(requests);
+    };
+    return { [key]: iterate } as unknown as Messages<Request>;
+  }
 }

@@ -61,8 +61,8 @@ export interface ChannelCallOptions extends CallOptions {
  * other's identity and no server may just be slow; or with `CANCELLED` if the channel is closed.
  *
  * `stream` retries in the same way, but only before the first response, and only if `requests` is
- * an array or has not been read. Without `timeoutMs`, a stream has no deadline, but connecting is
- * limited to `defaultTimeoutMs`.
+ * an array or no attempt has started to send it. Without `timeoutMs`, a stream has no deadline, but
+ * connecting is limited to `defaultTimeoutMs`.
  */
 export interface Channel extends CallTarget<ChannelCallOptions> {
   /**
@@ -88,8 +88,8 @@ export interface Channel extends CallTarget<ChannelCallOptions> {
   /** The counters of all connections. Each attempt counts as a call. */
   stats(): RpcStats;
   /**
-   * Rejects new calls and calls that are waiting to connect or retry, cancels `cancelOnClose`
-   * streams, waits for the other calls already sent, then closes the transport. Idempotent.
+   * Rejects new calls, cancels `cancelOnClose` streams, and waits for the other calls, also for
+   * those that are still connecting or retrying. Then closes the transport. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -1,5 +1,6 @@
 import type { DeadlineEntry } from "@octopii/common";
-import { type CallOptions, decodeResponse } from "../connection/client.js";
+import type { CallOptions } from "../connection/client.js";
+import { decodeResponse } from "../connection/payloads.js";
 import { isRpcError, RpcError } from "../errors.js";
 import { noBytes } from "../frames/frame-format.js";
 import type { Method } from "../method.js";
@@ -47,12 +48,11 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   start(now: number, timeoutMs: number): Promise<Response> {
-    const link = this.channel.pool.find(this.options.address);
-    if (
-      link === undefined ||
-      this.channel.closing.aborted ||
-      this.#getProbe(link, now) !== undefined
-    )
+    const { closing, pool } = this.channel;
+    // `close()` waits only for earlier calls, so a later one fails at its first check.
+    if (closing.aborted) this.closeSignal = closing;
+    const link = pool.find(this.options.address);
+    if (link === undefined || closing.aborted || this.#getProbe(link, now) !== undefined)
       return this.#run(null);
     return this.#send(link, now, timeoutMs).then(
       (response) => this.#finish(response, link, now),
@@ -86,6 +86,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     let link: Link;
     let sentAt: number;
     let response: Uint8Array;
+    this.channel.pending.add();
     try {
       await recovery;
       for (;;) {
@@ -102,6 +103,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
       }
     } catch (error) {
       throw this.toFinalError(error);
+    } finally {
+      this.channel.pending.remove();
     }
     return this.#finish(response, link, sentAt);
   }

@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { allocatingKey, aString, checkArgument } from "@octopii/common";
 
 /**
@@ -18,7 +19,7 @@ export interface Codec<T> {
 export function toOwnedBytes<T>(codec: Codec<T>, bytes: Uint8Array): Uint8Array {
   // An `encode` with `allocatingKey` returns bytes that nothing else modifies, which need no copy.
   // The caller reports a result of the wrong type.
-  if (allocatingKey in codec.encode || !(bytes instanceof Uint8Array)) return bytes;
+  if (allocatingKey in codec.encode || !types.isUint8Array(bytes)) return bytes;
   // Buffer's pool makes a small copy faster than a new array.
   return Buffer.from(bytes);
 }

@@ -1,16 +1,16 @@
 import {
   aNumber,
-  anObject,
   aSignal,
   between,
   checkArgument,
   checkOptions,
+  closeMessages,
   describeCause,
+  type Messages,
   maxTimerMs,
+  takeMessages,
 } from "@octopii/common";
 import type { Connection, ConnectionClose, PeerIdentity, Rules } from "@octopii/interfaces";
-import { type Codec, toOwnedBytes } from "../codecs/codec.js";
-import { RpcError } from "../errors.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import {
   frameFlags,
@@ -19,20 +19,20 @@ import {
   noBytes,
   timeoutFieldBytes,
 } from "../frames/frame-format.js";
-import { encodeMetadata, type RpcMetadata } from "../frames/metadata.js";
+import { encodeMetadata, type RpcMetadata, someMetadata } from "../frames/metadata.js";
 import { encodeMethodName, type Method, type OneWayMethod, type StreamMethod } from "../method.js";
-import { anIterable, aOneWayMethod, aStreamMethod, aUnaryMethod } from "../method-rules.js";
-import type { RpcStatus } from "../status.js";
+import { aOneWayMethod, aStreamMethod, aUnaryMethod } from "../method-rules.js";
 import { ClientStream } from "./client-stream.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
 import { OutboundCall } from "./outbound-call.js";
 import { OutboundStream } from "./outbound-stream.js";
+import { checkPayload, createUnsentError, decodeResponse, encodeArgument } from "./payloads.js";
 
 /** Well under the 10 s that many supervisors allow between SIGTERM and SIGKILL. */
-const closeTimeoutMs = 5_000;
+export const closeTimeoutMs = 5_000;
 
-const notifyRules: Rules<NotifyOptions> = { metadata: anObject };
+const notifyRules: Rules<NotifyOptions> = { metadata: someMetadata };
 export const callRules: Rules<CallOptions> = {
   ...notifyRules,
   signal: aSignal,
@@ -90,11 +90,14 @@ export interface CallTarget<Options = CallOptions, StreamOptions = Options> {
   ): Promise<Response>;
   /**
    * Makes a streaming call, which starts when the result is first read. The result can be iterated
-   * once. Leaving the loop cancels the handler. `requests` is read only as fast as the handler
-   * reads, and its iterator is returned if the call ends first.
+   * once. Leaving the loop cancels the handler.
+   * @param requests - Belongs to the call from now on. Its first message is read at once, and the
+   *   others only as fast as the handler reads. It is closed if the call ends first.
    * @param options - Without `timeoutMs`, the call has no deadline.
    * @returns the responses. After those that arrived, the iteration throws as {@link call} does, or
    *   with `CANCELLED` and a `cause` if `requests` throws.
+   * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if `requests` was consumed, destroyed or passed
+   *   to another call.
    */
   stream<Request, Response>(
     method: StreamMethod<Request, Response>,
@@ -215,14 +218,28 @@ export class ConnectionClient implements RpcClient {
     options: CallOptions = {},
   ): AsyncIterable<Response> {
     checkArgument("stream()", "method", method, aStreamMethod);
-    checkArgument("stream()", "requests", requests, anIterable);
     checkOptions("stream()", options, callRules);
+    const taken = takeMessages("stream()", requests);
+    return this.streamTaken(method, taken, copyCallOptions(options), () => closeMessages(taken));
+  }
+
+  /**
+   * Like {@link callEncoded}, for a stream.
+   * @param onUnsent - Called if the call ends before it has started to read `requests`.
+   */
+  streamTaken<Request, Response>(
+    method: StreamMethod<Request, Response>,
+    requests: Messages<Request>,
+    options: CallOptions,
+    onUnsent: () => void,
+  ): AsyncIterableIterator<Response> {
+    const { signal } = options;
     const { maxFrameBytes } = this.#endpoint.config;
     const start = () => ({
       call: this.#start(method.name, noBytes, options, frameFlags.stream),
       stream: this.#stream as ClientStream,
     });
-    return new OutboundStream({ method, requests, signal: options.signal, maxFrameBytes, start });
+    return new OutboundStream({ method, requests, signal, maxFrameBytes, onUnsent, start });
   }
 
   notify<Message>(
@@ -260,9 +277,14 @@ export class ConnectionClient implements RpcClient {
     return this.close();
   }
 
+  /** Ends the `cancelOnClose` streams. */
+  cancelStreams(): void {
+    this.#stream?.cancelStreams();
+  }
+
   /** Like {@link close}, but takes a deadline on the endpoint's clock. */
   closeBy(deadline: number): Promise<void> {
-    this.#stream?.cancelStreams();
+    this.cancelStreams();
     this.#drain ??= new Drain(
       this.#endpoint,
       deadline,
@@ -416,56 +438,7 @@ export function getCloseDeadline(endpoint: Endpoint, options: CloseOptions): num
   return endpoint.clock.now() + (options.timeoutMs ?? closeTimeoutMs);
 }
 
-/** Creates the error for a request that was never sent. */
-function createUnsentError(
-  method: string,
-  status: RpcStatus,
-  message: string,
-  cause?: unknown,
-): RpcError {
-  return new RpcError(status, message, { outcome: "failed", method, cause });
-}
-
-/**
- * Protects JavaScript callers: a string payload would otherwise be sent as zero bytes of the same
- * length.
- */
-function checkPayload(method: string, payload: unknown): void {
-  if (payload instanceof Uint8Array) return;
-  throw new TypeError(
-    `The payload for "${method}" must be a Uint8Array, not ${typeof payload}. Encode it first, or define the method with a codec.`,
-  );
-}
-
-/** @throws {RpcError} `INVALID_ARGUMENT` if the codec throws. */
-export function encodeArgument<T>(codec: Codec<T>, value: T, method: string): Uint8Array {
-  try {
-    return toOwnedBytes(codec, codec.encode(value));
-  } catch (cause) {
-    throw createUnsentError(
-      method,
-      "INVALID_ARGUMENT",
-      `Failed to encode the payload for "${method}": ${describeCause(cause)}.`,
-      cause,
-    );
-  }
-}
-
-/** @throws {RpcError} `INTERNAL` if the codec throws. */
-export function decodeResponse<Response>(
-  method: Pick<Method<unknown, Response>, "name" | "response">,
-  response: Uint8Array,
-): Response {
-  try {
-    return method.response.decode(response);
-  } catch (cause) {
-    throw new RpcError(
-      "INTERNAL",
-      `Failed to decode the response of "${method.name}": ${describeCause(cause)}.`,
-      {
-        method: method.name,
-        cause,
-      },
-    );
-  }
+/** Returns the options as they are now, for a call that is sent after its caller has continued. */
+export function copyCallOptions({ signal, timeoutMs, metadata }: CallOptions): CallOptions {
+  return { signal, timeoutMs, metadata: metadata && { ...metadata } } as CallOptions;
 }

@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { type DeadlineEntry, isThenable, runDetached } from "@octopii/common";
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "../context.js";
@@ -120,7 +121,7 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
 
   #settle(result: unknown): void {
     if (this.oneWay) this.owner.onResult(this, noBytes);
-    else if (result instanceof Uint8Array) this.owner.onResult(this, result);
+    else if (types.isUint8Array(result)) this.owner.onResult(this, result);
     else
       this.owner.onFailure(
         this,

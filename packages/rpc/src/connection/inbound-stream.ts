@@ -1,8 +1,10 @@
+import { openMessages } from "@octopii/common";
 import { isRpcError, RpcError } from "../errors.js";
 import { headerBytes, noBytes } from "../frames/frame-format.js";
 import type { StreamRoute } from "../router.js";
 import { Duplex } from "../streaming/duplex.js";
 import type { FrameStream } from "./frame-stream.js";
+import { InvalidResponseError } from "./handler-failure.js";
 import type { InboundCall } from "./inbound-call.js";
 import { createMemoryRejection } from "./rejection.js";
 import { type StreamMemory, smallPayloadBytes } from "./stream-memory.js";
@@ -35,7 +37,9 @@ export function runStreamHandler(
         throw new RpcError(status, message);
       },
       createEncodeError: (reason, cause) =>
-        new TypeError(`Failed to encode a response of "${method}": ${reason}.`, { cause }),
+        cause instanceof InvalidResponseError
+          ? cause
+          : new TypeError(`Failed to encode a response of "${method}": ${reason}.`, { cause }),
       onUndecodable: (cause) => {
         // The outcome is unknown, because the handler is already running.
         const error = isRpcError(cause)
@@ -54,7 +58,8 @@ export function runStreamHandler(
   call.cancelOnClose = route.method.cancelOnClose;
   call.run(async (_payload, context) => {
     try {
-      await duplex.sender.run(route.handler(duplex.receiver, context));
+      const responses = route.handler(duplex.receiver, context);
+      await duplex.sender.run(openMessages(method, responses));
       return noBytes;
     } finally {
       const error = new RpcError("CANCELLED", `The handler of "${method}" has already returned.`);

@@ -1,4 +1,4 @@
-import { describeCause } from "@octopii/common";
+import { describeCause, type Messages } from "@octopii/common";
 import { isRpcError, RpcError } from "../errors.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import { frameTypes, headerBytes } from "../frames/frame-format.js";
@@ -11,9 +11,11 @@ import type { OutboundCall } from "./outbound-call.js";
 /** The arguments of an {@link OutboundStream}. */
 export interface OutboundStreamFields<Request, Response> {
   readonly method: StreamMethod<Request, Response>;
-  readonly requests: Iterable<Request> | AsyncIterable<Request>;
+  readonly requests: Messages<Request>;
   readonly signal: AbortSignal | undefined;
   readonly maxFrameBytes: number;
+  /** Called if the call ends before it has started to read `requests`. */
+  onUnsent(): void;
   /** Queues the request that opens the call, or throws. */
   start(): { readonly call: OutboundCall; readonly stream: ClientStream };
 }
@@ -35,6 +37,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
       try {
         this.#start();
       } catch (error) {
+        this.#fields.onUnsent();
         return Promise.reject(error);
       }
     }
@@ -46,6 +49,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
   }
 
   async return(): Promise<IteratorResult<Response, undefined>> {
+    if (!this.#isStarted) this.#fields.onUnsent();
     this.#isStarted = true;
     this.#duplex?.receiver.discard(null);
     this.#cancel?.("CANCELLED", "The caller stopped reading.");

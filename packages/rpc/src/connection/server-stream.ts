@@ -18,6 +18,7 @@ import type { RpcRouter } from "../router.js";
 import { rpcStatusNumbers } from "../status.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
+import { createInternalError } from "./handler-failure.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
 import { runStreamHandler } from "./inbound-stream.js";
 import {
@@ -228,10 +229,8 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       logger.error(fields, call.oneWay ? "One-way handler failed" : "RPC handler failed");
     }
     if (call.isAborted) counters.lateResults += call.oneWay ? 0 : 1;
-    else if (!call.oneWay) {
-      const internal = `The handler of "${call.method}" failed. See the server's log for the cause.`;
-      this.#sendError(call, expected ? error : new RpcError("INTERNAL", internal));
-    }
+    else if (!call.oneWay)
+      this.#sendError(call, expected ? error : createInternalError(call.method, error));
     this.#release(call);
   }
 

@@ -1,9 +1,16 @@
+import { createArgumentError, isObject, isThenable, type Rule, rule } from "@octopii/common";
 import { noBytes, readUint16 } from "./frame-format.js";
 
 /** Key-value pairs sent with a call, such as a trace ID. A key is 1 to 255 bytes of UTF-8. */
 export type RpcMetadata = Readonly<Record<string, string>>;
 
 export const noMetadata: RpcMetadata = Object.freeze(Object.create(null) as Record<string, string>);
+
+/** A `Map`, `Headers` or a promise has no own entries, and would be sent as empty metadata. */
+export const someMetadata: Rule = rule(
+  "a plain object of strings",
+  (value) => isObject(value) && !(Symbol.iterator in value) && !isThenable(value),
+);
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -15,13 +22,16 @@ export const maxMetadataBytes = 8_192;
 const blockLengthBytes = 2;
 
 /**
- * Encodes a metadata block. Returns no bytes if there are no entries.
+ * Encodes a metadata block. Returns no bytes if there are no entries. Omits undefined values.
+ * @throws {TypeError} if a value has no faithful text.
  * @throws {RangeError} if a key is empty or too long, or the block exceeds `maxMetadataBytes`.
  */
 export function encodeMetadata(metadata: RpcMetadata): Uint8Array {
   const parts: { readonly key: Uint8Array; readonly value: Uint8Array }[] = [];
   let size = blockLengthBytes;
   for (const [name, text] of Object.entries(metadata)) {
+    if (text === undefined) continue;
+    checkValue(name, text);
     const key = encoder.encode(name);
     const value = encoder.encode(text);
     if (key.length === 0 || key.length > 255)
@@ -46,6 +56,17 @@ export function encodeMetadata(metadata: RpcMetadata): Uint8Array {
     at += 2 + value.length;
   }
   return block;
+}
+
+/** Numbers and booleans are sent as text, as they are in the headers of `node:http`. */
+function checkValue(name: string, value: unknown): void {
+  if (typeof value === "string" && value.isWellFormed()) return;
+  if (typeof value === "number" || typeof value === "bigint" || typeof value === "boolean") return;
+  const remedy = isThenable(value) ? "Await it first" : "Convert it first";
+  throw createArgumentError(
+    `metadata["${name}"]`,
+    `the value must be a well-formed string. ${remedy}`,
+  );
 }
 
 /**

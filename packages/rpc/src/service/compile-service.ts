@@ -2,7 +2,12 @@ import { anObject, checkArgument, isStandardSchema, rule } from "@octopii/common
 import { cborCodec } from "../codecs/cbor-codec.js";
 import type { Codec } from "../codecs/codec.js";
 import type { MessageType, MethodKind, Service } from "./define-service.js";
-import { createValidator, type Validator } from "./schema.js";
+import {
+  createOutputCodec,
+  createRequestValidator,
+  createResponseValidator,
+  type Validator,
+} from "./schema.js";
 
 /** A service's method, resolved into the parts that both sides need on each call. */
 export interface CompiledMethod {
@@ -42,13 +47,14 @@ export function compileService(call: string, service: Service): CompiledMethod[]
       kind,
       idempotent,
       cancelOnClose,
-      codecs: { request: selectCodec(request), response: selectCodec(response) },
+      codecs: {
+        request: selectCodec(request),
+        response: isStandardSchema(response) ? createOutputCodec(cbor, name) : (response ?? cbor),
+      },
       validateRequest: isStandardSchema(request)
-        ? createValidator(request, `The request for "${name}"`, "INVALID_ARGUMENT", outcome)
+        ? createRequestValidator(request, name, outcome)
         : null,
-      validateResponse: isStandardSchema(response)
-        ? createValidator(response, `The response of "${name}"`, "INTERNAL", "unknown")
-        : null,
+      validateResponse: isStandardSchema(response) ? createResponseValidator(response, name) : null,
     };
   });
 }

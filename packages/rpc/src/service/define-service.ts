@@ -14,7 +14,7 @@ import { aCodec, checkMethodName } from "../method.js";
 /** Which sides of a call send a stream of messages instead of a single one. */
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidiStream";
 
-/** Describes a message: a schema, which is sent as CBOR and validated on receipt, or a codec. */
+/** Describes a message: a codec, or a schema, which the server applies. It is sent as CBOR. */
 export type MessageType = StandardSchema | Codec<unknown>;
 
 /** The type that the sender of a message provides. */
@@ -33,7 +33,10 @@ export type Received<Type> =
 export interface MethodOptions<Request = MessageType, Response = MessageType> {
   /** Default: CBOR without validation. */
   readonly request?: Request;
-  /** Default: CBOR without validation. */
+  /**
+   * The server applies a schema to the handler's result and sends its output, which must be plain
+   * data. Default: CBOR without validation.
+   */
   readonly response?: Response;
   /** Lets the client retry a call that may have run already. Default: false. */
   readonly idempotent?: boolean;

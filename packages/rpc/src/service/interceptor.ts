@@ -55,16 +55,25 @@ export class InterceptorChain {
     }
   }
 
-  /** Intercepts a call that has a stream of responses. The chain stays pending until it ends. */
-  stream(call: InterceptedCall, open: () => AsyncIterable<unknown>): AsyncIterable<unknown> {
-    return wrapStream((link) =>
-      this.#stream(call, (scope) => link(() => bindIterable(scope, open))),
+  /**
+   * Intercepts a call that has a stream of responses. The chain stays pending until it ends.
+   * @param onEnd - Called at least once when the call ends, also if `open` was never called.
+   */
+  stream(
+    call: InterceptedCall,
+    open: () => AsyncIterable<unknown>,
+    onEnd: () => void = ignore,
+  ): AsyncIterable<unknown> {
+    return wrapStream(
+      (link) => this.#stream(call, (scope) => link(() => bindIterable(scope, open)), onEnd),
+      onEnd,
     );
   }
 
   async *#stream(
     call: InterceptedCall,
     open: (scope: AsyncResource) => AsyncIterable<unknown>,
+    onEnd: () => void,
   ): AsyncGenerator<unknown, void> {
     let end = ignore;
     let fail: (error: unknown) => void = ignore;
@@ -88,6 +97,7 @@ export class InterceptorChain {
     } catch (error) {
       fail(error);
     } finally {
+      onEnd();
       end();
       // Throws the stream's error, or the one with which an interceptor replaced it.
       await finished;

@@ -1,10 +1,13 @@
 import {
   aFunction,
+  andThen,
   anObject,
   arrayOf,
   checkArgument,
   checkOptions,
   isThenable,
+  iterateMessages,
+  openMessages,
   withMethods,
 } from "@octopii/common";
 import type { RpcContext } from "../context.js";
@@ -75,12 +78,16 @@ function registerMethod(
   handler: Handler,
   chain: InterceptorChain,
 ): void {
-  const { name, kind, codecs, cancelOnClose } = method;
-  const validated = withValidation(method, handler);
+  const { name, kind, codecs, cancelOnClose, validateResponse } = method;
+  const validated = withRequestSchema(method, handler);
+  const checked: Handler =
+    validateResponse === null
+      ? validated
+      : (request, context) => andThen(validated(request, context), validateResponse);
   const respond: Handler = (request, context) =>
     chain.active
-      ? chain.run(describeCall(method, context), () => validated(request, context))
-      : validated(request, context);
+      ? chain.run(describeCall(method, context), () => checked(request, context))
+      : checked(request, context);
   if (kind === "unary") {
     router.handle(defineMethod(name, codecs), respond);
   } else if (kind === "clientStream") {
@@ -91,11 +98,14 @@ function registerMethod(
       },
     );
   } else {
-    const open: Handler<Messages, Messages> =
+    const start: Handler<Messages> =
       kind === "bidiStream"
-        ? (validated as Handler<Messages, Messages>)
-        : (requests, context) =>
-            deferStream(async () => validated(await readRequest(name, requests), context));
+        ? validated
+        : async (requests, context) => validated(await readRequest(name, requests), context);
+    const open: Handler<Messages, Messages> = (requests, context) => {
+      const responses = deferStream(name, () => start(requests, context));
+      return validateResponse === null ? responses : validateEach(responses, validateResponse);
+    };
     router.handleStream(defineStream(name, { ...codecs, cancelOnClose }), (requests, context) =>
       chain.active
         ? chain.stream(describeCall(method, context), () => open(requests, context))
@@ -104,7 +114,7 @@ function registerMethod(
   }
 }
 
-function withValidation({ kind, validateRequest }: CompiledMethod, handler: Handler): Handler {
+function withRequestSchema({ kind, validateRequest }: CompiledMethod, handler: Handler): Handler {
   if (validateRequest === null) return handler;
   if (kind === "clientStream" || kind === "bidiStream")
     return (requests, context) =>
@@ -133,15 +143,23 @@ async function readRequest(method: string, requests: Messages): Promise<unknown>
   throw new RpcError("INVALID_ARGUMENT", message, { outcome: "failed" });
 }
 
-/** Delegates to a stream that opens asynchronously. Unlike `yield*`, it is free per message. */
-function deferStream(open: () => Promise<unknown>): Messages {
+/**
+ * Delegates to a handler's stream, which may open asynchronously. Unlike `yield*`, it is free per
+ * message, and its `return()` closes a Node.js or web stream during a pending read.
+ */
+function deferStream(method: string, open: () => unknown): Messages {
   let iterator: AsyncIterator<unknown> | undefined;
   let isClosed = false;
   const done = { done: true, value: undefined } as const;
-  const start = async (): Promise<IteratorResult<unknown>> => {
-    iterator = ((await open()) as Messages)[Symbol.asyncIterator]();
+  const attach = (responses: unknown): Promise<IteratorResult<unknown>> => {
+    // Every reader awaits the results, so a synchronous iterator serves as well.
+    iterator = iterateMessages(
+      openMessages(method, responses as Messages),
+    ) as AsyncIterator<unknown>;
     return isClosed ? close() : iterator.next();
   };
+  // An `await` before `attach` would let a failed stream emit its error without a listener.
+  const start = async (): Promise<IteratorResult<unknown>> => andThen(open(), attach);
   const close = async (): Promise<IteratorResult<unknown>> => {
     isClosed = true;
     await iterator?.return?.();

@@ -1,5 +1,7 @@
-import { andThen, describeIssues, toIssue } from "@octopii/common";
+import { andThen, describeCause, describeIssues, markAllocating, toIssue } from "@octopii/common";
 import type { Outcome, StandardSchema } from "@octopii/interfaces";
+import type { Codec } from "../codecs/codec.js";
+import { InvalidResponseError } from "../connection/handler-failure.js";
 import { RpcError } from "../errors.js";
 import { wrapStream } from "./wrap-stream.js";
 
@@ -7,20 +9,44 @@ import { wrapStream } from "./wrap-stream.js";
 export type Validator = (value: unknown) => unknown;
 
 /** Creates a validator that throws an {@link RpcError} with the schema's issues in `details`. */
-export function createValidator(
+export function createRequestValidator(
   schema: StandardSchema,
-  subject: string,
-  status: "INVALID_ARGUMENT" | "INTERNAL",
+  method: string,
   outcome: Outcome,
+): Validator {
+  return createValidator(schema, ({ issues, summary }) => {
+    const message = `The request for "${method}" is invalid: ${summary}`;
+    return new RpcError("INVALID_ARGUMENT", message, { outcome, details: { issues } });
+  });
+}
+
+/** Creates a validator whose error the server logs, without sending the schema's issues. */
+export function createResponseValidator(schema: StandardSchema, method: string): Validator {
+  const problem = `The response of "${method}" does not match its schema`;
+  return createValidator(schema, ({ summary }) => new InvalidResponseError(problem, summary));
+}
+
+/** Wraps the CBOR codec, so that its error names the schema as the source of the value. */
+export function createOutputCodec(cbor: Codec<unknown>, method: string): Codec<unknown> {
+  const encode = (output: unknown): Uint8Array => {
+    try {
+      return cbor.encode(output);
+    } catch (cause) {
+      const problem = `The output of the response schema of "${method}" cannot be sent. It must be plain data within the codec's limits`;
+      throw new InvalidResponseError(problem, describeCause(cause), { cause });
+    }
+  };
+  return { encode: markAllocating(encode), decode: (bytes) => cbor.decode(bytes) };
+}
+
+function createValidator(
+  schema: StandardSchema,
+  createError: (description: ReturnType<typeof describeIssues>) => Error,
 ): Validator {
   const standard = schema["~standard"];
   const unwrap = (result: Awaited<ReturnType<typeof standard.validate>>): unknown => {
     if (!result.issues) return result.value;
-    const { issues, summary } = describeIssues(result.issues.map(toIssue));
-    throw new RpcError(status, `${subject} is invalid: ${summary}`, {
-      outcome,
-      details: { issues },
-    });
+    throw createError(describeIssues(result.issues.map(toIssue)));
   };
   return (value) => andThen(standard.validate(value), unwrap);
 }

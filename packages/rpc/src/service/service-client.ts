@@ -3,18 +3,26 @@ import {
   arrayOf,
   checkArgument,
   checkOptions,
-  findOptionsError,
+  closeMessages,
+  markAllocating,
+  takeMessages,
   withMethods,
 } from "@octopii/common";
 import type { ChannelCallOptions } from "../channel/types.js";
-import { type CallOptions, type CallTarget, callRules } from "../connection/client.js";
+import type { Codec } from "../codecs/codec.js";
+import {
+  type CallOptions,
+  type CallTarget,
+  callRules,
+  copyCallOptions,
+} from "../connection/client.js";
+import { encodeArgument } from "../connection/payloads.js";
 import { RpcError } from "../errors.js";
 import { defineMethod, defineStream } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { InterceptorChain } from "./interceptor.js";
 import type { ServiceOptions } from "./register-service.js";
-import { validateEach } from "./schema.js";
 
 /** The function with which a client calls one method. */
 export type MethodCaller<Method> =
@@ -35,6 +43,7 @@ export type ServiceClient<Definition extends Service> = {
 };
 
 type Messages = AsyncIterable<unknown>;
+type Send = (options: CallOptions | undefined) => unknown;
 type Caller<Result> = (request: unknown, options?: CallOptions) => Result;
 
 /**
@@ -52,33 +61,78 @@ export function createServiceClient<Definition extends Service>(
   checkOptions(call, options, { interceptors: arrayOf(aFunction) });
   const chain = new InterceptorChain("client", options.interceptors);
   return Object.fromEntries(
-    methods.map((method) => [method.key, intercept(method, createCaller(target, method), chain)]),
+    methods.map((method) => [method.key, createMethodCaller(target, method, chain)]),
   ) as ServiceClient<Definition>;
 }
 
-function intercept(
-  { name, kind }: CompiledMethod,
-  caller: Caller<unknown>,
+/** Passes on a request that {@link encodeArgument} has encoded, without another copy. */
+const encodedRequest: Codec<unknown> = {
+  encode: markAllocating((bytes) => bytes as Uint8Array),
+  decode: (bytes) => bytes,
+};
+
+/**
+ * Interceptors and the start of a stream delay a call, and its caller continues meanwhile. The
+ * returned function therefore first encodes a single request, or takes hold of a stream of them.
+ * Without such a delay, it leaves that to `target`.
+ */
+function createMethodCaller(
+  target: CallTarget,
+  method: CompiledMethod,
   chain: InterceptorChain,
 ): Caller<unknown> {
-  const isStream = kind === "serverStream" || kind === "bidiStream";
+  const { name, kind, codecs } = method;
   const label = `${name}()`;
+  const hasOneRequest = kind === "unary" || kind === "serverStream";
+  const hasOneResponse = kind === "unary" || kind === "clientStream";
+  const send = createSender(target, method);
+  const sendEncoded = createSender(target, {
+    ...method,
+    codecs: { ...codecs, request: encodedRequest },
+  });
+  const encodeNow = (request: unknown): Send => {
+    try {
+      const payload = encodeArgument(codecs.request, request, name);
+      return (options) => sendEncoded(payload, options);
+    } catch (error) {
+      // The caller and the interceptors get this error where they get the call's other errors.
+      const reject = () => Promise.reject(error);
+      return hasOneResponse ? reject : () => ({ [Symbol.asyncIterator]: () => ({ next: reject }) });
+    }
+  };
+  const intercept = (sendWith: Send, given: CallOptions = {}, onEnd?: () => void): unknown => {
+    const options = copyCallOptions(given);
+    const metadata = { ...options.metadata };
+    const call = { method: name, kind, metadata, context: null };
+    const invoke = () => sendWith({ ...options, metadata });
+    if (!hasOneResponse) return chain.stream(call, invoke as () => Messages, onEnd);
+    const response = chain.run(call, invoke);
+    return onEnd === undefined ? response : response.finally(onEnd);
+  };
+  const start: Caller<unknown> = (request, options) => {
+    checkOptions(label, options, callRules);
+    if (!chain.active)
+      return kind === "serverStream" ? encodeNow(request)(options) : send(request, options);
+    if (hasOneRequest) return intercept(encodeNow(request), options);
+    const requests = takeMessages(label, request as Messages);
+    return intercept(
+      (final) => send(requests, final),
+      options,
+      () => closeMessages(requests),
+    );
+  };
+  if (!hasOneResponse) return start;
   return (request, options) => {
-    const error = findOptionsError(label, options, callRules);
-    if (error !== null) {
-      if (isStream) throw error;
+    try {
+      return start(request, options);
+    } catch (error) {
       return Promise.reject(error);
     }
-    if (!chain.active) return caller(request, options);
-    const metadata = { ...options?.metadata };
-    const call = { method: name, kind, metadata, context: null };
-    const invoke = () => caller(request, { ...options, metadata });
-    return isStream ? chain.stream(call, invoke as () => Messages) : chain.run(call, invoke);
   };
 }
 
-function createCaller(target: CallTarget, method: CompiledMethod): Caller<unknown> {
-  const { name, kind, codecs, cancelOnClose, validateResponse } = method;
+function createSender(target: CallTarget, method: CompiledMethod): Caller<unknown> {
+  const { name, kind, codecs, cancelOnClose } = method;
   // Only a channel retries, so a connection-level client has no `idempotent` option.
   const defaults =
     method.idempotent && !("connection" in target) ? { idempotent: true } : undefined;
@@ -86,16 +140,12 @@ function createCaller(target: CallTarget, method: CompiledMethod): Caller<unknow
     options && defaults ? { ...options, ...defaults } : (options ?? defaults);
   if (kind === "unary") {
     const unary = defineMethod(name, codecs);
-    return (request, options) => {
-      const response = target.call(unary, request, complete(options));
-      return validateResponse === null ? response : response.then(validateResponse);
-    };
+    return (request, options) => target.call(unary, request, complete(options));
   }
   const stream = defineStream(name, { ...codecs, cancelOnClose });
   const open: Caller<Messages> = (request, options) => {
     const requests = kind === "serverStream" ? [request] : (request as Messages);
-    const responses = target.stream(stream, requests, complete(options));
-    return validateResponse === null ? responses : validateEach(responses, validateResponse);
+    return target.stream(stream, requests, complete(options));
   };
   if (kind !== "clientStream") return open;
   return async (request, options) => readResponse(name, open(request, options));

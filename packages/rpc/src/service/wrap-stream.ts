@@ -6,9 +6,11 @@ const done = { done: true, value: undefined } as const;
  * Runs a generator that reads one source, and passes `return()` to that source immediately. A
  * generator alone queues `return()` behind a pending `next()`, so an idle stream would never end.
  * @param generate - Must open its source through `link`.
+ * @param onReturn - Called by `return()`, also if the generator has not started.
  */
 export function wrapStream(
   generate: (link: (open: () => Messages) => Messages) => AsyncGenerator<unknown, void>,
+  onReturn?: () => void,
 ): AsyncIterableIterator<unknown> {
   let source: AsyncIterator<unknown> | undefined;
   let closed: Promise<typeof done> | undefined;
@@ -31,6 +33,7 @@ export function wrapStream(
       // Closing the source ends a pending `next()`, so that the generator can return. The second
       // `close()` returns the same promise, and so reports the error that is ignored here.
       close().catch(() => undefined);
+      onReturn?.();
       await generator.return();
       return close();
     },

@@ -1,4 +1,5 @@
-import { describeCause, isObject, writeU32 } from "@octopii/common";
+import { types } from "node:util";
+import { describeCause, iterateMessages, type Messages, writeU32 } from "@octopii/common";
 import { type Codec, toOwnedBytes } from "../codecs/codec.js";
 import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import {
@@ -95,12 +96,10 @@ export class MessageSender<Message> {
    * Sends all messages of `source`. After {@link stop}, settles when the source's `return()` does.
    * @throws the error of the source, the codec or the link.
    */
-  run(source: Iterable<Message> | AsyncIterable<Message>): Promise<void> {
+  run(source: Messages<Message>): Promise<void> {
     return new Promise((resolve, reject) => {
-      const isAsync = isObject(source) && Symbol.asyncIterator in source;
-      const iterator = isAsync
-        ? (source as AsyncIterable<Message>)[Symbol.asyncIterator]()
-        : (source as Iterable<Message>)[Symbol.iterator]();
+      const isAsync = Symbol.asyncIterator in source;
+      const iterator = iterateMessages(source);
       // An idle source may settle its pending `next()` only when `return()` is called. Waiting for
       // that `next()` first would hang, so `close` calls `return()` at once.
       const close = async (): Promise<void> => void (await iterator.return?.());
@@ -170,7 +169,7 @@ export class MessageSender<Message> {
   #encode(message: Message): Uint8Array {
     try {
       const bytes = this.#codec.encode(message);
-      if (bytes instanceof Uint8Array) return bytes;
+      if (types.isUint8Array(bytes)) return bytes;
       throw new TypeError(`The codec must return a Uint8Array, not ${typeof bytes}.`);
     } catch (cause) {
       throw this.#link.createEncodeError(describeCause(cause), cause);

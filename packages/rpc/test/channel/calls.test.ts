@@ -241,10 +241,30 @@ describe("a channel", () => {
     const at = world.now();
     controller.abort(refused);
     expect(await settle(aborted)).toBe(refused);
-    await settle(channel[Symbol.asyncDispose]());
+    await settle(channel.close({ timeoutMs: 0 }));
     for (const call of [() => waiting, () => channel.call(ask, "")])
       expect(await settle(call())).toMatchObject({ status: "CANCELLED", outcome: "failed" });
     expect(world.now()).toBe(at);
+  });
+
+  it("lets close() wait for a call that is still connecting, until its timeout", async () => {
+    const { world, channel, dialErrors, settle } = await startServers(single);
+    dialErrors.set("a:1", refused);
+    const served = channel.call(ask, "");
+    const closed = channel[Symbol.asyncDispose]();
+    await world.runFor(1_000);
+    dialErrors.clear();
+    expect(await settle(served)).toBe("a");
+    await settle(closed);
+    expect(world.now()).toBeLessThan(5_000);
+
+    const down = await startServers(single);
+    down.dialErrors.set("a:1", refused);
+    const waiting = down.channel.call(ask, "").catch((error: unknown) => error);
+    const at = down.world.now();
+    await down.settle(down.channel.close({ timeoutMs: 700 }));
+    expect(await waiting).toMatchObject({ status: "CANCELLED", outcome: "failed" });
+    expect(down.world.now() - at).toBeCloseTo(700, -1);
   });
 
   it("lists every invalid option", () => {

@@ -99,3 +99,19 @@ it("ends on return(), abort or timeout while no server is reachable", async () =
   await world.runFor(9_000);
   expect(readings[2]?.end).toMatchObject({ status: "UNAVAILABLE", outcome: "failed" });
 });
+
+it("ends cancelOnClose streams at once while close() waits for a connecting call", async () => {
+  const { world, channel, routers } = await setUp();
+  const watch = { ...chat, name: "watch", cancelOnClose: true };
+  routers.a.handleStream(watch, () => createSource("1", 1));
+  const open = read(channel.stream(watch, []));
+  await world.runFor(1_000);
+  world.network.isolate("b");
+  const connecting = read(channel.stream(watch, [], { address: "b:1" }));
+  const awaited = read(channel.stream(chat, [], { address: "b:1" }));
+  void channel.close();
+  await world.runFor(10);
+  expect(open.end).toMatchObject({ status: "UNAVAILABLE" });
+  expect(connecting.end).toMatchObject({ status: "CANCELLED" });
+  expect(awaited.end).toBeUndefined();
+});

@@ -202,7 +202,7 @@ describe("schemas", () => {
     await expect(call).rejects.toHaveProperty("details.issues.length", 10);
   });
 
-  it("validates responses on the client", async () => {
+  it("validates responses, and returns the output of the schema", async () => {
     const service = defineService("app", {
       get: unary({ request: z.number(), response: z.number().max(9).transform(String) }),
     });

@@ -1,0 +1,60 @@
+import { types } from "node:util";
+import { describeCause } from "@octopii/common";
+import { type Codec, toOwnedBytes } from "../codecs/codec.js";
+import { RpcError } from "../errors.js";
+import type { Method } from "../method.js";
+import type { RpcStatus } from "../status.js";
+
+/** Creates the error for a request that was never sent. */
+export function createUnsentError(
+  method: string,
+  status: RpcStatus,
+  message: string,
+  cause?: unknown,
+): RpcError {
+  return new RpcError(status, message, { outcome: "failed", method, cause });
+}
+
+/**
+ * Protects JavaScript callers: a string payload would otherwise be sent as zero bytes of the same
+ * length.
+ */
+export function checkPayload(method: string, payload: unknown): void {
+  if (types.isUint8Array(payload)) return;
+  throw new TypeError(
+    `The payload for "${method}" must be a Uint8Array, not ${typeof payload}. Encode it first, or define the method with a codec.`,
+  );
+}
+
+/** @throws {RpcError} `INVALID_ARGUMENT` if the codec throws. */
+export function encodeArgument<T>(codec: Codec<T>, value: T, method: string): Uint8Array {
+  try {
+    return toOwnedBytes(codec, codec.encode(value));
+  } catch (cause) {
+    throw createUnsentError(
+      method,
+      "INVALID_ARGUMENT",
+      `Failed to encode the payload for "${method}": ${describeCause(cause)}.`,
+      cause,
+    );
+  }
+}
+
+/** @throws {RpcError} `INTERNAL` if the codec throws. */
+export function decodeResponse<Response>(
+  method: Pick<Method<unknown, Response>, "name" | "response">,
+  response: Uint8Array,
+): Response {
+  try {
+    return method.response.decode(response);
+  } catch (cause) {
+    throw new RpcError(
+      "INTERNAL",
+      `Failed to decode the response of "${method.name}": ${describeCause(cause)}.`,
+      {
+        method: method.name,
+        cause,
+      },
+    );
+  }
+}
