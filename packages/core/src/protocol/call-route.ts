@@ -1,4 +1,4 @@
-import { onAbort } from "@octopii/common";
+import { closeMessages, onAbort, takeMessages } from "@octopii/common";
 import type { Clock, Connection, Scheduler } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import {
@@ -132,6 +132,7 @@ export class CallRoute implements CallTarget {
     requests: Iterable<Request> | AsyncIterable<Request>,
     options: CallOptions = {},
   ): AsyncIterable<Response> {
+    const taken = takeMessages("stream()", requests);
     const open = async (): Promise<AsyncIterator<Response>> => {
       const maxWaitMs = options.timeoutMs === undefined ? undefined : options.timeoutMs / 2;
       const left = await new Promise<CallOptions>((resolve) => {
@@ -140,7 +141,7 @@ export class CallRoute implements CallTarget {
       // `select` returns the TCP connection if it is ready. Its argument counts bytes toward an
       // automatic dial. This class dials by its own measure of load, so it always passes 0.
       const client = this.#dependencies.getClient(this.#bulk.select(0) ?? this.#shared);
-      return client.stream(method, requests, left)[Symbol.asyncIterator]();
+      return client.stream(method, taken, left)[Symbol.asyncIterator]();
     };
     const done = { done: true, value: undefined } as const;
     let opening: Promise<AsyncIterator<Response>> | undefined;
@@ -154,6 +155,8 @@ export class CallRoute implements CallTarget {
       },
       async return() {
         isClosed = true;
+        // Before the stream has opened, no RPC client has the requests to close them.
+        if (source === undefined) closeMessages(taken);
         await source?.return?.();
         return done;
       },

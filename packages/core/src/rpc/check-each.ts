@@ -1,19 +1,16 @@
-import { isObject } from "@octopii/common";
+import { iterateMessages, type Messages } from "@octopii/common";
 
 /**
  * Calls `check` before passing on each message or error, and ends the source if it throws.
  * Unlike a generator, this passes `return()` to an idle source immediately.
  */
 export function checkEach<Message>(
-  messages: Iterable<Message> | AsyncIterable<Message>,
+  messages: Messages<Message>,
   check: () => void,
 ): AsyncIterable<Message> {
   return {
     [Symbol.asyncIterator]() {
-      const source =
-        isObject(messages) && Symbol.asyncIterator in messages
-          ? (messages as AsyncIterable<Message>)[Symbol.asyncIterator]()
-          : (messages as Iterable<Message>)[Symbol.iterator]();
+      const source = iterateMessages(messages);
       async function checkOrEnd(): Promise<void> {
         try {
           check();

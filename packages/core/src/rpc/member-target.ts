@@ -1,4 +1,5 @@
-import { copyBytes, describeCause, isIterable } from "@octopii/common";
+import { types } from "node:util";
+import { closeMessages, copyBytes, describeCause, takeMessages } from "@octopii/common";
 import {
   bytesCodec,
   type CallTarget,
@@ -69,20 +70,38 @@ export function createMemberTarget(
     async call(method, request, options = {}) {
       const payload = encodeRequest(method, request);
       const encoded = { ...method, request: bytesCodec };
-      return run(options, true, (client, limits) => client.call(encoded, payload, limits));
+      return run(copyOptions(options), true, (client, limits) =>
+        client.call(encoded, payload, limits),
+      );
     },
-    stream: (method, requests, options = {}) =>
-      openOnFirstRead((readFirst) =>
-        // Only an array of requests can be sent again. An attempt may consume any other iterable.
-        run(options, Array.isArray(requests), (client, limits) => {
-          const { timeoutMs, ...unlimited } = limits;
-          const hasDeadline = options.timeoutMs !== undefined;
-          const checked = isLazy(requests) ? checkEach(requests, checkStream) : requests;
-          const responses = client.stream(method, checked, hasDeadline ? limits : unlimited);
-          return readFirst(checkEach(responses, checkStream));
-        }),
-      ),
+    stream(method, given, givenOptions = {}) {
+      const requests = takeMessages("stream()", given);
+      const options = copyOptions(givenOptions);
+      // Only an array of requests can be sent again. An attempt may consume any other iterable.
+      const canResend = Array.isArray(requests);
+      return openOnFirstRead(
+        (readFirst) =>
+          run(options, canResend, (client, limits) => {
+            const { timeoutMs, ...unlimited } = limits;
+            const hasDeadline = options.timeoutMs !== undefined;
+            const checked = canResend ? requests : checkEach(requests, checkStream);
+            const responses = client.stream(method, checked, hasDeadline ? limits : unlimited);
+            return readFirst(checkEach(responses, checkStream));
+          }),
+        () => closeMessages(requests),
+      );
+    },
   };
+}
+
+/** The caller may change its options during the wait for a connection, or before a retry. */
+function copyOptions({ signal, timeoutMs, metadata, idempotent }: MemberCallOptions) {
+  return {
+    signal,
+    timeoutMs,
+    idempotent,
+    metadata: metadata && { ...metadata },
+  } as MemberCallOptions;
 }
 
 /** Runs before the wait for a connection, during which the caller may modify its request. */
@@ -90,7 +109,7 @@ function encodeRequest<Request, Response>(method: Method<Request, Response>, req
   try {
     const payload = method.request.encode(request);
     // The RPC client rejects any other type.
-    return payload instanceof Uint8Array ? copyBytes(payload) : payload;
+    return types.isUint8Array(payload) ? copyBytes(payload) : payload;
   } catch (cause) {
     const message = `Failed to encode the request for "${method.name}": ${describeCause(cause)}.`;
     throw new RpcError("INVALID_ARGUMENT", message, {
@@ -100,9 +119,6 @@ function encodeRequest<Request, Response>(method: Method<Request, Response>, req
     });
   }
 }
-
-/** False for an array, and for an invalid argument, which the RPC client reports. */
-const isLazy = (requests: unknown): boolean => !Array.isArray(requests) && isIterable(requests);
 
 /** Members apply a membership change at different times, so a new node may call too early. */
 const isUnknownCaller = (error: unknown): boolean =>
@@ -132,9 +148,12 @@ type Read<Message> = Promise<IteratorResult<Message>>;
 /**
  * A generator would queue `return()` behind a pending `next()`, and never end an idle stream.
  * @param open - Calls `readFirst` once per attempt. Later reads use the last attempt's stream.
+ * @param closeRequests - Called if the call fails to open or is returned, because it may not have
+ *   reached an RPC client, which would close them.
  */
 function openOnFirstRead<Message>(
   open: (readFirst: (messages: AsyncIterable<Message>) => Read<Message>) => Read<Message>,
+  closeRequests: () => void,
 ): AsyncIterable<Message> {
   let first: Read<Message> | undefined;
   let source: AsyncIterator<Message> | undefined;
@@ -149,6 +168,7 @@ function openOnFirstRead<Message>(
       if (isClosed) return done;
       if (first === undefined) {
         first = open(readFirst);
+        first.catch(closeRequests);
         return first;
       }
       await first;
@@ -157,7 +177,9 @@ function openOnFirstRead<Message>(
     },
     async return() {
       isClosed = true;
-      await source?.return?.();
+      const returned = source?.return?.();
+      closeRequests();
+      await returned;
       return done;
     },
   };
