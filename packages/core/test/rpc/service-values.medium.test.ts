@@ -59,7 +59,11 @@ async function start() {
 
 it("sends the sources of Node.js in both directions as pipeline() does", async () => {
   const { directory, state, callers } = await start();
-  for (const [source, prepare] of Object.entries(readableSources)) {
+  // The tests of `@octopii/rpc` cover the other sources.
+  const selected = Object.entries(readableSources).filter(([name]) =>
+    /empty|listener|readline|fetch/.test(name),
+  );
+  for (const [source, prepare] of selected) {
     const expected = await readWithPipeline(prepare, directory);
     for (const [way, caller] of callers) {
       const open = await prepare(directory);

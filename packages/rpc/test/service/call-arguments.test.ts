@@ -125,7 +125,7 @@ it("destroys the stream that a handler returns after its call was cancelled", as
   const responses = createIdle();
   const started = defer<void>();
   const service = defineService("app", { watch: serverStream<void, number>() });
-  const watch = async (_: void, { signal }: { signal: AbortSignal }) => {
+  const watch = async (_: unknown, { signal }: { signal: AbortSignal }) => {
     started.resolve();
     await once(signal, "abort");
     await nextTurn();
