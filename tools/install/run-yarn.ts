@@ -25,32 +25,29 @@ export function runYarn(cwd: string, variables: NodeJS.ProcessEnv): SpawnSyncRet
       maxBuffer: Infinity,
     });
     const output = result.output?.join("") ?? "";
-    const missing = result.status === 0 ? [] : listMissingBinaries(output);
-    const root = findYarnRoot(cwd) ?? cwd;
-    const { manifest, indent } = readProject(root);
-    const resolutions = { ...(manifest.resolutions as Record<string, string> | undefined) };
-    const added = missing.filter((name) => !(name in resolutions));
-    if (added.length === 0) {
-      process.stdout.write(output);
-      if (result.status === 0) checkLinker(root);
-      return result;
-    }
-    const path = join(root, "package.json");
-    for (const name of new Set(added)) {
-      console.error(`The registry lacks ${name}. Excluding it with "resolutions" in ${path}.`);
-      resolutions[name] = `link:./not-in-registry/${name}`;
-    }
-    writeFileSync(path, `${JSON.stringify({ ...manifest, resolutions }, null, indent)}\n`);
+    if (result.status !== 0 && excludeMissingBinaries(cwd, output)) continue;
+    process.stdout.write(output);
+    return result;
   }
 }
 
-/** Plug'n'Play replaces the `FileHandle` of Node.js with one whose `sync()` always throws. */
-function checkLinker(root: string): void {
-  if (existsSync(join(root, ".pnp.cjs")))
-    throw new Error(
-      `${root} uses Yarn Plug'n'Play, which does not implement FileHandle.sync(). To finish the ` +
-        "installation, run there: yarn config set nodeLinker node-modules && yarn install",
-    );
+/**
+ * Adds `resolutions` for the binaries that a failed install did not find.
+ * @returns whether it added any, so that another install may succeed.
+ */
+export function excludeMissingBinaries(cwd: string, output: string): boolean {
+  const root = findYarnRoot(cwd) ?? cwd;
+  const { manifest, indent } = readProject(root);
+  const resolutions = { ...(manifest.resolutions as Record<string, string> | undefined) };
+  const added = listMissingBinaries(output).filter((name) => !(name in resolutions));
+  if (added.length === 0) return false;
+  const path = join(root, "package.json");
+  for (const name of new Set(added)) {
+    console.error(`The registry lacks ${name}. Excluding it with "resolutions" in ${path}.`);
+    resolutions[name] = `link:./not-in-registry/${name}`;
+  }
+  writeFileSync(path, `${JSON.stringify({ ...manifest, resolutions }, null, indent)}\n`);
+  return true;
 }
 
 function listMissingBinaries(output: string): string[] {

@@ -8,7 +8,7 @@ import { formatSeconds } from "../shared/tally.js";
 import { listPublicPackages } from "../shared/workspace.js";
 import { publishCopy, startRegistry } from "./registry.js";
 import { installTools, nodeVersions } from "./tools.js";
-import { usePackage } from "./use-package.js";
+import { usePackage, yarnFolders } from "./use-package.js";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm release:check [--keep] [PACKAGE...]
@@ -21,6 +21,7 @@ Installs each package into empty projects with npm and pnpm, without install scr
   - the first example of the README, on the same versions
   - esbuild bundles of the entry points (CommonJS) and of the example (ES module)
   - the declarations and the example under strict TypeScript, without skipLibCheck
+  - the example under Yarn 4 with Plug'n'Play, for ${yarnFolders.join(", ")}
 
 Prints the installed size of each package with its dependencies. Needs Linux or macOS, and reads
 third-party packages from your npm registry. Publishes nothing there.

@@ -13,7 +13,7 @@ import { locateTool } from "./tools.js";
 /** A Verdaccio on a loopback port. It runs until this process exits. */
 export interface Registry {
   readonly url: string;
-  /** An environment in which npm and pnpm know only this registry. */
+  /** An environment in which npm, pnpm and Yarn know only this registry. */
   readonly env: NodeJS.ProcessEnv;
 }
 
@@ -45,6 +45,11 @@ export async function startRegistry(directory: string): Promise<Registry> {
     join(home, ".npmrc"),
     `registry=${url}\n@octopii:registry=${url}\n${host}:_authToken=local\n` +
       "audit=false\nfund=false\nupdate-notifier=false\n",
+  );
+  writeFileSync(
+    join(home, ".yarnrc.yml"),
+    `npmRegistryServer: "${url}"\nunsafeHttpWhitelist: ["127.0.0.1"]\nnpmMinimalAgeGate: 0\n` +
+      "enableScripts: false\nenableTelemetry: false\n",
   );
   const folders = (process.env.PATH ?? "").split(delimiter);
   const path = folders.filter((entry) => !entry.startsWith(repositoryRoot)).join(delimiter);

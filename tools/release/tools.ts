@@ -13,6 +13,7 @@ export type NodeVersion = (typeof nodeVersions)[number];
 
 /** These take 600 MB, so they are installed on demand instead of as `devDependencies`. */
 const dependencies = {
+  "@yarnpkg/cli-dist": "4.19.0",
   "esbuild-binary": `npm:@esbuild/${platform}@0.28.2`,
   // Version 6.8 is the last to support Node.js 20.
   verdaccio: "6.8.0",
@@ -29,7 +30,7 @@ export async function installTools(): Promise<void> {
   const manifest = JSON.stringify({ private: true, dependencies });
   const marker = join(directory, "installed.json");
   if (existsSync(marker) && readFileSync(marker, "utf8") === manifest) return;
-  console.error("Installing Verdaccio, esbuild and Node.js into .cache/release-tools");
+  console.error("Installing Verdaccio, Yarn, esbuild and Node.js into .cache/release-tools");
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "package.json"), manifest);

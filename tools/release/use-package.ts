@@ -8,6 +8,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { excludeMissingBinaries } from "../install/run-yarn.js";
 import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, readJson, type WorkspacePackage } from "../shared/workspace.js";
@@ -23,7 +24,7 @@ export interface InstalledSize {
 }
 
 interface Project {
-  readonly manager: "npm" | "pnpm";
+  readonly manager: "npm" | "pnpm" | "yarn";
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
 }
@@ -51,6 +52,10 @@ const banner =
   "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);";
 
 const [oldestNode] = nodeVersions;
+
+/** The packages whose example also runs under Yarn's default linker, Plug'n'Play. */
+export const yarnFolders = ["raft", "transport-quic", "walrus", "rpc", "shipping-lane", "core"];
+const yarnScript = locateTool("@yarnpkg", "cli-dist", "bin", "yarn.js");
 
 /** Runs every check in new projects under `directory`. Rejects at the first failure. */
 export async function usePackage(
@@ -82,6 +87,11 @@ export async function usePackage(
     await install(project, companions);
     await runExample(project, example);
   }
+  if (yarnFolders.includes(pkg.folder)) {
+    const yarn = createProject("yarn", join(directory, "yarn"), env);
+    await installWithYarn(yarn, [name, ...companions]);
+    await runExample(yarn, example);
+  }
   const { packages } = measure(npm);
   if (packages > (maxPackages[name] ?? Infinity))
     throw new Error(
@@ -104,12 +114,24 @@ function createProject(manager: Project["manager"], cwd: string, env: Project["e
   // Without hoisting, a package can import only the dependencies that it declares.
   if (manager === "pnpm")
     writeFileSync(join(cwd, "pnpm-workspace.yaml"), "hoist: false\nminimumReleaseAge: 0\n");
+  // The lockfile marks the root of a Yarn project.
+  if (manager === "yarn") writeFileSync(join(cwd, "yarn.lock"), "");
   return { manager, cwd, env };
 }
 
 async function install(project: Project, names: readonly string[]): Promise<void> {
   if (names.length > 0)
     await runStep(project, project.manager, "add", "--ignore-scripts", ...names);
+}
+
+/** Yarn fails if a mirror lacks the binary of any platform, so this excludes those and retries. */
+async function installWithYarn(project: Project, names: readonly string[]): Promise<void> {
+  try {
+    await runStep(project, process.execPath, yarnScript, "add", ...names);
+  } catch (error) {
+    if (!excludeMissingBinaries(project.cwd, String(error))) throw error;
+    await installWithYarn(project, names);
+  }
 }
 
 function measure({ cwd }: Project): InstalledSize {
@@ -161,7 +183,9 @@ async function runExample(project: Project, { language, code }: Example): Promis
     writeFileSync(join(project.cwd, "example.mts"), code);
     await runEsbuild(project, "example.mts", "--target=node20.19", `--outfile=${script}`);
   }
-  const [command, ...args] = language === "sh" ? ["sh", "-e", script] : ["node", script];
+  // Without `node_modules`, only `yarn node` can resolve the packages.
+  const nodeArgs = project.manager === "yarn" ? [yarnScript, "node", script] : [script];
+  const [command, ...args] = language === "sh" ? ["sh", "-e", script] : ["node", ...nodeArgs];
   for (const node of nodeVersions) {
     const cwd = mkdtempSync(join(project.cwd, "run-"));
     await runOn(node, { ...project, cwd }, command, ...args);

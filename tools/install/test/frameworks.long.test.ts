@@ -322,13 +322,7 @@ describe("install-into", { timeout }, () => {
       [yarn === "yarn@1" ? "YARN_REGISTRY" : "YARN_NPM_REGISTRY_SERVER"]: url,
     };
     const project = join(home, "project");
-    const first = installInto(`${project} store --yarn`, variables);
-    if (yarn === "yarn@1") await first;
-    else {
-      const remedy = "yarn config set nodeLinker node-modules";
-      await expect(first).rejects.toThrow(remedy);
-      await runToEnd(project, remedy, variables);
-    }
+    await installInto(`${project} store --yarn`, variables);
     // The store names `testing` as a peer once the project has it, so its tarball is replaced.
     await installInto(`${project} http testing cli`, variables);
     expect(readFileSync(join(project, "yarn.lock"), "utf8")).toContain("@octopii/http@file:");

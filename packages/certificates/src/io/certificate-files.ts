@@ -12,7 +12,7 @@ import {
   toHex,
 } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { rm, systemClock, systemRandom } from "@octopii/system";
+import { rm, syncHandle, systemClock, systemRandom } from "@octopii/system";
 import {
   type CertificateDependencies,
   createAuthority,
@@ -90,7 +90,7 @@ async function createFileOnce(path: string, text: string): Promise<void> {
   const file = await open(temporary, "wx", 0o600);
   try {
     await file.writeFile(text);
-    await file.sync();
+    await syncHandle(file);
     await link(temporary, path);
   } catch (error) {
     if (getErrorCode(error) !== "EEXIST") throw error;

@@ -10,6 +10,7 @@ import { lockDirectory } from "./file-system/directory-lock.js";
 import { openNodeFile } from "./file-system/node-file.js";
 import { readDirectory } from "./file-system/read-directory.js";
 import { rename, retryWhileBusy, unlink } from "./file-system/retry-while-busy.js";
+import { syncHandle } from "./file-system/sync-handle.js";
 import { ThreadQuota } from "./file-system/thread-quota.js";
 
 const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
@@ -130,7 +131,7 @@ async function syncDirectory(path: string): Promise<void> {
   try {
     const directory = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
-      await directory.sync();
+      await syncHandle(directory);
     } finally {
       await directory.close();
     }

@@ -11,6 +11,7 @@ export {
   unlinkSync,
 } from "./file-system/retry-while-busy.js";
 export { withShortPath } from "./file-system/short-path.js";
+export { syncHandle } from "./file-system/sync-handle.js";
 export {
   blockingFileSystem,
   isRealFileSystem,

@@ -3,7 +3,7 @@ import { mkdtempSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
-import { nodeFileSystem, rename, rmSync, tryRemoveSync } from "@octopii/system";
+import { nodeFileSystem, rename, rmSync, syncHandle, tryRemoveSync } from "@octopii/system";
 import { usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
 import { CliError } from "../errors.js";
@@ -74,7 +74,7 @@ export async function replaceFile(
     try {
       giveOpenFileToDirectoryOwner(file.fd, temporary);
       for await (const chunk of chunks) await file.writeFile(chunk);
-      await file.sync();
+      await syncHandle(file);
     } finally {
       await file.close();
     }

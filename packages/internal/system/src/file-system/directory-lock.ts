@@ -23,6 +23,7 @@ import {
 } from "./owner-state.js";
 import { OwnershipCheck } from "./ownership-check.js";
 import { rename, retryWhileBusy, unlink, unlinkSync } from "./retry-while-busy.js";
+import { syncHandle } from "./sync-handle.js";
 
 /*
  * Locking protocol. A process holds the directory by creating a claim file at `lock`. If a dead
@@ -473,7 +474,7 @@ async function writeOwner(path: string, owner: Owner): Promise<void> {
     await file.chmod(0o644).catch(() => undefined);
     const fileId = getFileId(await file.stat());
     await file.writeFile(`${JSON.stringify({ ...owner, fileId })}\n`);
-    await file.sync();
+    await syncHandle(file);
   } finally {
     await file.close();
   }
