@@ -1,11 +1,15 @@
-import type { Clock, Scheduler } from "@octopii/interfaces";
+import { scheduler } from "node:timers/promises";
+import { promisify } from "node:util";
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
 /** Node.js stores a delay in 32 bits, and fires a timer with a longer delay immediately. */
 const maxDelayMs = 2 ** 31 - 1;
 
+const nextTurn = /* @__PURE__ */ createNextTurn();
+
 /**
- * The `Scheduler` implementation on Node's event loop. Delays are capped at 24.8 days. A pending
- * timer keeps the process alive, so its owner must cancel it on close.
+ * The `Scheduler` implementation on Node's event loop. A pending timer keeps the process alive, so
+ * its owner must cancel it on close. A test's fake timers control `setTimer`, but not `nextTurn`.
  */
 export const systemScheduler: Scheduler = {
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, false),
@@ -27,14 +31,31 @@ export const systemClock: Clock = {
   idleTime: () => performance.nodeTiming?.idleTime ?? 0,
 };
 
-function setTimer(delayMs: number, callback: () => void, isBackground: boolean) {
+function setTimer(delayMs: number, callback: () => void, isBackground: boolean): Timer {
+  if (delayMs > maxDelayMs) return setLongTimer(delayMs, callback, isBackground);
   // A caller whose deadline has passed gives a negative delay, for which Node.js prints a warning.
-  const clampedMs = Math.max(0, Math.min(delayMs, maxDelayMs));
-  const handle = setTimeout(callback, clampedMs);
+  const handle = setTimeout(callback, Math.max(0, delayMs));
   if (isBackground) handle.unref();
   return { cancel: () => clearTimeout(handle) };
 }
 
-function nextTurn(callback: () => void): void {
-  setImmediate(callback);
+function setLongTimer(delayMs: number, callback: () => void, isBackground: boolean): Timer {
+  const setRest = (): void => {
+    timer = setTimer(delayMs - maxDelayMs, callback, isBackground);
+  };
+  let timer = setTimer(maxDelayMs, setRest, isBackground);
+  return { cancel: () => timer.cancel() };
+}
+
+/**
+ * I/O such as a group commit waits for the next turn, and would hang if a test's fake timers held
+ * that turn back. This function therefore captures `setImmediate` at import. If that is a fake
+ * already, it uses `scheduler.yield()`, which costs a promise, but which no fake replaces.
+ */
+function createNextTurn(): Scheduler["nextTurn"] {
+  const immediate = globalThis.setImmediate;
+  // Node.js defines this property with a getter. The fakes omit it, or assign a value.
+  const isReal = Object.getOwnPropertyDescriptor(immediate, promisify.custom)?.get !== undefined;
+  if (isReal) return (callback) => void immediate(callback);
+  return (callback) => void scheduler.yield().then(callback);
 }

@@ -101,11 +101,12 @@ vi.mock("node:fs/promises", () => {
         const writeFile = (text: string): Promise<void> =>
           box().step(() => void box().files.set(name(path), text));
         const ignore = async () => undefined;
-        return { writeFile, chmod: ignore, stat: ignore, sync: ignore, close: ignore };
+        return { writeFile, chmod: ignore, stat: ignore, close: ignore };
       }),
   };
 });
 
+vi.mock("../src/file-system/sync-handle.js", () => ({ syncHandle: async () => undefined }));
 vi.mock("../src/file-system/owner-state.js", () => ({
   ownLocation: async () => ({ pid: self.getStore()?.pid }),
   getFileId: () => "",
