@@ -89,6 +89,12 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     return this.#tasks.size;
   }
 
+  /** Whether a task is running and has not been cancelled. */
+  get hasActiveTask(): boolean {
+    for (const task of this.#tasks) if (!task.isCancelled) return true;
+    return false;
+  }
+
   spawn<Value>(
     run: (context: TaskContext) => Value | PromiseLike<Value>,
     options: TaskOptions = {},
@@ -119,7 +125,8 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   ): Promise<Output> {
     checkArgument("run()", "task", task, aWorkerTask);
     checkOptions("run()", options, runRules);
-    if (this.#closing !== null) throw this.#closedError("failed", task.name);
+    // A task that gets time to finish may need a worker to do so.
+    if (this.#closing !== null && !this.hasActiveTask) throw this.#closedError("failed", task.name);
     this.#work.begin();
     try {
       const given = task as WorkerTask<unknown, unknown>;
@@ -176,6 +183,11 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     if (policy === "close-runtime") this.#deps.closeFor(error);
   }
 
+  timedOut({ name, policy }: FunctionTask<unknown>): void {
+    if (policy !== "ignore")
+      this.#deps.logger.warn({ task: name, group: this.name }, "Task timed out");
+  }
+
   #admit(name: string): void {
     if (this.#closing !== null) throw this.#closedError("failed", name);
     const { maxTasks } = this.#deps.config;
@@ -191,7 +203,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     for (const task of this.#tasks)
       if (task.onClose === "cancel") task.cancel(this.#closedError("unknown", task.name));
     await this.#idleWithin(deadlineMs / 2);
-    for (const task of this.#tasks) task.cancel(this.#closedError("unknown", task.name));
+    const cancelled = this.#cancelUnfinished(deadlineMs);
     this.#endOfRuns.abort(this.#closedError("unknown", "run"));
     await this.#idleWithin(deadlineMs / 2);
     const abandoned = [...this.#tasks];
@@ -199,7 +211,20 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#isClosed = true;
     if (!this.#isOwnerClosing) this.scheduler.close();
     this.#deps.forget(this);
-    return { abandoned: abandoned.map(({ name }) => name) };
+    return { cancelled, abandoned: abandoned.map(({ name }) => name) };
+  }
+
+  /** Cancels the tasks that were meant to finish, and returns their names. */
+  #cancelUnfinished(deadlineMs: number): string[] {
+    const unfinished = [...this.#tasks].filter((task) => !task.isCancelled);
+    for (const task of unfinished) task.cancel(this.#closedError("unknown", task.name));
+    const names = unfinished.map(({ name }) => name);
+    if (names.length > 0)
+      this.#deps.logger.warn(
+        { tasks: names, group: this.name, deadlineMs },
+        "Tasks cancelled after half of the close deadline",
+      );
+    return names;
   }
 
   #abandon(task: FunctionTask<unknown>): void {

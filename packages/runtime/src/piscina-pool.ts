@@ -19,11 +19,12 @@ export interface WorkerPool {
   close(): Promise<void>;
 }
 
-/** A thrown value. For an Error, `fields` and `cause` carry what structured cloning drops. */
+/** A thrown value. For an Error, the other properties carry what structured cloning drops. */
 interface Thrown {
   readonly value: unknown;
   readonly fields?: object;
   readonly cause?: Thrown;
+  readonly errors?: readonly Thrown[];
 }
 
 /** The outcome of a call, as returned by piscina-worker.js. */
@@ -67,14 +68,17 @@ async function runOn(pool: PiscinaPool, call: WorkerCall): Promise<unknown> {
   return outcome.value;
 }
 
-function deserializeError({ value, fields, cause }: Thrown): unknown {
-  return fields === undefined
-    ? value
-    : Object.assign(
-        value as Error,
-        fields,
-        cause === undefined ? {} : { cause: deserializeError(cause) },
-      );
+function deserializeError({ value, fields, cause, errors }: Thrown): unknown {
+  if (fields === undefined) return value;
+  const { message, stack } = value as Required<Error>;
+  // Cloning would turn an `AggregateError` into a plain `Error`, so it is rebuilt here.
+  const error =
+    errors === undefined
+      ? (value as Error)
+      : Object.assign(new AggregateError(errors.map(deserializeError), message), { stack });
+  Object.assign(error, fields);
+  if (cause !== undefined) error.cause = deserializeError(cause);
+  return error;
 }
 
 async function callWorker(
@@ -94,7 +98,7 @@ async function callWorker(
     if (signal.aborted) throw error;
     if (Atomics.load(hasReturned, 0) === 1)
       throw new DOMException(
-        `The result of "${name}" could not be cloned. Return plain data without functions or symbols.`,
+        `The result of "${name}" could not be cloned. Return plain data without functions or symbols, and wrap only the whole result in transferred().`,
         "DataCloneError",
       );
     // The input could not be sent, so the function has not run.

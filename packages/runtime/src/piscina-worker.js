@@ -92,6 +92,10 @@ function serializeError(thrown, causesLeft) {
     fields: Object.fromEntries(fields),
     cause:
       cause === undefined || causesLeft === 0 ? undefined : serializeError(cause, causesLeft - 1),
+    errors:
+      thrown instanceof AggregateError && causesLeft > 0
+        ? thrown.errors.map((error) => serializeError(error, causesLeft - 1))
+        : undefined,
   };
 }
 

@@ -148,8 +148,12 @@ class GroupedRuntime implements Runtime {
     input: Input,
     options: RunOptions = {},
   ): Promise<Output> {
-    this.#expectOpen(task?.name);
-    return this.#own.run(task, input, options);
+    if (this.#state === "open") return this.#own.run(task, input, options);
+    // The caller may be a task of any group, and a group without tasks closes at once. The call
+    // therefore joins a group that is still waiting for a task.
+    const group = [...this.#groups.keys()].find(({ hasActiveTask }) => hasActiveTask);
+    if (group === undefined) throw this.#closedError(task?.name);
+    return group.run(task, input, options);
   }
 
   tasks(): readonly TaskInfo[] {
@@ -205,7 +209,7 @@ class GroupedRuntime implements Runtime {
     );
     await settlesWithin(owners, deadlineMs / 2, scheduler);
     const summaries = await Promise.all(
-      [...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })),
+      groups.map(([group]) => group.close({ deadlineMs: leftMs() })),
     );
     await settlesWithin(owners, leftMs(), scheduler);
     await this.#deps.runs
@@ -216,7 +220,10 @@ class GroupedRuntime implements Runtime {
     this.#state = "closed";
     this.#deps.emit({ type: "closed" });
     const late = groups.flatMap(([{ name, isOwnerClosing }]) => (isOwnerClosing ? [name] : []));
-    return { abandoned: [...summaries.flatMap(({ abandoned }) => abandoned), ...late] };
+    return {
+      cancelled: summaries.flatMap(({ cancelled }) => cancelled),
+      abandoned: [...summaries.flatMap(({ abandoned }) => abandoned), ...late],
+    };
   }
 
   #add(name: string, options: GroupOptions): DefaultTaskGroup {
@@ -232,8 +239,11 @@ class GroupedRuntime implements Runtime {
   }
 
   #expectOpen(what: string): void {
-    if (this.#state === "open") return;
-    throw new RuntimeError(
+    if (this.#state !== "open") throw this.#closedError(what);
+  }
+
+  #closedError(what: string): RuntimeError {
+    return new RuntimeError(
       "OCTOPII_RUNTIME_CLOSED",
       `Cannot run "${what}": the runtime is ${this.#state}.`,
     );

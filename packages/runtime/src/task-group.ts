@@ -16,6 +16,11 @@ export interface RuntimeCloseOptions {
 /** The result of {@link TaskGroup.close}. */
 export interface CloseSummary {
   /**
+   * The names of the tasks that had not finished after half of the deadline, and were therefore
+   * cancelled. It omits those that were cancelled earlier, as by `onClose: "cancel"`.
+   */
+  readonly cancelled: readonly string[];
+  /**
    * The names of the tasks still running at the deadline. They were cancelled, but their functions
    * may continue. For a runtime it also lists groups, such as `node 1`, whose owner is still
    * closing; await the owner's `close()` to know when it has finished.
@@ -62,8 +67,8 @@ export interface TaskGroup {
   /** Lists the running tasks. */
   tasks(): readonly TaskInfo[];
   /**
-   * Stops accepting work and waits for, cancels or abandons the running work. Repeated calls return
-   * the same promise. Never rejects.
+   * Stops accepting work and waits for, cancels or abandons the running work. `run()` is accepted
+   * until the tasks are cancelled. Repeated calls return the same promise. Never rejects.
    */
   close(options?: RuntimeCloseOptions): Promise<CloseSummary>;
 }

@@ -1,9 +1,10 @@
 import { onAbort, orAborted, sleep } from "@octopii/common";
 import type { Outcome, Scheduler } from "@octopii/interfaces";
-import { RuntimeError } from "./errors.js";
+import { isRuntimeError, RuntimeError } from "./errors.js";
 
 /**
- * The reaction to a failed task. A cancelled task does not count as failed.
+ * The reaction to a failed task. A cancelled task counts as failed only if it throws an error that
+ * the cancellation did not cause, such as that of a final write.
  * - `report`: log the error and emit an event.
  * - `close-runtime`: report it, then close the runtime gracefully.
  * - `ignore`: only callers of `join` see the error.
@@ -31,7 +32,7 @@ export interface TaskContext {
 export interface TaskOptions {
   /** Used in logs, events and status. Default: `task`. */
   readonly name?: string;
-  /** Cancels the task when it aborts. */
+  /** Cancels the task when it aborts. A timeout is logged, unless the policy is `ignore`. */
   readonly signal?: AbortSignal;
   /** Default: the runtime's `onError`. */
   readonly onError?: ErrorPolicy;
@@ -64,6 +65,7 @@ export interface Task<Value> {
 export interface TaskOwner {
   settled(task: FunctionTask<unknown>): void;
   failed(task: FunctionTask<unknown>, error: unknown): void;
+  timedOut(task: FunctionTask<unknown>): void;
 }
 
 /** The resolved options of a task. */
@@ -110,6 +112,10 @@ export class FunctionTask<Value> implements Task<Value> {
 
   get status(): TaskStatus {
     return this.#status;
+  }
+
+  get isCancelled(): boolean {
+    return this.#abort.signal.aborted;
   }
 
   start(run: (context: TaskContext) => Value | PromiseLike<Value>): void {
@@ -161,13 +167,15 @@ export class FunctionTask<Value> implements Task<Value> {
     this.#end(aborted ? "cancelled" : "failed");
     // Prefer the function's own error to the abort reason as the cause.
     this.#reject(aborted ? this.#cancelled("unknown", error ?? reason) : error);
-    if (!aborted) this.#owner.failed(this, error);
+    if (!aborted || !isCausedByAbort(error ?? reason, reason)) this.#owner.failed(this, error);
+    else if (isTimeout(reason)) this.#owner.timedOut(this);
     this.#owner.settled(this);
   }
 
   #cancelBeforeStart(reason: unknown): void {
     this.#end("cancelled");
     this.#reject(this.#cancelled("failed", reason));
+    if (isTimeout(reason)) this.#owner.timedOut(this);
     this.#owner.settled(this);
   }
 
@@ -183,6 +191,25 @@ export class FunctionTask<Value> implements Task<Value> {
     this.#status = status;
     this.#stopListening();
   }
+}
+
+/** A chain of causes can be cyclic. */
+const maxCauses = 8;
+
+/** Whether a cancelled task's error only reports the cancellation, itself or through its causes. */
+function isCausedByAbort(error: unknown, reason: unknown, causesLeft = maxCauses): boolean {
+  if (error === reason) return true;
+  // `close()` also ends the worker calls and other tasks that the task may be awaiting.
+  if (isRuntimeError(error, "OCTOPII_RUNTIME_CLOSED")) return error.outcome === "unknown";
+  const { name, cause } = (error ?? {}) as Partial<Error>;
+  // Some libraries omit the reason. An `AbortError` with another cause is from another signal.
+  if (cause === undefined) return name === "AbortError";
+  return causesLeft > 0 && isCausedByAbort(cause, reason, causesLeft - 1);
+}
+
+/** Whether this is the reason of an `AbortSignal.timeout()`. */
+function isTimeout(reason: unknown): boolean {
+  return (reason as Partial<Error> | null)?.name === "TimeoutError";
 }
 
 /**

@@ -96,8 +96,12 @@ export interface Transferred<Value> {
 
 /**
  * Wraps a worker function's result so that the objects in `list` are transferred instead of copied.
+ * Wrap the whole result: a wrapper inside another value fails the call with a `DataCloneError`.
  */
 export function transferred<Value>(value: Value, list: readonly object[]): Transferred<Value> {
   checkArgument("transferred()", "list", list, anArray);
-  return { [listSymbol]: list, [valueSymbol]: value };
+  // Cloning drops symbol keys, so a nested wrapper would arrive as `{}`. A function cannot be
+  // cloned, so this one makes the call fail instead.
+  const uncloneable = { transferred };
+  return { ...uncloneable, [listSymbol]: list, [valueSymbol]: value };
 }

@@ -162,7 +162,7 @@ describe("a failed task", () => {
     const loop = runtime.spawn(untilAborted, { onClose: "cancel" });
     const error = new Error("the heart");
     runtime.spawn(() => Promise.reject(error), { name: "heart", onError: "close-runtime" });
-    expect(await runtime.closed).toEqual({ abandoned: [] });
+    expect(await runtime.closed).toEqual({ cancelled: [], abandoned: [] });
     expect(runtime.state).toBe("closed");
     expect(events).toEqual([
       { type: "taskFailed", task: "heart", group: "runtime", error, policy: "close-runtime" },
@@ -192,7 +192,7 @@ describe("Runtime.close()", () => {
     expect([work.status, loop.status]).toEqual(["running", "cancelled"]);
     await advanceTime(400);
     expect(await work.join()).toBe("done");
-    expect(await closed).toEqual({ abandoned: [] });
+    expect(await closed).toEqual({ cancelled: [], abandoned: [] });
   });
 
   it("cancels tasks halfway to the deadline, and abandons the rest at the deadline", async () => {
@@ -205,7 +205,7 @@ describe("Runtime.close()", () => {
     await advanceTime(20);
     expect([obedient.status, deaf.status]).toEqual(["cancelled", "running"]);
     await advanceTime(500);
-    expect(await closed).toEqual({ abandoned: ["deaf"] });
+    expect(await closed).toEqual({ cancelled: ["obedient", "deaf"], abandoned: ["deaf"] });
     expect(await getOutcome(deaf.join())).toMatchObject({
       code: "OCTOPII_RUNTIME_CLOSED",
       outcome: "unknown",
@@ -218,7 +218,7 @@ describe("Runtime.close()", () => {
   it("returns the same promise on repeated calls", async () => {
     const { runtime } = createHarness();
     expect(runtime.close()).toBe(runtime.close({ deadlineMs: 0 }));
-    expect(await runtime.close()).toEqual({ abandoned: [] });
+    expect(await runtime.close()).toEqual({ cancelled: [], abandoned: [] });
   });
 
   it("runs beforeClose hooks first, and abandons a hook that hangs", async () => {
@@ -237,7 +237,7 @@ describe("Runtime.close()", () => {
     runtime.group("stuck", { beforeClose: never });
     const closed = runtime.close({ deadlineMs: 1_000 });
     await advanceTime(1_000);
-    expect(await closed).toEqual({ abandoned: ["stuck"] });
+    expect(await closed).toEqual({ cancelled: [], abandoned: ["stuck"] });
     expect(order).toEqual(["owner", "task"]);
   });
 
@@ -257,7 +257,7 @@ describe("Runtime.close()", () => {
       const group = runtime.group("node 1", { beforeClose });
       const closed = runtime.close({ deadlineMs });
       await advanceTime(3_000);
-      expect(await closed).toEqual({ abandoned });
+      expect(await closed).toEqual({ cancelled: [], abandoned });
       expect(fired).toEqual(["closed"]);
     },
   );

@@ -212,7 +212,7 @@ describe("closing a runtime with workers", () => {
     release(cells);
     expect(await ending).toBe("waited");
     expect(await endless).toMatchObject({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "unknown" });
-    expect(await closed).toEqual({ abandoned: [] });
+    expect(await closed).toEqual({ cancelled: [], abandoned: [] });
     expect(await getOutcome(runtime.run(hash, new Uint8Array(1)))).toMatchObject({
       code: "OCTOPII_RUNTIME_CLOSED",
       outcome: "failed",

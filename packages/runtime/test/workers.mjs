@@ -47,6 +47,10 @@ export const load = (path) =>
       retry: () => load(path),
     });
   });
+export const failAll = () => {
+  const errors = [Object.assign(new TypeError("first"), { code: "FIRST" }), "second"];
+  throw new AggregateError(errors, "all failed");
+};
 export const echo = (value) => value;
 /** Returns at once. A timer then copies `cells[0]` to `cells[1]`. */
 export const mirror = (cells) => {

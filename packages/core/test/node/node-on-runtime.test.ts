@@ -94,7 +94,10 @@ describe("a node on a supplied runtime", () => {
       await start(one);
       await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
       const pending = one.propose(bytes("late")).catch((error: unknown) => error);
-      expect(await world.runUntilSettled(runtime.close())).toEqual({ abandoned: [] });
+      expect(await world.runUntilSettled(runtime.close())).toEqual({
+        cancelled: [],
+        abandoned: [],
+      });
       expect(one.status().role).toBe("stopped");
       expect(process.disk.openFiles).toBe(0);
       expect(await world.runUntilSettled(pending)).toBeDefined();
