@@ -6,7 +6,7 @@ export interface IndexRange {
 
 /**
  * The bytes of one entry of a batch: an array, or parts that the log joins, such as a header and a
- * body. Parts are copied before the call returns.
+ * body. The log copies the bytes before the call returns.
  */
 export type Payload = Uint8Array | readonly Uint8Array[];
 

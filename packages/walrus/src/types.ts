@@ -215,7 +215,7 @@ export interface Walrus extends WriteAheadLog {
   /**
    * Appends one entry and resolves with its index. The first append creates the topic.
    * @param topic - 1 to 255 bytes of UTF-8.
-   * @param payload - may be empty. Do not modify or transfer it until the promise settles.
+   * @param payload - may be empty. It is copied before the call returns.
    * @throws {WalrusError} `OCTOPII_WALRUS_BUSY`, `_FULL`, `_LIMIT_EXCEEDED`, `_IO_FAILED`,
    *   `_POISONED`, `_CLOSED`
    */
@@ -277,6 +277,8 @@ export interface Walrus extends WriteAheadLog {
   readReverse(topic: string, from: number, options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
    * Iterates from `from` to the last entry, reading in batches.
+   * @param options - `maxEntries` ends the iteration after that many entries, and has no default.
+   *   `maxBytes` limits each batch.
    * @throws {WalrusError} as {@link Walrus.read}
    */
   entries(topic: string, from: number, options?: ReadOptions): AsyncIterableIterator<WalrusEntry>;
@@ -288,6 +290,7 @@ export interface Walrus extends WriteAheadLog {
    * If a back truncation replaces entries that were already yielded, iteration resumes at the
    * truncation point; the caller sees an index that is not above the previous one. If a front
    * truncation passes the end, iteration resumes at the new first index.
+   * @param options - `maxEntries` and `maxBytes` limit how far the iterator reads ahead.
    * @throws {WalrusError} as {@link Walrus.read}, or the signal's reason
    */
   tail(topic: string, from: number, options?: TailOptions): AsyncIterableIterator<WalrusEntry>;
@@ -345,7 +348,8 @@ export interface Walrus extends WriteAheadLog {
   status(): WalrusStatus;
   /**
    * Rejects new calls, syncs all data, writes the clean shutdown marker and releases the lock. A
-   * poisoned log gets no marker. Repeated calls return the same promise.
+   * poisoned log gets no marker. Earlier calls of `checkpoint()` and `seek()` are stored first.
+   * Repeated calls return the same promise.
    * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` if that fails, or if acknowledged but unsynced
    *   data may be lost. The lock is released regardless.
    */

@@ -11,7 +11,7 @@ import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { ioError, WalrusError } from "./errors.js";
 import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
-import { LogReader } from "./read/log-reader.js";
+import { LogReader, readDefaults } from "./read/log-reader.js";
 import { SegmentFiles } from "./read/segment-files.js";
 import { ChangeNotifier, TailIterator } from "./read/tail-iterator.js";
 import { Reclaimer } from "./reclaim/reclaimer.js";
@@ -320,15 +320,18 @@ export class WalrusLog implements Walrus {
     from: number,
     options: ReadOptions = {},
   ): AsyncIterableIterator<WalrusEntry> {
+    checkOptions("entries()", options, readRules);
     const { read } = this.#bindTopic(topic);
+    const { maxBytes } = options;
+    let left = options.maxEntries ?? Number.POSITIVE_INFINITY;
     let next = from;
-    for (
-      let batch = await read(next, options);
-      batch.length > 0;
-      batch = await read(next, options)
-    ) {
+    while (left > 0) {
+      const maxEntries = Math.min(left, readDefaults.maxEntries);
+      const batch = await read(next, { maxEntries, maxBytes });
+      if (batch.length === 0) return;
       yield* batch;
       next += batch.length;
+      left -= batch.length;
     }
   }
 
@@ -513,6 +516,8 @@ export class WalrusLog implements Walrus {
 
   /** Waits until every admitted call is durable or rejected. */
   async #drain(): Promise<void> {
+    const { moves } = this.#cursors;
+    if (!moves.isIdle) await moves.waitUntilIdle();
     await this.#syncAll();
     await this.#reclaimer.settled();
     // Sync the records of the last reclaim step.

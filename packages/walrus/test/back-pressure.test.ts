@@ -148,23 +148,22 @@ describe("a log whose writers wait for space", () => {
     await log.close();
   });
 
-  it("rejects a long payload that was transferred while waiting", async () => {
+  it("stores a long payload that was transferred while waiting", async () => {
     const log = await open({ whenFull: "wait", segmentBytes: 65_536, maxDiskBytes: 4 * 65_536 });
-    const long = (): Uint8Array => new Uint8Array(80_000);
+    const long = (): Uint8Array => new Uint8Array(80_000).fill(7);
     for (let i = 0; i < 3; i++) await log.append("a", long());
     const payloads = [long(), long()] as const;
     const calls = [
-      follow(log.append("a", payloads[0])),
-      follow(log.appendBatch([{ topic: "a", append: [payloads[1]] }])),
+      log.append("a", payloads[0]),
+      log.appendBatch([{ topic: "a", append: [payloads[1]] }]),
     ];
+    expect(log.status().waitingBytes).toBeGreaterThan(160_000);
     for (const { buffer } of payloads)
       structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
     await log.truncateFront("a", 4);
-    await rest();
-    expect(calls.map(({ outcome }) => outcome)).toEqual(
-      Array(2).fill(expect.stringContaining("detached")),
-    );
-    expect(log.count("a")).toBe(0);
+    await Promise.all(calls);
+    const stored = await log.read("a", 4);
+    expect(stored.map((entry) => Buffer.compare(entry.payload, long()))).toEqual([0, 0]);
     await log.close();
   });
 

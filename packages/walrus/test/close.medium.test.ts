@@ -43,6 +43,22 @@ test("closes cleanly with a full queue and an open cursor", async () => {
   await again.close();
 });
 
+test("stores the checkpoints and seeks that precede close(), and rejects later ones", async () => {
+  const disk = new CrashDisk();
+  const log = await openWalrus(options, { fileSystem: disk });
+  await log.appendBatch([{ topic: "a", append: [1, 2, 3].map((byte) => Uint8Array.of(byte)) }]);
+  const cursor = log.cursor("a", "acknowledged");
+  await cursor.consume();
+  const earlier = [cursor.checkpoint(1), cursor.checkpoint(2), log.cursor("a", "moved").seek(4)];
+  const closed = closeAndWatch(log, disk);
+  await expect(cursor.checkpoint(3)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CLOSED" });
+  await Promise.all(earlier);
+  expect(await closed).toEqual([]);
+  await using again = await openWalrus(options, { fileSystem: disk });
+  expect(again.status().recovery.clean).toBe(true);
+  expect(Object.fromEntries(again.cursors("a"))).toEqual({ acknowledged: 3, moved: 4 });
+});
+
 test("leaves no file open when close() fails", async () => {
   const disk = new CrashDisk();
   const open = disk.open.bind(disk);

@@ -7,7 +7,7 @@ import { type Hasher, openHasher } from "../src/format/hasher.js";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../src/format/segment-header.js";
 import { FrameScanner } from "../src/recovery/frame-scanner.js";
 import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
-import { FrameBuilder, minVectoredBytes } from "../src/write/frame-builder.js";
+import { FrameBuilder } from "../src/write/frame-builder.js";
 import { FrameRecords } from "../src/write/frame-records.js";
 
 let hasher: Hasher;
@@ -41,7 +41,7 @@ function scannerOver(bytes: Uint8Array, seed: bigint): FrameScanner {
 const safeIndex = fc.oneof(fc.integer({ min: 1, max: 1000 }), fc.maxSafeNat());
 const lengths = fc.oneof(
   { weight: 20, arbitrary: fc.nat(300) },
-  { weight: 1, arbitrary: fc.integer({ min: minVectoredBytes - 1, max: 300_000 }) },
+  { weight: 1, arbitrary: fc.integer({ min: 65_535, max: 300_000 }) },
 );
 const record = fc.record({
   type: fc.constantFrom(RecordType.append, RecordType.truncateBack, RecordType.truncateFront, 200),

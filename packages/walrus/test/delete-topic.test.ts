@@ -120,7 +120,7 @@ describe("deleteTopic()", () => {
     await using log = await open();
     const early = log.tail("a", 1, { maxEntries: 1 });
     await fill(log, "old");
-    const paused = log.entries("a", 1, { maxEntries: 1 });
+    const paused = log.entries("a", 1, { maxBytes: 1 });
     const unused = log.tail("a", 2);
     const truncated = { code: "OCTOPII_WALRUS_TRUNCATED", details: { first: 1 } };
     const waiting = expect(log.tail("a", 4).next()).rejects.toMatchObject(truncated);

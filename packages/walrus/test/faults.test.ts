@@ -230,17 +230,3 @@ test.each(["when it is closed", "before"])(
     expect(reopened.count("a")).toBe(1);
   },
 );
-
-test("fails the write instead of corrupting the log when a queued payload is transferred", async () => {
-  const { disk, log } = await opened();
-  const large = new Uint8Array(100_000);
-  const appended = log.append("a", large);
-  structuredClone(large.buffer, { transfer: [large.buffer] });
-  await expect(appended).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_IO_FAILED",
-    outcome: "failed",
-  });
-  await log.close();
-  const reopened = await openWalrus(options, { fileSystem: disk });
-  expect(reopened.bounds("a")).toEqual({ first: 1, next: 2 });
-});

@@ -67,7 +67,7 @@ test("returns the same entries before and after their indexes are cached", async
   const log = await open({}, disk);
   for (let round = 0; round < 2; round++) {
     const seen: number[] = [];
-    for await (const { index, payload: found } of log.entries("b", 1, { maxEntries: 7 })) {
+    for await (const { index, payload: found } of log.entries("b", 1, { maxBytes: 500 })) {
       expect(Buffer.from(found).toString()).toContain(`<b${index}>`);
       seen.push(index);
     }

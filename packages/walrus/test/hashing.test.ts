@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { FrameKind, RecordType } from "../src/format/format.js";
+import { FrameKind, RecordType, recordHeaderBytes } from "../src/format/format.js";
 import { Hasher, hasherBytes, openHasher, scratchBytes } from "../src/format/hasher.js";
 import { RecordHasher } from "../src/format/record-hasher.js";
 import { openFallback, openXxhash, type Xxhash } from "../src/io/xxhash.js";
-import { FrameBuilder, minVectoredBytes } from "../src/write/frame-builder.js";
+import { FrameBuilder } from "../src/write/frame-builder.js";
 import { checksummedRecord } from "./support/checksummed-record.js";
 
 const checksumSeed = 0x1234_5678_9abc_def0n;
@@ -99,7 +99,7 @@ test("verifies consecutive records at any alignment, and leaves them unchanged",
 const payloads = fc.array(
   fc.oneof(
     fc.nat(400),
-    fc.constantFrom(0, minVectoredBytes - 1, minVectoredBytes, minVectoredBytes + 500),
+    fc.constantFrom(0, 65_536, scratchBytes - recordHeaderBytes, scratchBytes + 500),
   ),
   {
     maxLength: 12,
@@ -150,19 +150,4 @@ test("builds the same frame whether or not checksums were computed ahead", () =>
     ),
     { numRuns: 40 },
   );
-});
-
-test("reports a transferred payload from both hashAhead() and finish()", () => {
-  const builder = new FrameBuilder();
-  const payload = new Uint8Array(minVectoredBytes);
-  builder.add(RecordType.append, 1, 1, payload);
-  structuredClone(payload.buffer, { transfer: [payload.buffer] });
-  expect(() => builder.hashAhead(checksumSeed, 64, hasher)).toThrow("changed or transferred");
-  expect(() =>
-    builder.finish(
-      FrameKind.commit,
-      { seed: checksumSeed, position: 64, previous: 0n, durable: 64 },
-      hasher,
-    ),
-  ).toThrow("changed or transferred");
 });

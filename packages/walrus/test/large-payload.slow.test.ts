@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 const mib = 2 ** 20;
 const gib = 2 ** 30;
 
-test("writes, recovers and reads a 1 GiB payload without an extra copy", {
+test("copies a 1 GiB payload once to write it and to read it, and not to recover it", {
   timeout: 300_000,
 }, async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
@@ -18,18 +18,16 @@ test("writes, recovers and reads a 1 GiB payload without an extra copy", {
       ...process.env,
       TSX_TSCONFIG_PATH: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
     };
-    const { stdout } = await promisify(execFile)(
-      process.execPath,
-      ["--import", "tsx", script, directory, `${gib}`],
-      { env },
-    );
-    const { before, written, recovered, read, isSame } = JSON.parse(stdout) as Record<
-      string,
-      number
-    >;
+    const run = async (step: "write" | "read"): Promise<Record<string, number>> => {
+      const args = ["--import", "tsx", script, directory, `${gib}`, step];
+      const { stdout } = await promisify(execFile)(process.execPath, args, { env });
+      return JSON.parse(stdout);
+    };
+    const writer = await run("write");
+    expect((writer.written ?? Number.NaN) - (writer.before ?? 0)).toBeLessThan(gib + 64 * mib);
+    const { before, recovered, read, isSame } = await run("read");
     expect(isSame).toBe(true);
     expect(before, "the caller holds it").toBeGreaterThan(gib);
-    expect((written ?? Number.NaN) - (before ?? 0), "writing").toBeLessThan(64 * mib);
     expect((recovered ?? Number.NaN) - (before ?? 0), "opening").toBeLessThan(64 * mib);
     expect((read ?? Number.NaN) - (before ?? 0), "reading").toBeLessThan(gib + 64 * mib);
   } finally {

@@ -139,7 +139,7 @@ test("reads past other topics' records and across many segments", async () => {
     Array.from({ length: 60 }, (_, at) => `${at + 1}:<a${at + 1}>`),
   );
   const seen: number[] = [];
-  for await (const entry of log.entries("b", 7, { maxEntries: 4 })) seen.push(entry.index);
+  for await (const entry of log.entries("b", 7, { maxBytes: 200 })) seen.push(entry.index);
   expect(seen).toEqual(Array.from({ length: 54 }, (_, at) => at + 7));
   // Read more segments concurrently than the file cache keeps open.
   const reads = await Promise.all(

@@ -1,3 +1,4 @@
+import { PendingWork } from "@octopii/common";
 import { limitError, WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
@@ -26,6 +27,8 @@ export interface CursorRegistryDependencies {
 
 /** Opens, stores and drops the cursors of a log, and implements `retention: "consumed"`. */
 export class CursorRegistry {
+  /** The calls of `checkpoint()` and `seek()` that have not settled. `close()` waits for them. */
+  readonly moves: PendingWork = new PendingWork();
   readonly #context: CursorRegistryDependencies;
   readonly #open = new Map<string, LogCursor>();
   readonly #dropped = new WeakSet<LogCursor>();
@@ -51,6 +54,11 @@ export class CursorRegistry {
       read: (cursor, getPosition, options, onEntries) =>
         this.#read(cursor, getPosition, options, onEntries),
       store: (cursor, getPosition) => this.#store(cursor, getPosition),
+      beginMove: () => {
+        context.checkOpen();
+        this.moves.begin();
+      },
+      endMove: () => this.moves.end(),
       watch: (topic, location) => state.watch(topic, location),
       unwatch: (topic, location) => state.unwatch(topic, location),
       clamp,
@@ -171,13 +179,23 @@ export class CursorRegistry {
     step.then(end, end);
   }
 
+  #checkReadable(cursor: LogCursor): void {
+    this.#context.checkOpen();
+    this.#checkNotDropped(cursor);
+  }
+
+  /** A closing log starts its last write only after the moves, so it can store until they end. */
+  #checkStorable(cursor: LogCursor): void {
+    if (this.moves.isIdle || this.#context.getLogState() !== "closing") this.#context.checkOpen();
+    this.#checkNotDropped(cursor);
+  }
+
   /**
    * A caller may still use a cursor that was dropped. Storing its position would recreate it on
    * disk, with no consumer to advance it, and `retention: "consumed"` would then keep its entries
    * forever. Calls on a dropped cursor therefore throw.
    */
   #checkNotDropped(cursor: LogCursor): void {
-    this.#context.checkOpen();
     const { topic, name } = cursor;
     if (!this.#dropped.has(cursor)) return;
     const message = `Cursor ${name} of topic ${topic} was dropped, or its topic deleted, and its position is gone. Call cursor() to create a new one.`;
@@ -193,14 +211,14 @@ export class CursorRegistry {
     const { budget, admission, reader } = this.#context;
     const { topic } = cursor;
     for (let isRepeated = false; ; isRepeated = true) {
-      this.#checkNotDropped(cursor);
+      this.#checkReadable(cursor);
       // Consumed entries that could not be dropped when the log filled up may still be there.
       if (budget.lacksSpace) this.#dropConsumed(topic);
       // A back truncation is queued but not written, so a read would still return the entries that
       // it removes. Wait until it is applied.
       if (Number.isFinite(admission.truncations.lowest(topic))) {
         await this.#waitForApplied();
-        this.#checkNotDropped(cursor);
+        this.#checkReadable(cursor);
       }
       const watch = admission.truncations.watch(topic);
       try {
@@ -223,13 +241,13 @@ export class CursorRegistry {
   async #store(cursor: LogCursor, getPosition: () => number): Promise<void> {
     const { admission, wakeWriter } = this.#context;
     const { topic, name } = cursor;
-    this.#checkNotDropped(cursor);
+    this.#checkStorable(cursor);
     // A queued back truncation below the position lowers it only once it is written. Stored before
     // then, the old position would follow that truncation in the log, and skip the entries that
     // replace the truncated ones. So wait, and get the position again.
     while (getPosition() > admission.truncations.lowest(topic)) {
       await this.#waitForApplied();
-      this.#checkNotDropped(cursor);
+      this.#checkStorable(cursor);
     }
     const stored = admission.cursor(topic, name, getPosition());
     wakeWriter();

@@ -1,3 +1,4 @@
+import { toDataView } from "@octopii/common";
 import { getUint64, setUint64 } from "./bytes.js";
 import { maxNameBytes, RecordType, recordHeaderBytes, topicPayloadPrefixBytes } from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
@@ -61,33 +62,19 @@ export function recordFlags(view: DataView, at: number): number {
   return view.getUint8(at + 15);
 }
 
-/** Checks that an uncopied payload still has the length recorded in its header at `at`. */
-export function checkExternalPayload(external: Uint8Array, view: DataView, at: number): void {
-  if (external.length !== recordLength(view, at))
-    throw new TypeError("A payload was changed or transferred before it was written.");
-}
-
 /**
- * Computes the checksum of a record whose header is at `at` and whose payload is in a separate
- * buffer, `external`.
+ * Computes the checksum of a record that is too long for the hasher's scratch buffer. Overwrites
+ * the record's checksum field.
  * @param position - the record's file offset.
  */
-export function checksumExternalRecord(
-  bytes: Uint8Array,
-  view: DataView,
-  at: number,
+export function checksumLongRecord(
+  record: Uint8Array,
   position: number,
-  external: Uint8Array,
   seed: bigint,
   hasher: Hasher,
 ): bigint {
-  checkExternalPayload(external, view, at);
-  setUint64(view, at + checksumAt, position);
-  return hasher
-    .start(seed)
-    .update(bytes.subarray(at, at + recordHeaderBytes))
-    .update(external)
-    .digest();
+  setUint64(toDataView(record), checksumAt, position);
+  return hasher.hash(record, seed);
 }
 
 /** Reads the checksum field of the record at `at`. */

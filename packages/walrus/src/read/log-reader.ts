@@ -14,7 +14,7 @@ import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
 
 /** The default limits of one read, sized to fit one network frame. */
-const readDefaults = { maxEntries: 1024, maxBytes: 1024 * 1024 };
+export const readDefaults = { maxEntries: 1024, maxBytes: 1_048_576 } as const;
 
 /**
  * How many spans are read ahead while one is verified. With one, a fifth of the time was spent

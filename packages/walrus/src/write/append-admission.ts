@@ -7,7 +7,6 @@ import type { BatchOperation, IndexRange, Payload, WalrusEntry } from "../types.
 import { checkIndexesLeft, checkName, checkPayload, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
-import { minVectoredBytes } from "./frame-builder.js";
 import type { Group, Settle } from "./group.js";
 
 /** A topic's bounds once all admitted calls are written. */
@@ -17,20 +16,15 @@ interface AdmittedTopic {
   next: number;
 }
 
-/**
- * Copies a short payload for a call that waits for space, because the caller may reuse it
- * immediately. Throws if its buffer was transferred.
- */
-function retainPayload(payload: Uint8Array): Uint8Array {
-  return payload.length < minVectoredBytes ? new Uint8Array(payload) : payload;
+/** Copies a payload for a call that waits for space, because the caller may reuse it meanwhile. */
+function copyPayload(payload: Payload): Uint8Array {
+  return ArrayBuffer.isView(payload) ? new Uint8Array(payload) : Buffer.concat(payload);
 }
 
-function retainPayloads(operations: readonly BatchOperation[]): BatchOperation[] {
-  const retain = (payload: Payload): Uint8Array =>
-    ArrayBuffer.isView(payload) ? retainPayload(payload) : Buffer.concat(payload);
+function copyOperations(operations: readonly BatchOperation[]): BatchOperation[] {
   return operations.map((operation) =>
     "append" in operation
-      ? { ...operation, append: operation.append.map(retain) }
+      ? { ...operation, append: operation.append.map(copyPayload) }
       : { ...operation },
   );
 }
@@ -132,8 +126,6 @@ export class AppendAdmission {
     // Truncations free space, so they must not wait for it.
     if (settle === undefined && plan.appends && !this.#budget.admits(plan.bytes))
       return this.#batchLater(plan.bytes, operations, durable, signal);
-    // Allocate first, so that running out of memory admits no part of the batch.
-    this.#queue.gather(0, false).frame.reserve(plan.bytes - plan.externalBytes);
     const group = this.#queue.gather(plan.bytes, durable);
     for (const operation of operations) this.#execute(operation, group);
     return group.wait(plan.ranges, settle);
@@ -156,10 +148,9 @@ export class AppendAdmission {
     durable: boolean,
     signal?: AbortSignal,
   ): Promise<number> {
-    const kept = retainPayload(payload);
-    // Check again, so that a long payload transferred during the wait is not written as empty.
+    const kept = copyPayload(payload);
     return this.#budget.wait(bytes, [name], signal, (settle) =>
-      this.append(name, retainPayload(kept), durable, signal, settle),
+      this.append(name, kept, durable, signal, settle),
     );
   }
 
@@ -169,10 +160,10 @@ export class AppendAdmission {
     durable: boolean,
     signal?: AbortSignal,
   ): Promise<readonly IndexRange[]> {
-    const kept = retainPayloads(operations);
+    const kept = copyOperations(operations);
     const topics = kept.map(({ topic }) => topic);
     return this.#budget.wait(bytes, topics, signal, (settle) =>
-      this.batch(retainPayloads(kept), durable, signal, settle),
+      this.batch(kept, durable, signal, settle),
     );
   }
 

@@ -2,7 +2,6 @@ import { types } from "node:util";
 import { createArgumentError, limitError, WalrusError } from "../errors.js";
 import { maxNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
 import type { BatchOperation, IndexRange } from "../types.js";
-import { minVectoredBytes } from "./frame-builder.js";
 
 export interface BatchLimits {
   readonly maxRecordBytes: number;
@@ -14,8 +13,6 @@ export interface BatchPlan {
   /** Payloads and record headers. */
   readonly bytes: number;
   readonly newTopics: number;
-  /** The bytes of the payloads that are written without copying. */
-  readonly externalBytes: number;
   /** Whether any operation is an append. */
   readonly appends: boolean;
 }
@@ -45,7 +42,10 @@ export function checkName(kind: "topic" | "cursor", name: string): void {
 export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
   // `instanceof` is faster; `isUint8Array` also accepts arrays from another realm.
   if (!(payload instanceof Uint8Array || types.isUint8Array(payload)))
-    throw createArgumentError(TypeError, "A payload must be a Uint8Array.");
+    throw createArgumentError(
+      TypeError,
+      "A payload must be a Uint8Array. Encode other values first, as with Buffer.from(text).",
+    );
   if (payload.length === 0 && isDetached(payload))
     throw createArgumentError(
       TypeError,
@@ -122,7 +122,7 @@ export function planBatch(
 ): BatchPlan {
   const topics = new Map<string, PlannedTopic>();
   const ranges: IndexRange[] = [];
-  const plan = { ranges, bytes: 0, newTopics: 0, externalBytes: 0, appends: false };
+  const plan = { ranges, bytes: 0, newTopics: 0, appends: false };
   for (const operation of operations) {
     checkOperation(operation);
     const name = operation.topic;
@@ -148,7 +148,7 @@ export function planBatch(
 function planOperation(
   operation: BatchOperation,
   topic: PlannedTopic,
-  plan: { readonly ranges: IndexRange[]; externalBytes: number; appends: boolean },
+  plan: { readonly ranges: IndexRange[]; appends: boolean },
   limits: BatchLimits,
 ): number {
   let bytes = 0;
@@ -166,7 +166,6 @@ function planOperation(
       } else {
         checkPayload(payload as Uint8Array, limits);
         length = payload.length;
-        if (length >= minVectoredBytes) plan.externalBytes += length;
       }
       bytes += recordHeaderBytes + length;
     }

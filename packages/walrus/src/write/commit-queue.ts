@@ -34,9 +34,14 @@ export class CommitQueue {
   gather(bytes: number, durable: boolean, isInternal = false): Group {
     let group = this.#groups[this.#groups.length - 1];
     if (group === undefined || group.frame.byteLength >= groupBytes) {
+      const isBurst = group !== undefined;
       group = this.#spare.pop() ?? new Group();
+      // A burst is likely to fill this group too. Growing it step by step would copy it repeatedly.
+      if (isBurst && bytes > 0) group.frame.reserve(groupBytes + Math.min(bytes, groupBytes / 2));
       this.#groups.push(group);
     }
+    // Allocate first, so that running out of memory admits no part of the call.
+    group.frame.reserve(bytes);
     if (durable) group.durable = true;
     group.queuedBytes += bytes;
     this.#queuedBytes += bytes;

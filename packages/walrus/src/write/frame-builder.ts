@@ -3,9 +3,8 @@ import { frameHeaderBytes, RecordType, recordHeaderBytes } from "../format/forma
 import { writeFrameHeader } from "../format/frame-codec.js";
 import { type Hasher, scratchBytes } from "../format/hasher.js";
 import {
-  checkExternalPayload,
   checksumAt,
-  checksumExternalRecord,
+  checksumLongRecord,
   encodeCursorName,
   encodeTopicPayload,
   writeRecordHeader,
@@ -14,12 +13,6 @@ import { RecordHasher } from "../format/record-hasher.js";
 import { SectorFill } from "../format/sector-fill.js";
 import type { Payload } from "../types.js";
 import { FrameRecords } from "./frame-records.js";
-
-/**
- * Payloads of at least this size are written without copying. For shorter ones, a copy is cheaper
- * than another vector in the write.
- */
-export const minVectoredBytes: number = 64 * 1024;
 
 const startBytes = 4 * 1024;
 /** A buffer that has grown beyond this size is released after its frame. */
@@ -41,26 +34,22 @@ export interface FrameLocation {
 
 /** A frame that is ready to be written. */
 export interface FinishedFrame {
-  /**
-   * The buffers to write, in order. They alias the builder's buffer and callers' payloads, and are
-   * valid until `clear()`.
-   */
+  /** The bytes to write. They alias the builder's buffer, and are valid until `clear()`. */
   readonly buffers: readonly Uint8Array[];
   readonly byteLength: number;
   readonly checksum: bigint;
 }
 
 /**
- * Collects records and encodes them as a frame once its location is known. An external payload is
- * one that is referenced instead of copied.
+ * Collects records and encodes them as a frame once its location is known.
+ *
+ * A caller may reuse or transfer a payload as soon as its call returns. If the payload changed
+ * between its checksum and its write, the log would be corrupt. The builder therefore copies every
+ * payload into its own buffer, which it reuses for later frames.
  */
 export class FrameBuilder {
   #bytes: Uint8Array = new Uint8Array(startBytes);
   #view: DataView = toDataView(this.#bytes);
-  #length = frameHeaderBytes;
-  #external: Uint8Array[] = [];
-  /** For each external payload, its insertion point in `#bytes`. */
-  #externalAt: number[] = [];
   #checksums: Uint8Array = new Uint8Array(1024);
   #checksumView: DataView = toDataView(this.#checksums);
   /** The number of records. */
@@ -76,55 +65,29 @@ export class FrameBuilder {
    */
   #recordHasher: RecordHasher | null = null;
   #position = 0;
-  /**
-   * The first record without a checksum, its offset in `#bytes`, and the external payloads before
-   * it.
-   */
+  /** The first record without a checksum, and its offset in `#bytes`. */
   #hashedCount = 0;
   #hashedTo = frameHeaderBytes;
-  #hashedExternal = 0;
-  #hashedExternalBytes = 0;
 
-  /**
-   * Reserves space for `bytes` of copied data, so that a batch cannot run out of memory halfway.
-   */
+  /** Reserves space for `bytes` of records, so that a call cannot run out of memory halfway. */
   reserve(bytes: number): void {
-    if (this.#length + bytes > this.#bytes.length) this.#grow(this.#length + bytes);
+    if (this.byteLength + bytes > this.#bytes.length) this.#grow(this.byteLength + bytes);
   }
 
-  /**
-   * Adds a record. A single array of `minVectoredBytes` or more is not copied, and must stay
-   * unchanged until the frame is written.
-   */
+  /** Adds a record with a copy of `payload`. */
   add(type: number, topic: number, index: number, payload: Payload | null): void {
-    const at = this.#length;
-    let end = at + recordHeaderBytes;
-    let externalBytes = 0;
-    if (end > this.#bytes.length) this.#grow(end);
-    if (!ArrayBuffer.isView(payload)) {
-      for (const part of payload ?? []) {
-        if (end + part.length > this.#bytes.length) this.#grow(end + part.length);
-        this.#bytes.set(part, end);
-        end += part.length;
-      }
-    } else if (payload.length < minVectoredBytes) {
-      if (end + payload.length > this.#bytes.length) this.#grow(end + payload.length);
-      this.#bytes.set(payload, end);
-      end += payload.length;
-    } else {
-      externalBytes = payload.length;
-      this.#external.push(payload);
-      this.#externalAt.push(end);
-    }
-    const length = end - at - recordHeaderBytes + externalBytes;
+    const at = this.byteLength;
+    this.reserve(recordHeaderBytes);
+    this.byteLength += recordHeaderBytes;
+    if (ArrayBuffer.isView(payload)) this.#copy(payload);
+    else for (const part of payload ?? []) this.#copy(part);
+    const length = this.byteLength - at - recordHeaderBytes;
     writeRecordHeader(this.#view, at, length, type, topic, index);
     // The offset is 0 until `#hashRecords` sets it.
     this.records.add(type, topic, index, 0, length);
     // Only topic and cursor records are decoded. The lower types are appends and truncations.
     if (type >= RecordType.topic) this.records.decode(type, this.#bytes, this.#view, at);
     if (type !== RecordType.append) this.onlyAppends = false;
-    this.#length = end;
-    this.byteLength += recordHeaderBytes + length;
     this.count++;
   }
 
@@ -138,16 +101,25 @@ export class FrameBuilder {
     this.add(RecordType.cursor, topic, position, encodeCursorName(name));
   }
 
+  #copy(bytes: Uint8Array): void {
+    const { length } = bytes;
+    this.reserve(length);
+    this.#bytes.set(bytes, this.byteLength);
+    this.byteLength += length;
+  }
+
   #grow(needed: number): void {
-    const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    larger.set(this.#bytes);
+    const length = Math.max(needed, this.#bytes.length * 2);
+    // Safe without zeroing: a frame has only the bytes that its records have overwritten.
+    const larger = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
+    larger.set(this.#bytes.subarray(0, this.byteLength));
     this.#bytes = larger;
     this.#view = toDataView(larger);
   }
 
   /** The bytes of records that have no checksum yet. */
   get unhashedBytes(): number {
-    return this.#length - this.#hashedTo;
+    return this.byteLength - this.#hashedTo;
   }
 
   /**
@@ -165,30 +137,18 @@ export class FrameBuilder {
       this.#position = position;
       this.#hashedCount = 0;
       this.#hashedTo = frameHeaderBytes;
-      this.#hashedExternal = 0;
-      this.#hashedExternalBytes = 0;
     }
-    try {
-      this.#hashRecords(this.#recordHasher.begin(this.#bytes, this.#length), hasher);
-    } catch (error) {
-      this.#recordHasher = null;
-      throw error;
-    }
+    this.#hashRecords(this.#recordHasher.begin(this.#bytes, this.byteLength), hasher);
   }
 
   /** Computes the remaining checksums and the frame header. */
   finish(kind: number, location: FrameLocation, hasher: Hasher): FinishedFrame {
     const { seed, position, previous, durable } = location;
-    if (this.#external.length > 0) this.checkPayloads();
     this.hashAhead(seed, position, hasher);
     const digest = hasher.hash(this.#checksums.subarray(0, this.count * 8), seed);
-    const buffers = this.#pieces();
+    const bytes = this.#bytes.subarray(0, this.byteLength);
     const body = new SectorFill(position + frameHeaderBytes);
-    let from = frameHeaderBytes;
-    for (const buffer of buffers) {
-      body.add(buffer, from, buffer.length);
-      from = 0;
-    }
+    body.add(bytes, frameHeaderBytes, bytes.length);
     const header = {
       kind,
       count: this.count,
@@ -200,7 +160,7 @@ export class FrameBuilder {
       digest,
     };
     const checksum = writeFrameHeader(this.#bytes, this.#view, header, position, seed, hasher);
-    return { buffers, byteLength: this.byteLength, checksum };
+    return { buffers: [bytes], byteLength: this.byteLength, checksum };
   }
 
   #hashRecords(recordHasher: RecordHasher, hasher: Hasher): void {
@@ -215,28 +175,17 @@ export class FrameBuilder {
     }
     const checksums = this.#checksumView;
     let at = this.#hashedTo;
-    let position = this.#position + at + this.#hashedExternalBytes;
     for (let record = this.#hashedCount; record < count; record++) {
-      const length = lengths[record] ?? 0;
-      const payloadAt = at + recordHeaderBytes;
-      let end = payloadAt + length;
-      // A payload that is external, or too long for the scratch buffer, is hashed as a stream.
-      let streamed: Uint8Array | undefined;
-      const next = this.#hashedExternal;
-      if (next < this.#external.length && this.#externalAt[next] === payloadAt) {
-        streamed = this.#external[this.#hashedExternal++];
-        this.#hashedExternalBytes += length;
-        end = payloadAt;
-      } else if (end - at > scratchBytes) streamed = bytes.subarray(payloadAt, end);
+      const position = this.#position + at;
+      const end = at + recordHeaderBytes + (lengths[record] ?? 0);
       const checksum =
-        streamed === undefined
+        end - at <= scratchBytes
           ? recordHasher.checksum(at, end, position)
-          : checksumExternalRecord(bytes, view, at, position, streamed, recordHasher.seed, hasher);
+          : checksumLongRecord(bytes.subarray(at, end), position, recordHasher.seed, hasher);
       view.setBigUint64(at + checksumAt, checksum, true);
       checksums.setBigUint64(record * 8, checksum, true);
       offsets[record] = position;
       at = end;
-      position += recordHeaderBytes + length;
     }
     this.#hashedCount = count;
     this.#hashedTo = at;
@@ -247,39 +196,8 @@ export class FrameBuilder {
     this.#checksumView = toDataView(bytes);
   }
 
-  /**
-   * A caller may transfer the buffer of an external payload, even after its checksum was computed.
-   * The payload is then empty, and the frame would be shorter than its header says. This check
-   * therefore compares each length with the one in the record's header.
-   * @throws TypeError
-   */
-  checkPayloads(): void {
-    for (const [location, payload] of this.#external.entries()) {
-      checkExternalPayload(
-        payload,
-        this.#view,
-        (this.#externalAt[location] ?? 0) - recordHeaderBytes,
-      );
-    }
-  }
-
-  #pieces(): Uint8Array[] {
-    const pieces: Uint8Array[] = [];
-    let from = 0;
-    for (let location = 0; location < this.#external.length; location++) {
-      const at = this.#externalAt[location] ?? from;
-      pieces.push(this.#bytes.subarray(from, at), this.#external[location] as Uint8Array);
-      from = at;
-    }
-    if (from < this.#length) pieces.push(this.#bytes.subarray(from, this.#length));
-    return pieces;
-  }
-
   /** Resets the builder for reuse. */
   clear(): void {
-    this.#length = frameHeaderBytes;
-    this.#external = [];
-    this.#externalAt = [];
     this.count = 0;
     this.byteLength = frameHeaderBytes;
     this.onlyAppends = true;

@@ -1,4 +1,4 @@
-import { getErrorMessage, TurnShortcut } from "@octopii/common";
+import { TurnShortcut } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
 import { FrameKind, segmentName } from "../format/format.js";
@@ -162,11 +162,7 @@ export class LogWriter {
     const position = this.#active.end + this.#writingBytes;
     // A frame that does not fit goes into the next segment, where its checksums differ.
     if (position + frame.byteLength > segmentBytes) return;
-    try {
-      frame.hashAhead(this.#active.seed, position, hasher);
-    } catch {
-      // A payload was modified. `finish()` reports that when this frame is written.
-    }
+    frame.hashAhead(this.#active.seed, position, hasher);
   }
 
   /** Returns an error if the lock or a segment no longer belongs to this log. */
@@ -223,7 +219,7 @@ export class LogWriter {
     try {
       frame = group.frame.finish(FrameKind.commit, active.location, hasher);
     } catch (error) {
-      return this.#settle(group, changedPayloadError(active.path, error, "failed"));
+      return this.#settle(group, ioError("write to", active.path, error, "failed"));
     }
     this.#writingBytes = frame.byteLength;
     const startedAt = clock.now();
@@ -239,14 +235,6 @@ export class LogWriter {
     const active = this.#active;
     const onlyAppended = active.used && group.frame.onlyAppends;
     active.advance(frame, group.durable);
-    try {
-      // Long payloads are written from the callers' own buffers, so only a frame of several buffers
-      // has any. One that was transferred during the write is missing from the file, which shifts
-      // all later bytes.
-      if (frame.buffers.length > 1) group.frame.checkPayloads();
-    } catch (error) {
-      return this.#settle(group, changedPayloadError(active.path, error, "unknown"));
-    }
     if (group.durable) this.#countSync(startedAt);
     state.segments.lengthen(frame.byteLength);
     const inconsistency = state.applyCommit(group.frame.records, active.number);
@@ -336,26 +324,6 @@ export class LogWriter {
       queue.done(group);
     }
   }
-}
-
-/**
- * A caller modified or transferred an uncopied payload. Later entries already have their indexes,
- * so the whole write fails.
- */
-function changedPayloadError(
-  file: string,
-  cause: unknown,
-  outcome: "failed" | "unknown",
-): WalrusError {
-  const why = getErrorMessage(cause);
-  const what =
-    outcome === "failed" ? "Nothing of this write is on disk" : "This write may be partly on disk";
-  const message = `${what}: a payload was changed or transferred meanwhile (${why}). Do not touch a payload until its call has settled. Open the log again.`;
-  return new WalrusError("OCTOPII_WALRUS_IO_FAILED", message, {
-    outcome,
-    cause,
-    details: { path: file },
-  });
 }
 
 /**

@@ -86,7 +86,7 @@ export async function describeLog(log: Walrus): Promise<string> {
   for (const name of log.topics()) {
     const { first, next } = log.bounds(name);
     const entries: Uint8Array[] = [];
-    for await (const { index, payload } of log.entries(name, first, { maxEntries: 50 })) {
+    for await (const { index, payload } of log.entries(name, first, { maxBytes: 16_384 })) {
       if (index !== first + entries.length)
         throw new Error(`got entry ${index} of ${name} instead of ${first + entries.length}`);
       entries.push(payload);
