@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { link, mkdir, open, readlink, stat, statfs, symlink } from "node:fs/promises";
-import { dirname, resolve, sep } from "node:path";
+import { dirname, isAbsolute, resolve, sep } from "node:path";
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { setPathAttributes, statPath } from "./file-system/attributes.js";
@@ -90,6 +90,15 @@ export function isRealFileSystem(fileSystem: FileSystem): boolean {
  */
 export function resolvePath(path: string, fileSystem: FileSystem = nodeFileSystem): string {
   return isRealFileSystem(fileSystem) ? resolve(path) : path;
+}
+
+/**
+ * Like {@link resolvePath}, but leaves the rest of the path as it is. Outside Windows, `link/..` is
+ * the parent of the link's target, so removing that pair would name another file.
+ */
+export function anchorPath(path: string, fileSystem: FileSystem): string {
+  if (isAbsolute(path) || !isRealFileSystem(fileSystem)) return path;
+  return process.platform === "win32" ? resolve(path) : `${process.cwd()}/${path}`;
 }
 
 /**

@@ -13,6 +13,7 @@ export {
 export { withShortPath } from "./file-system/short-path.js";
 export { syncHandle } from "./file-system/sync-handle.js";
 export {
+  anchorPath,
   blockingFileSystem,
   isRealFileSystem,
   nodeFileSystem,
