@@ -162,9 +162,13 @@ export class PartialFileStore {
       const partial =
         before.find((known) => known.path === path) ?? (await this.#stat(path).catch(() => null));
       if (partial === null || this.#isExpired(partial)) continue;
-      if (partial.size > (longest.get(partial.key)?.size ?? 0)) longest.set(partial.key, partial);
+      if (partial.size > (longest.get(partial.key)?.size ?? -1)) longest.set(partial.key, partial);
     }
-    const kept = selectNewestWithinLimits([...longest.values()], this.#config);
+    // An empty file is useless for resuming, but another lane may have just created it. Such files
+    // are kept too, and limited separately, so that they do not displace useful ones.
+    const empty = [...longest.values()].filter(({ size }) => size === 0);
+    const useful = [...longest.values()].filter(({ size }) => size > 0);
+    const kept = [empty, useful].flatMap((files) => selectNewestWithinLimits(files, this.#config));
     for (const path of paths)
       if (!kept.some((partial) => partial.path === path)) await this.remove(path);
     return kept;
