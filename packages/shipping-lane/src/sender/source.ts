@@ -1,8 +1,15 @@
 import { createHash } from "node:crypto";
+import { types } from "node:util";
 import { describeCause, formatValue } from "@octopii/common";
 import type { FileAttributes, Scheduler } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import type { Entry } from "../protocol/frames.js";
+
+/**
+ * Shorter pieces of a stream are joined up to this size. A source that computes its pieces blocks
+ * the event loop meanwhile, so this is well below the size of a chunk.
+ */
+const maxJoinedBytes = 16_384;
 
 /** The content of an outgoing transfer. */
 export interface Source {
@@ -50,42 +57,67 @@ export async function computeChecksum(source: Source): Promise<string> {
   return hash.digest("hex");
 }
 
-/** Creates a source that reads from `bytes` without copying. */
+/**
+ * Creates a source that reads from `bytes` without copying. A buffer that is transferred to a
+ * worker or resized changes its length, so call this before the transfer waits for anything.
+ * @throws {LaneError} `SOURCE_CHANGED` if the buffer is already detached.
+ */
 export function createMemorySource(bytes: Uint8Array): Source {
+  const size = bytes.length;
+  const assertIntact = (): void => {
+    if (bytes.length === size && !isDetached(bytes)) return;
+    const message =
+      "The buffer was detached or resized. Keep it unchanged until sendBytes() settles, or send a copy.";
+    throw new LaneError("OCTOPII_LANE_SOURCE_CHANGED", message);
+  };
+  assertIntact();
   return {
-    size: bytes.length,
-    read: async (offset, length) => bytes.subarray(offset, offset + length),
-    assertUnchanged: async () => undefined,
+    size,
+    read: async (offset, length) => {
+      assertIntact();
+      return bytes.subarray(offset, offset + length);
+    },
+    assertUnchanged: async () => assertIntact(),
     close: async () => undefined,
   };
 }
 
-/** Reads a stream of unknown length, one piece at a time. */
+/** Node.js 20 lacks `ArrayBuffer.detached`, but the methods of a detached view throw. */
+function isDetached(bytes: Uint8Array): boolean {
+  try {
+    bytes.at(0);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+/** Reads a stream of unknown length. The caller of `sendStream()` has taken it, and closes it. */
 export class StreamSource implements Source {
   readonly size = null;
-  readonly #stream: AsyncIterable<unknown>;
+  readonly #iterator: AsyncIterator<unknown>;
   readonly #scheduler: Scheduler;
-  #iterator: AsyncIterator<unknown> | null = null;
+  /** The unread part of the last piece. */
   #rest: Uint8Array = new Uint8Array(0);
-  #isClosed = false;
+  /** A piece that was requested for joining, but did not arrive within that turn. */
+  #pending: Promise<Uint8Array | null> | null = null;
 
-  constructor(stream: AsyncIterable<unknown>, scheduler: Scheduler) {
-    this.#stream = stream;
+  constructor(iterator: AsyncIterator<unknown>, scheduler: Scheduler) {
+    this.#iterator = iterator;
     this.#scheduler = scheduler;
   }
 
   async read(_offset: number, length: number): Promise<Uint8Array> {
-    while (this.#rest.length === 0 && !this.#isClosed) {
-      const piece = await this.#next();
-      if (piece === null) break;
+    while (this.#rest.length === 0) {
+      const piece = await (this.#pending ?? this.#next());
+      this.#pending = null;
+      if (piece === null) return new Uint8Array(0);
       this.#rest = piece;
       // An endless run of empty pieces must not starve the timeout.
-      if (piece.length === 0) await new Promise<void>((next) => this.#scheduler.nextTurn(next));
+      if (piece.length === 0) await this.#waitForNextTurn();
     }
-    // Copied, because the stream may reuse its buffer while the transport still holds the bytes.
-    const bytes = new Uint8Array(this.#rest.subarray(0, length));
-    this.#rest = this.#rest.subarray(bytes.length);
-    return bytes;
+    const joinedBytes = Math.min(length, maxJoinedBytes);
+    return this.#rest.length < joinedBytes ? this.#join(joinedBytes) : this.#copyRest(length);
   }
 
   async assertUnchanged(): Promise<void> {
@@ -93,31 +125,54 @@ export class StreamSource implements Source {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
-    // Not awaited: a generator that hangs in `next()` never handles `return()`.
-    (async () => this.#iterator?.return?.())().catch(() => undefined);
+    // This class holds nothing but the iterator, which belongs to the call.
+  }
+
+  /**
+   * Each chunk costs a frame, a write and an acknowledgement, so a stream of rows would be slow.
+   * This joins the pieces that arrive within one turn, which delays none of a slow stream's.
+   */
+  async #join(maxBytes: number): Promise<Uint8Array> {
+    const turnEnded = this.#waitForNextTurn();
+    const pieces: Uint8Array[] = [];
+    let bytes = 0;
+    while (this.#rest.length > 0) {
+      const copy = this.#copyRest(maxBytes - bytes);
+      pieces.push(copy);
+      bytes += copy.length;
+      if (bytes === maxBytes) break;
+      this.#pending = this.#next();
+      // A failure or the end stays in `#pending`, for the next read.
+      const piece = await Promise.race([this.#pending, turnEnded]).catch(() => null);
+      if (piece === null) break;
+      this.#pending = null;
+      this.#rest = piece;
+    }
+    return Buffer.concat(pieces, bytes);
+  }
+
+  /** Copies, because the stream may reuse its buffer while the transport still holds the bytes. */
+  #copyRest(maxBytes: number): Uint8Array {
+    const bytes = new Uint8Array(this.#rest.subarray(0, maxBytes));
+    this.#rest = this.#rest.subarray(bytes.length);
+    return bytes;
+  }
+
+  #waitForNextTurn(): Promise<null> {
+    return new Promise((resolve) => this.#scheduler.nextTurn(() => resolve(null)));
   }
 
   async #next(): Promise<Uint8Array | null> {
+    let result: IteratorResult<unknown>;
     try {
-      this.#iterator ??= iterate(this.#stream);
-      const { done, value } = await this.#iterator.next();
-      if (done === true) return null;
-      if (value instanceof Uint8Array) return value;
-      throw new TypeError(`it must yield Uint8Arrays, but it yielded ${formatValue(value)}`);
+      result = await this.#iterator.next();
     } catch (error) {
-      const message = `The source stream failed: ${describeCause(error)}. Send it again from the start.`;
+      const message = `The source stream failed: ${describeCause(error)}. Send a new stream from the start.`;
       throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message, { cause: error });
     }
+    if (result.done === true) return null;
+    if (types.isUint8Array(result.value)) return result.value;
+    const message = `The source stream must yield Uint8Arrays, but it yielded ${formatValue(result.value)}. Open it without an encoding, or convert each item, as with Buffer.from(text).`;
+    throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);
   }
-}
-
-function iterate(stream: AsyncIterable<unknown>): AsyncIterator<unknown> {
-  if (!(stream instanceof ReadableStream)) return stream[Symbol.asyncIterator]();
-  // Unlike the stream's own iterator, a reader can cancel it during a pending read.
-  const reader = stream.getReader();
-  return {
-    next: () => reader.read() as Promise<IteratorResult<unknown>>,
-    return: async () => ({ done: true, value: await reader.cancel() }),
-  };
 }
