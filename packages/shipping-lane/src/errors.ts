@@ -12,8 +12,8 @@ import type {
  * instead.
  * - `OCTOPII_LANE_SOURCE_FAILED`: The source is unreadable or not a regular file, or its stream
  *   threw. Remedy: Fix the sender's `cause`.
- * - `OCTOPII_LANE_SOURCE_CHANGED`: The file changed during the transfer. Remedy: Send it again, or
- *   send a copy.
+ * - `OCTOPII_LANE_SOURCE_CHANGED`: The file changed during the transfer, or the buffer was
+ *   detached. Remedy: Send it again, or send a copy.
  * - `OCTOPII_LANE_NAME_INVALID`: The name is unsafe, or it or the metadata is invalid or too long.
  *   Remedy: Change or shorten it.
  * - `OCTOPII_LANE_REJECTED`: The peer rejected the offer or request. Remedy: Resolve its reason,
@@ -23,12 +23,12 @@ import type {
  *   Remedy: Use another path, or `replace` for a regular file.
  * - `OCTOPII_LANE_BUSY`: Too many transfers are queued, or another call is completing the same
  *   directory. Remedy: Retry later.
- * - `OCTOPII_LANE_CORRUPT`: A checksum did not match, and nothing was published. Remedy: Send
- *   again.
- * - `OCTOPII_LANE_STORAGE_FAILED`: The receiver's disk, sink or directory handler failed. Remedy:
+ * - `OCTOPII_LANE_CORRUPT`: A checksum did not match, and nothing was published, or a directory
+ *   lacks its earlier batches. Remedy: Send again, and save all batches to one path.
+ * - `OCTOPII_LANE_STORAGE_FAILED`: The receiver's disk, sink or offer handler failed. Remedy:
  *   Fix the receiver's `cause`, and check `outcome`.
- * - `OCTOPII_LANE_INTERRUPTED`: The stream was lost, or `noProgressTimeoutMs` passed. Remedy: Send
- *   again to resume.
+ * - `OCTOPII_LANE_INTERRUPTED`: The stream was lost, or `noProgressTimeoutMs` or
+ *   `handlerTimeoutMs` passed. Remedy: Send again to resume.
  * - `OCTOPII_LANE_CANCELLED`: The peer canceled the transfer. Remedy: Send again if it is still
  *   needed.
  * - `OCTOPII_LANE_PROTOCOL`: The peer violated the protocol, or requires an unsupported feature.

@@ -2,23 +2,19 @@ import {
   aConnection,
   aFunction,
   anAsyncIterable,
-  anObject,
   aPath,
-  aSignal,
   aString,
   aUint8Array,
   checkArgument,
   checkDependencies,
   checkOptions,
-  integer,
   onAbort,
-  type Rules,
   Semaphore,
   TransferWindow,
   withSource,
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
-import { resolvePath } from "@octopii/system";
+import { anchorPath, resolvePath } from "@octopii/system";
 import {
   type LaneConnection,
   type ResolvedDependencies,
@@ -32,20 +28,22 @@ import {
   type ShippingLaneConfig,
   type ShippingLaneOptions,
 } from "./options.js";
-import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
+import { failureNumbers } from "./protocol/failure-codes.js";
 import { fetchProtocol, idBytes, laneProtocol } from "./protocol/frame-format.js";
-import { createAbortFrame } from "./protocol/incoming-protocol.js";
+import { createBatchIds } from "./protocol/tree-digest.js";
 import { Inbox } from "./receiver/inbox.js";
 import { IncomingQueue } from "./receiver/incoming-queue.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { fetchRules } from "./receiver/receive-rules.js";
 import { Receiver } from "./receiver/receiver.js";
+import { rejectStream } from "./receiver/reject-stream.js";
 import { MemoryBudget } from "./receiver/target.js";
 import { openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import { listDirectory } from "./sender/list-directory.js";
 import { createRates, type Pacing, type RateLimit } from "./sender/paced-writer.js";
 import { Responder } from "./sender/responder.js";
+import { copySendOptions, sendRules } from "./sender/send-rules.js";
 import { openStream, Sender } from "./sender/sender.js";
 import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
@@ -62,15 +60,6 @@ import type {
 
 /** A queued outgoing transfer holds only its options and a few promises. */
 const maxWaitingPerConnection = 65_536;
-
-const sendRules: Rules<SendOptions> = {
-  name: aString,
-  metadata: anObject,
-  signal: aSignal,
-  onProgress: aFunction,
-  noProgressTimeoutMs: integer(1),
-  maxBytesPerSecond: integer(0),
-};
 
 /**
  * Creates a shipping lane. It is idle until it is given a connection.
@@ -93,8 +82,8 @@ interface PendingSource {
   /** Returns the stream of the request that the transfer responds to. Default: a new stream. */
   readonly takeStream?: () => Stream;
   readonly onActivity?: () => void;
-  /** The start of the ID of each batch of a directory. */
-  readonly listingId?: Uint8Array;
+  /** Default: random bytes. */
+  readonly id?: Uint8Array;
 }
 
 class Lane implements ShippingLane {
@@ -135,14 +124,9 @@ class Lane implements ShippingLane {
     checkArgument("sendFile()", "connection", connection, aConnection);
     checkArgument("sendFile()", "path", path, aPath);
     checkOptions("sendFile()", options, sendRules);
-    return this.#send(
-      connection,
-      {
-        name: options.name ?? baseName(path),
-        open: (limits) => openFileSource(this.#dependencies, path, limits),
-      },
-      options,
-    );
+    const file = anchorPath(path, this.#dependencies.fileSystem);
+    const open = (limits: SourceLimits) => openFileSource(this.#dependencies, file, limits);
+    return this.#send(connection, { name: options.name ?? baseName(path), open }, options);
   }
 
   async sendDirectory(
@@ -153,19 +137,22 @@ class Lane implements ShippingLane {
     checkArgument("sendDirectory()", "connection", connection, aConnection);
     checkArgument("sendDirectory()", "path", path, aPath);
     checkOptions("sendDirectory()", options, { ...sendRules, filter: aFunction });
-    const { fileSystem, logger } = this.#dependencies;
+    const { fileSystem, logger, random } = this.#dependencies;
+    const root = anchorPath(path, fileSystem);
+    const batchOptions = copySendOptions(options);
     const name = checkName(options.name ?? baseName(resolvePath(path, fileSystem)));
     const timeoutMs = options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs;
     const listing = await this.#withSignal(options, (signal) =>
-      listDirectory(this.#dependencies, path, { signal, timeoutMs }, options.filter),
+      listDirectory(this.#dependencies, root, { signal, timeoutMs }, options.filter),
     );
     const rates = createRates(options.maxBytesPerSecond ?? 0);
     const report = this.#guardCallback(options.onProgress);
     const hasMetadata = options.metadata !== undefined;
+    const nextId = createBatchIds(listing.id, random);
     return sendBatches({ ...listing, hasMetadata }, logger, report, (batch, onProgress) => {
-      const open = (limits: SourceLimits) => openBatch(this.#dependencies, path, batch, limits);
-      const pending = { name, open, rates, listingId: listing.id };
-      return this.#send(connection, pending, { ...options, onProgress });
+      const open = (limits: SourceLimits) => openBatch(this.#dependencies, root, batch, limits);
+      const pending = { name, open, rates, id: nextId() };
+      return this.#send(connection, pending, { ...batchOptions, onProgress });
     });
   }
 
@@ -178,11 +165,8 @@ class Lane implements ShippingLane {
     checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
     checkOptions("sendBytes()", options, sendRules);
     checkArgument("sendBytes()", "options.name", options?.name, aString);
-    return this.#send(
-      connection,
-      { name: options.name, open: async () => createMemorySource(bytes) },
-      options,
-    );
+    const source = createMemorySource(bytes);
+    return this.#send(connection, { name: options.name, open: async () => source }, options);
   }
 
   async sendStream(
@@ -212,9 +196,11 @@ class Lane implements ShippingLane {
     checkOptions("fetchFile()", options, fetchRules);
     const noProgressTimeoutMs = options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs;
     const config = { ...this.#config, noProgressTimeoutMs };
+    const file = anchorPath(path, this.#dependencies.fileSystem);
+    const copy = { ...options };
     return this.#start(connection, name, options, (signal) => {
       const stream = openStream(connection, name, fetchProtocol);
-      return this.#createReceiver(stream, connection, config).fetch(name, path, options, signal);
+      return this.#createReceiver(stream, connection, config).fetch(name, file, copy, signal);
     });
   }
 
@@ -240,7 +226,7 @@ class Lane implements ShippingLane {
 
   async cleanUp(directory: string): Promise<number> {
     checkArgument("cleanUp()", "directory", directory, aPath);
-    return this.#partials.clearTree(directory);
+    return this.#partials.clearTree(anchorPath(directory, this.#dependencies.fileSystem));
   }
 
   stats(): ShippingLaneStats {
@@ -278,8 +264,9 @@ class Lane implements ShippingLane {
     pending: PendingSource,
     options: SendOptions,
   ): Promise<TransferResult> {
+    const copy = copySendOptions(options);
     return this.#start(connection, pending.name, options, (signal) =>
-      this.#sendNow(connection, pending, options, signal),
+      this.#sendNow(connection, pending, copy, signal),
     );
   }
 
@@ -361,7 +348,7 @@ class Lane implements ShippingLane {
       const { chunkBytes } = this.#config;
       signal.throwIfAborted();
       const transfer = {
-        id: this.#dependencies.random.bytes(idBytes),
+        id: pending.id ?? this.#dependencies.random.bytes(idBytes),
         name: pending.name,
         size: source.size,
         attributes: source.attributes,
@@ -369,7 +356,6 @@ class Lane implements ShippingLane {
         metadata,
         entries: source.entries,
       };
-      if (pending.listingId !== undefined) transfer.id.set(pending.listingId);
       const stream = pending.takeStream?.() ?? openStream(connection, pending.name);
       const onProgress = this.#guardCallback(options.onProgress);
       const sender = new Sender({
@@ -425,20 +411,7 @@ class Lane implements ShippingLane {
 
   #rejectStream(stream: Stream, peer: PeerIdentity, rejection: LaneError): void {
     this.#rejectedStreams += 1;
-    this.#dependencies.logger.warn(
-      { peer: peer.name, err: rejection },
-      "Incoming transfer rejected",
-    );
-    try {
-      stream.write(createAbortFrame(rejection));
-    } catch (error) {
-      this.#dependencies.logger.debug(
-        { peer: peer.name, err: error },
-        "Failed to send the rejection to the peer",
-      );
-    }
-    stream.end();
-    stream.stop(toFailureNumber(rejection));
+    rejectStream(stream, peer, rejection, this.#dependencies.logger);
   }
 
   #createReceiver(stream: Stream, connection: LaneConnection, config = this.#config): Receiver {
@@ -462,16 +435,16 @@ class Lane implements ShippingLane {
    * are full of fetches from each other would deadlock.
    */
   #createResponder(stream: Stream, connection: LaneConnection): Responder {
+    const onActivity = () => this.#incoming.reportProgress();
     return new Responder({
       dependencies: this.#dependencies,
       peer: connection.peer,
       stream,
-      timeoutMs: this.#config.noProgressTimeoutMs,
+      config: this.#config,
       closing: this.#closing.signal,
-      sendRules,
+      onActivity,
       send: ({ name, path, takeStream }, options) => {
         const open = (limits: SourceLimits) => openFileSource(this.#dependencies, path, limits);
-        const onActivity = () => this.#incoming.reportProgress();
         const pending = { name, open, takeStream, onActivity };
         return this.#withSignal(options, (signal) =>
           this.#sendNow(connection, pending, options, signal),

@@ -13,6 +13,12 @@ export interface ShippingLaneOptions {
    * duration. Default: 30 s.
    */
   readonly noProgressTimeoutMs?: number;
+  /**
+   * How long the application may take for one step of an incoming transfer: a handler to accept it,
+   * a sink to take a chunk or to finish, and a handler to return afterwards. Meanwhile the peer and
+   * the queued transfers keep waiting, whatever their `noProgressTimeoutMs`. Default: 10 minutes.
+   */
+  readonly handlerTimeoutMs?: number;
   /** The rate limit for all outgoing transfers together. Default: 0, which means no limit. */
   readonly maxBytesPerSecond?: number;
   /** The largest file or stream to receive. `maxBytes` overrides it. Default: 64 GiB. */
@@ -49,6 +55,8 @@ const table: OptionTable<ShippingLaneConfig> = {
   // Three times the transports' idle timeout, so that a brief stall is tolerated and the transport
   // detects a dead link first.
   noProgressTimeoutMs: [30_000, integer(1, maxTimerMs)],
+  // Working code cannot be told from code that hangs, and a slow import must not fail.
+  handlerTimeoutMs: [600_000, integer(1, maxTimerMs)],
   // Transfers already yield to other traffic on their connection.
   maxBytesPerSecond: [0, integer(0)],
   // Larger than typical snapshots and images, but small enough that one mistake does not fill a

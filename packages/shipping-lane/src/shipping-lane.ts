@@ -76,7 +76,7 @@ export interface ShippingLane {
    * were already published remain, whatever the error's `outcome`.
    *
    * Resolves once the peer's handler of the last batch has succeeded. If that handler throws or
-   * exceeds `noProgressTimeoutMs`, the outcome is `unknown`. If entries change, vanish or cannot be
+   * exceeds its `handlerTimeoutMs`, the outcome is `unknown`. If entries change, vanish or cannot be
    * read or named, the others are sent. The call then fails, and `details.failedEntries` has the
    * `path`, `code` and `message` of each.
    * @returns the totals, and the special files and links that were left out.
@@ -101,7 +101,8 @@ export interface ShippingLane {
    * Sends a stream of unknown length in constant memory, reading it only as fast as the peer
    * receives. It cannot be resumed. Otherwise the same as {@link ShippingLane.sendFile}.
    * @param source - Any async iterable of bytes, such as a Node.js or web stream. Chunks are
-   *   copied, so it may reuse its buffer. It is closed when the transfer ends.
+   *   copied, so it may reuse its buffer. It is closed when the transfer ends, so each call needs
+   *   a new one.
    * @throws {LaneError} `SOURCE_FAILED` if the source throws, and `INTERRUPTED` if it yields
    *   nothing for the `noProgressTimeoutMs` of either side.
    */

@@ -112,10 +112,11 @@ export type SinkFunction = (chunks: AsyncIterable<Uint8Array>) => Promise<unknow
 
 /** The part of a Node.js `Writable` that a transfer uses. */
 export interface NodeWritable {
-  write(chunk: Uint8Array, callback: (error?: unknown) => void): unknown;
-  end(callback: (error?: unknown) => void): unknown;
+  /** Returns false to pause the transfer until the `drain` event. */
+  write(chunk: Uint8Array): unknown;
+  end(): unknown;
   destroy(error: Error): unknown;
-  on(event: "error" | "close", listener: (error?: unknown) => void): unknown;
+  on(event: "error" | "close" | "drain" | "finish", listener: (error?: unknown) => void): unknown;
 }
 
 /** The destination of {@link IncomingOffer.pipeTo}: a function, or a Node.js or web stream. */
@@ -149,7 +150,8 @@ export interface SaveOptions extends ReceiveOptions {
   readonly replace?: boolean;
   /**
    * Whether to accept a batch of a directory's `entries`, which are then saved below `path`.
-   * `maxBytes` applies to each file. Default: false, which fails it with `REJECTED`.
+   * `maxBytes` applies to each file. Save all batches to one path and leave them there, or the call
+   * fails with `CORRUPT`. Default: false, which fails it with `REJECTED`.
    */
   readonly recursive?: boolean;
   /**
@@ -217,18 +219,18 @@ export interface IncomingOffer {
    */
   saveTo(path: string, options?: SaveOptions): Promise<SaveResult>;
   /**
-   * Receives the content into a buffer that the caller owns. Fails like
-   * {@link IncomingOffer.saveTo}.
+   * Receives the content into a plain `Uint8Array` that the caller owns. The sender's call succeeds
+   * once the handler has returned, and fails if it throws. Fails like {@link IncomingOffer.saveTo}.
    */
   toMemory(options?: ReceiveOptions): Promise<TransferResult & { readonly data: Uint8Array }>;
   /**
    * Receives the content into `sink`, in constant memory and at the sink's speed. The sink gets
    * each chunk as it arrives, but is ended only after the whole content is verified. On failure it
-   * is destroyed or aborted with the error instead. The sender is notified once the sink has
-   * finished.
+   * is destroyed or aborted with the error instead. The sender's call succeeds once the sink has
+   * finished and the handler has returned.
    * @throws {LaneError} `STORAGE_FAILED` if the sink throws or closes early, `INTERRUPTED` if it
-   *   hangs, and the errors of {@link IncomingOffer.saveTo}. If the sink fails after the end of the
-   *   content, the outcome is `unknown`.
+   *   exceeds `handlerTimeoutMs`, and the errors of {@link IncomingOffer.saveTo}. If the sink fails
+   *   after the end of the content, the outcome is `unknown`.
    */
   pipeTo(sink: Sink, options?: ReceiveOptions): Promise<TransferResult>;
   /**

@@ -179,7 +179,7 @@ describe("cancellation", () => {
 
 describe("the no-progress timeout", () => {
   it("fails both sides if the offer handler never decides", async () => {
-    const harness = await LaneHarness.open(1, { noProgressTimeoutMs: 1_000 });
+    const harness = await LaneHarness.open(1, { handlerTimeoutMs: 1_000 });
     let aborted: unknown = null;
     harness.receiver.onOffer = (offer) =>
       new Promise<void>((resolve) => {

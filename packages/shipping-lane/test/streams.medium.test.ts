@@ -23,7 +23,7 @@ async function* generate(last?: () => Promise<void>): AsyncGenerator<Uint8Array>
 
 /** Sends `source` to `sink`, and returns the result or error of each side. */
 async function pipe(source: AsyncIterable<Uint8Array>, sink: Sink, options?: ReceiveOptions) {
-  const pair = await Pair.open({ noProgressTimeoutMs: 1_000 });
+  const pair = await Pair.open({ noProgressTimeoutMs: 1_000, handlerTimeoutMs: 1_000 });
   let receiving: Promise<unknown> = Promise.resolve();
   pair.receiver.onOffer = (offer) => {
     receiving = offer.pipeTo(sink, options).catch((error: unknown) => error);

@@ -1,8 +1,11 @@
 import { createHash } from "node:crypto";
 import { toHex } from "@octopii/common";
-import type { PeerIdentity } from "@octopii/interfaces";
-import { listingIdBytes } from "./frame-format.js";
+import type { PeerIdentity, Random } from "@octopii/interfaces";
+import { idBytes, listingIdBytes } from "./frame-format.js";
 import type { Entry, Offer } from "./frames.js";
+
+/** The ID of a batch has the listing's ID, random bytes of the call, and then a u32 counter. */
+const counterOffset = idBytes - 4;
 
 const hashJson = (value: unknown): string =>
   createHash("sha256").update(JSON.stringify(value)).digest("hex");
@@ -32,3 +35,20 @@ export function computeDirectoryId(peer: PeerIdentity, offer: Offer): string | n
   const listingId = toHex(offer.id.subarray(0, listingIdBytes));
   return hashJson([peer.cluster, peer.name, peer.nodeId, offer.name, listingId]).slice(0, 32);
 }
+
+/** Returns a function that creates the transfer IDs for the batches of one call. */
+export function createBatchIds(listingId: Uint8Array, random: Random): () => Uint8Array {
+  const template = random.bytes(idBytes);
+  template.set(listingId);
+  let count = 0;
+  return () => {
+    const id = new Uint8Array(template);
+    new DataView(id.buffer).setUint32(counterOffset, count, true);
+    count += 1;
+    return id;
+  };
+}
+
+/** Identifies the `sendDirectory()` call of a batch. Unlike `directoryId`, it differs in a retry. */
+export const computeCallId = (directoryId: string, offer: Offer): string =>
+  directoryId + toHex(offer.id.subarray(listingIdBytes, counterOffset));

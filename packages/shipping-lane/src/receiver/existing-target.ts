@@ -20,6 +20,7 @@ interface ExistingTargetOptions {
  * gets the result only at the end.
  */
 export class ExistingTarget implements Target {
+  readonly isDurable = true;
   readonly basis = null;
   readonly #options: ExistingTargetOptions;
   readonly #file: File;

@@ -66,6 +66,7 @@ export interface FileTargetOptions {
  * matching chunks from it into a new file; see `BasisFile`.
  */
 export class FileTarget implements Target {
+  readonly isDurable = true;
   readonly #options: FileTargetOptions;
   #position = 0;
   #unsynced = 0;
@@ -169,9 +170,10 @@ export class FileTarget implements Target {
       logger.warn({ path: temporary, err: error }, "Failed to close a partial file");
     }
     await basis?.close();
-    if (canResume && reason instanceof LaneError && interruptions.includes(reason.code))
-      await partials.keep(temporary, key);
-    else await this.#remove(reason);
+    const isInterrupted = reason instanceof LaneError && interruptions.includes(reason.code);
+    if (!canResume || !isInterrupted) await this.#remove(reason);
+    else if (this.#position === 0) await partials.remove(temporary);
+    else await partials.keep(temporary, key);
     unlock();
   }
 

@@ -1,30 +1,17 @@
-import { createHash } from "node:crypto";
-import {
-  aPath,
-  aString,
-  checkArgument,
-  checkOptions,
-  onAbort,
-  toHex,
-  transferWindowBytes,
-} from "@octopii/common";
+import { aPath, aString, checkArgument, checkOptions, onAbort, toHex } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
+import { anchorPath } from "@octopii/system";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
 import { createLocalError, LaneError, withDetails } from "../errors.js";
 import { runsOnWindows } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
-import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
-import {
-  computeDigest,
-  type Entry,
-  encodeCount,
-  isLastBatch,
-  type Offer,
-} from "../protocol/frames.js";
-import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
-import { computeDirectoryId } from "../protocol/tree-digest.js";
+import { chunkHeaderBytes, maxOfferBytes } from "../protocol/frame-format.js";
+import { type Entry, encodeCount, isLastBatch, type Offer } from "../protocol/frames.js";
+import { createAbortFrame, IncomingProtocol } from "../protocol/incoming-protocol.js";
+import { computeCallId, computeDirectoryId } from "../protocol/tree-digest.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
+import { createHandlerTimeoutError, HandlerWatchdog } from "../stream/handler-watchdog.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type {
   FetchOptions,
@@ -33,11 +20,12 @@ import type {
   OnProgress,
   ReceiveOptions,
   SaveOptions,
-  Sink,
+  SaveResult,
   TransferResult,
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
 import type { LockRequester } from "./path-locks.js";
+import { type ContentContext, receiveContent } from "./receive-content.js";
 import {
   createDirectoryError,
   createTooLargeError,
@@ -65,7 +53,7 @@ export interface ReceiverOptions {
   readonly guardCallback: (onProgress: OnProgress | undefined) => OnProgress;
   /** Aborts when the lane closes. */
   readonly closing: AbortSignal;
-  /** Called whenever bytes are sent or received. */
+  /** Called whenever bytes are sent or received, and while the application works. */
   readonly onProgress: () => void;
 }
 
@@ -75,13 +63,15 @@ export class Receiver {
   readonly #protocol: IncomingProtocol;
   readonly #frames: FrameStream;
   readonly #watchdog: ProgressWatchdog;
+  readonly #handlerWatchdog: HandlerWatchdog;
   readonly #startedAt: number;
   /** Controls {@link IncomingOffer.signal}. */
   readonly #controller: AbortController = new AbortController();
   #isPublishing = false;
+  #isConfirmed = false;
   #isDecided = false;
   #hasHandlerSucceeded = false;
-  /** The `done` frame of a directory's last batch, which waits for the handler. */
+  /** The `done` frame if it waits for the handler; see `#confirmAfterHandler`. */
   #heldDone: Uint8Array | null = null;
   #staged: StagedBatch | null = null;
   #workReportedAt = Number.NEGATIVE_INFINITY;
@@ -98,6 +88,15 @@ export class Receiver {
     this.#watchdog = new ProgressWatchdog(dependencies, config.noProgressTimeoutMs, () =>
       this.#abort(this.#createTimeoutError()),
     );
+    this.#handlerWatchdog = new HandlerWatchdog({
+      dependencies,
+      config,
+      keepAlive: () => {
+        this.#sendReceipt();
+        options.onProgress();
+      },
+      onExpired: () => this.#handleHandlerTimeout(),
+    });
     const receipts = new ReceiptSender(this.#frames, dependencies.scheduler);
     this.#frames.onProgress = () => {
       this.#watchdog.recordProgress();
@@ -112,11 +111,13 @@ export class Receiver {
    * the lane closes. Never rejects.
    */
   async run(handler: OfferHandler): Promise<void> {
-    const { closing, dependencies, peer } = this.#options;
+    const { closing, config, dependencies, peer } = this.#options;
     let unwatch = (): void => undefined;
     const closed = new Promise<void>((resolve) => {
       unwatch = onAbort(closing, () => {
         this.#abort(closing.reason);
+        // `close()` waits for a sink that is finishing, but not as long as a sender does.
+        this.#handlerWatchdog.shorten(config.noProgressTimeoutMs);
         resolve();
       });
     });
@@ -124,7 +125,7 @@ export class Receiver {
       const offer = this.#decodeOffer(await this.#frames.next());
       await Promise.race([this.#runHandler(offer, handler), closed]);
       await this.#transfer;
-      this.#confirmDirectory();
+      if (this.#heldDone !== null) await this.#confirmAfterHandler(this.#heldDone);
     } catch (error) {
       this.#abort(error);
       dependencies.logger.warn({ peer: peer.name, err: error }, "Incoming transfer failed");
@@ -132,6 +133,7 @@ export class Receiver {
       if (this.#staged !== null) this.#options.inbox.staging.leave(this.#staged);
       unwatch();
       this.#watchdog.stop();
+      this.#handlerWatchdog.close();
     }
   }
 
@@ -145,6 +147,8 @@ export class Receiver {
     const { noProgressTimeoutMs, ...saveOptions } = options;
     const peer = this.#options.peer.name;
     const unwatch = onAbort(signal, () => this.#abort(signal.reason));
+    // A fetch has no handler.
+    this.#handlerWatchdog.close();
     // A peer that rejects the request sends its reason and closes the stream. Aborting on that
     // close would hide the reason, so the handler is off until the offer has arrived.
     const { onClosed } = this.#frames;
@@ -163,18 +167,28 @@ export class Receiver {
     }
   }
 
-  /** The handler publishes a directory, so the sender's call succeeds only if the handler has. */
-  #confirmDirectory(): void {
-    if (this.#heldDone === null) return;
-    if (this.#hasHandlerSucceeded) {
-      this.#frames.finish(this.#heldDone, 0);
-      return;
-    }
-    const { closing } = this.#options;
+  /**
+   * The handler stores a buffer, commits a sink's output or publishes a directory. The sender may
+   * delete its copy once its call succeeds, so the call succeeds only if the handler has.
+   */
+  async #confirmAfterHandler(done: Uint8Array): Promise<void> {
+    const { closing, dependencies } = this.#options;
+    // A program that receives one transfer closes its lane just as the handler returns.
+    if (closing.aborted) await new Promise<void>((next) => dependencies.scheduler.nextTurn(next));
+    if (this.#hasHandlerSucceeded) return this.#frames.finish(done, 0);
     const code = closing.aborted ? "OCTOPII_LANE_CLOSED" : "OCTOPII_LANE_STORAGE_FAILED";
-    const message =
-      "The directory arrived, but its handler did not succeed. See the receiver's log.";
+    const message = "The content arrived, but its handler did not succeed. See the receiver's log.";
     this.#abort(new LaneError(code, message, { outcome: "unknown" }), true);
+  }
+
+  #handleHandlerTimeout(): void {
+    const { closing, config, dependencies, peer } = this.#options;
+    const outcome = this.#isPublishing ? "unknown" : "failed";
+    const error = closing.aborted
+      ? new LaneError("OCTOPII_LANE_CLOSED", "The lane closed while its sink worked.", { outcome })
+      : createHandlerTimeoutError("The offer handler or its sink", config, outcome);
+    dependencies.logger.warn({ peer: peer.name, err: error }, "Offer handler timed out");
+    if (!this.#isConfirmed) this.#abort(error, true);
   }
 
   #enterStaging(directoryId: string, isLast: boolean): Promise<void> {
@@ -200,6 +214,7 @@ export class Receiver {
 
   async #runHandler(offer: Offer, handler: OfferHandler): Promise<void> {
     const { dependencies, peer } = this.#options;
+    this.#handlerWatchdog.start();
     try {
       await handler(this.#createIncomingOffer(offer));
       this.#hasHandlerSucceeded = true;
@@ -209,12 +224,16 @@ export class Receiver {
         "Offer handler failed",
       );
     }
-    if (!this.#isDecided) this.#reject("the offer was not accepted");
+    if (this.#isDecided) return;
+    // The offer stays undecided. A callback that accepts it later then gets a rejected promise,
+    // whereas an exception would end the process.
+    const message =
+      "The offer was rejected, because its handler ended without accepting it. Return or await the promise of saveTo(), toMemory() or pipeTo().";
+    this.#abort(createLocalError("OCTOPII_LANE_REJECTED", message, "the offer was not accepted"));
   }
 
   #createIncomingOffer(offer: Offer): IncomingOffer {
-    const { config, inbox, budget, peer } = this.#options;
-    const requester = this.#createLockRequester();
+    const { config, budget, peer } = this.#options;
     const directoryId = computeDirectoryId(peer, offer);
     return {
       id: toHex(offer.id),
@@ -228,20 +247,7 @@ export class Receiver {
       saveTo: (path, options: SaveOptions = {}) => {
         checkArgument("saveTo()", "path", path, aPath);
         checkOptions("saveTo()", options, saveRules);
-        return this.#accept(async () => {
-          const { entries } = offer;
-          const { replace = false, links = false, maxPermissions = 0o755 } = options;
-          const open = async (): Promise<Target> => {
-            if (entries === undefined)
-              return inbox.open(path, { replace, maxPermissions }, requester, offer);
-            const isStaged = directoryId !== null && path.includes(directoryId);
-            if (isStaged) await this.#enterStaging(directoryId, isLastBatch(entries));
-            const batch = { root: path, entries, replace, links, maxPermissions, isStaged };
-            return inbox.openBatch(batch, requester);
-          };
-          const { result, target } = await this.#receive(offer, options, config.maxFileBytes, open);
-          return { ...result, ...target.result, path };
-        });
+        return this.#accept(() => this.#save(offer, directoryId, path, options));
       },
       toMemory: (options: ReceiveOptions = {}) => {
         checkOptions("toMemory()", options, receiveRules);
@@ -260,7 +266,10 @@ export class Receiver {
         checkArgument("pipeTo()", "sink", sink, aSink);
         checkOptions("pipeTo()", options, receiveRules);
         this.#assertUndecided();
-        const target = this.#createSinkTarget(sink);
+        const target = new SinkTarget(createSinkWriter(sink), {
+          signal: this.#controller.signal,
+          watchdog: this.#handlerWatchdog,
+        });
         return this.#accept(() => this.#pipe(offer, target, options));
       },
       reject: (reason) => {
@@ -285,16 +294,34 @@ export class Receiver {
     const now = this.#options.dependencies.clock.now();
     if (now - this.#workReportedAt < workReportMs) return;
     this.#workReportedAt = now;
+    this.#sendReceipt();
+  }
+
+  #sendReceipt(): void {
     this.#frames.tryWrite(encodeCount("receipt", this.#frames.bytesRead));
   }
 
-  #createSinkTarget(sink: Sink): SinkTarget {
-    const { dependencies, config } = this.#options;
-    return new SinkTarget(createSinkWriter(sink), {
-      signal: this.#controller.signal,
-      scheduler: dependencies.scheduler,
-      timeoutMs: config.noProgressTimeoutMs,
-    });
+  async #save(
+    offer: Offer,
+    directoryId: string | null,
+    path: string,
+    options: SaveOptions,
+  ): Promise<SaveResult> {
+    const { config, dependencies, inbox } = this.#options;
+    const { entries } = offer;
+    const { replace = false, links = false, maxPermissions = 0o755 } = options;
+    const requester = this.#createLockRequester();
+    const root = anchorPath(path, dependencies.fileSystem);
+    const open = async (): Promise<Target> => {
+      if (entries === undefined || directoryId === null)
+        return inbox.open(root, { replace, maxPermissions }, requester, offer);
+      const isStaged = path.includes(directoryId);
+      if (isStaged) await this.#enterStaging(directoryId, isLastBatch(entries));
+      const batch = { root, entries, replace, links, maxPermissions, isStaged };
+      return inbox.openBatch(batch, computeCallId(directoryId, offer), requester);
+    };
+    const { result, target } = await this.#receive(offer, options, config.maxFileBytes, open);
+    return { ...result, ...target.result, path };
   }
 
   async #pipe(offer: Offer, target: SinkTarget, options: ReceiveOptions): Promise<TransferResult> {
@@ -311,9 +338,12 @@ export class Receiver {
   #accept<Result>(receive: () => Promise<Result>): Promise<Result> {
     this.#assertUndecided();
     this.#isDecided = true;
+    this.#handlerWatchdog.stop();
     const transfer = receive();
-    // Avoid an unhandled rejection if the handler does not await the transfer.
-    this.#transfer = transfer.catch(() => undefined);
+    // A handler that works on after its transfer keeps its slot, so the queued transfers wait.
+    // This also avoids an unhandled rejection if the handler does not await the transfer.
+    const watchHandler = (): void => this.#handlerWatchdog.start();
+    this.#transfer = transfer.then(watchHandler, watchHandler);
     return transfer;
   }
 
@@ -355,12 +385,8 @@ export class Receiver {
         throw createDirectoryError(offer);
       target = await open(maxBytes);
       if (target.prepare) await this.#frames.write([this.#protocol.need(await target.prepare())]);
-      const digest = await this.#receiveContent(
-        offer,
-        target,
-        maxBytes,
-        this.#options.guardCallback(onProgress),
-      );
+      const report = this.#options.guardCallback(onProgress);
+      const digest = await receiveContent(this.#getContext(), offer, target, maxBytes, report);
       return { result: await this.#publish(offer, target, digest), target };
     } catch (error) {
       // Force the abort, because `publish()` itself may have failed, and the sender needs the
@@ -375,59 +401,11 @@ export class Receiver {
     }
   }
 
-  /** Receives all chunks and returns the digest of the content. */
-  async #receiveContent(
-    offer: Offer,
-    target: Target,
-    maxBytes: number,
-    onProgress: OnProgress,
-  ): Promise<Uint8Array> {
-    const hash = createHash("sha256");
-    // The sender paces itself by this side's `receipt` frames, which report the bytes read. The
-    // stream's flow control window can therefore be wider than usual.
-    this.#options.stream.widenWindow?.(transferWindowBytes);
-    await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
-    let writing = Promise.resolve();
-    for (;;) {
-      // A write may close the basis file, so reads of it must not overlap with one.
-      if (target.basis !== null) await writing;
-      await this.#sendHaves(target);
-      const frame = this.#protocol.handleFrame(await this.#nextFrame());
-      if (frame.type === "end") break;
-      const transferredBytes = this.#protocol.received;
-      if (offer.size === null && transferredBytes > maxBytes)
-        throw createTooLargeError(offer, maxBytes);
-      const isCopy = frame.type === "copy";
-      const data = isCopy ? await readBasis(target, frame) : frame.data;
-      hash.update(data);
-      await writing;
-      this.#controller.signal.throwIfAborted();
-      // The next chunk is received and hashed while this one is written.
-      writing = target.write(data, isCopy).then(() => {
-        this.#controller.signal.throwIfAborted();
-        this.#frames.tryWrite(this.#protocol.ack(transferredBytes));
-        onProgress({ transferredBytes, totalBytes: offer.size });
-      });
-      writing.catch((error: unknown) => this.#abort(error));
-    }
-    await writing;
-    if ((await this.#frames.next()) !== null)
-      throw new LaneError("OCTOPII_LANE_PROTOCOL", "Unexpected frame after the end frame.");
-    return hash.digest();
-  }
-
-  /**
-   * Sends the digests of basis chunks a little ahead of the sender, so that frames keep flowing in
-   * both directions however large the basis is.
-   */
-  async #sendHaves(target: Target): Promise<void> {
-    for (let span = this.#protocol.nextHave(); span !== null; span = this.#protocol.nextHave()) {
-      const data = await readBasis(target, span).catch(() => null);
-      // An all-zero digest matches no chunk, so the sender resends an unreadable one.
-      const digest = data === null ? new Uint8Array(digestBytes) : computeDigest(data);
-      this.#controller.signal.throwIfAborted();
-      await this.#frames.write([this.#protocol.have(digest)]);
-    }
+  #getContext(): ContentContext {
+    const { peer, stream } = this.#options;
+    const { signal } = this.#controller;
+    const abort = (reason: unknown): void => this.#abort(reason);
+    return { peer, stream, frames: this.#frames, protocol: this.#protocol, signal, abort };
   }
 
   async #publish(offer: Offer, target: Target, digest: Uint8Array): Promise<TransferResult> {
@@ -435,14 +413,15 @@ export class Receiver {
     this.#controller.signal.throwIfAborted();
     // Publishing cannot be canceled. An abort would report a failure to the sender although the
     // content may still appear, so ignore aborts and stop the watchdog. An application's sink may
-    // hang, so `SinkTarget` has its own timeout, which reports an unknown outcome.
+    // hang, so `handlerTimeoutMs` still applies to it, and reports an unknown outcome.
     this.#isPublishing = true;
     this.#watchdog.stop();
     await target.publish();
     const done = this.#protocol.done(total);
-    if (isLastBatch(offer.entries)) this.#heldDone = done;
+    this.#isConfirmed = target.isDurable && !isLastBatch(offer.entries);
     // The stream's stop code 0 means no error.
-    else this.#frames.finish(done, 0);
+    if (this.#isConfirmed) this.#frames.finish(done, 0);
+    else this.#heldDone = done;
     const { peer, dependencies } = this.#options;
     return {
       id: toHex(offer.id),
@@ -453,15 +432,6 @@ export class Receiver {
       checksum: toHex(digest),
       durationMs: dependencies.clock.now() - this.#startedAt,
     };
-  }
-
-  async #nextFrame(): Promise<Uint8Array> {
-    const frame = await this.#frames.next();
-    if (frame !== null) return frame;
-    throw new LaneError(
-      "OCTOPII_LANE_PROTOCOL",
-      `${this.#options.peer.name} ended the stream before the transfer completed.`,
-    );
   }
 
   /**
@@ -490,8 +460,3 @@ export class Receiver {
 
 const toPublicEntry = ({ path, size, target }: Entry) =>
   target === undefined ? { path, size } : { path, size, target };
-
-function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
-  if (basis === null) throw new Error("Cannot copy a chunk without a basis file.");
-  return basis.read(offset, length);
-}

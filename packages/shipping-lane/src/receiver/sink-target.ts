@@ -1,28 +1,23 @@
-import {
-  describeCause,
-  isObject,
-  orAborted,
-  type Rule,
-  rule,
-  settlesWithin,
-} from "@octopii/common";
-import type { Outcome, Scheduler } from "@octopii/interfaces";
-import { createLocalError, LaneError } from "../errors.js";
-import type { NodeWritable, Sink, SinkFunction } from "../transfer.js";
+import { finished, type Writable } from "node:stream";
+import { describeCause, isObject, orAborted, type Rule, rule } from "@octopii/common";
+import type { Outcome } from "@octopii/interfaces";
+import { createLocalError, type LaneError } from "../errors.js";
+import type { HandlerWatchdog } from "../stream/handler-watchdog.js";
+import type { Sink, SinkFunction } from "../transfer.js";
 import type { Target } from "./target.js";
 
 /** Constructor options of {@link SinkTarget}. */
 export interface SinkTargetOptions {
   /** Aborts when the transfer fails. */
   readonly signal: AbortSignal;
-  readonly scheduler: Scheduler;
-  /** How long the sink may take to finish after the end of the content. */
-  readonly timeoutMs: number;
+  /** Fails the transfer if the sink hangs. */
+  readonly watchdog: HandlerWatchdog;
 }
 
 /** Receives a transfer into the application's sink, which may throw or hang at any point. */
 export class SinkTarget implements Target {
   readonly basis = null;
+  readonly isDurable = false;
   readonly #writer: SinkWriter;
   readonly #options: SinkTargetOptions;
 
@@ -32,29 +27,32 @@ export class SinkTarget implements Target {
   }
 
   async write(data: Uint8Array): Promise<void> {
-    const { signal } = this.#options;
+    const { signal, watchdog } = this.#options;
     signal.throwIfAborted();
-    // Copied, because the sink may modify or transfer the buffer, which other streams may share.
-    const written = this.#writer.write(new Uint8Array(data)).catch((error: unknown) => {
-      throw createSinkError(error, "failed");
-    });
-    await orAborted(written, signal);
+    await watchdog.watch(orAborted(this.#writeCopy(data), signal));
   }
 
   /** The sink now has the whole content and may commit it, so a failure has an unknown outcome. */
   async publish(): Promise<void> {
-    const { scheduler, timeoutMs } = this.#options;
+    const { signal, watchdog } = this.#options;
     const closed = this.#writer.close().catch((error: unknown) => {
       throw createSinkError(error, "unknown");
     });
-    if (await settlesWithin(closed, timeoutMs, scheduler)) return;
-    const message = `The sink did not finish within ${timeoutMs} ms after the end of the content (noProgressTimeoutMs).`;
-    throw new LaneError("OCTOPII_LANE_INTERRUPTED", message, { outcome: "unknown" });
+    await watchdog.watch(orAborted(closed, signal));
   }
 
   async abandon(reason: unknown): Promise<void> {
     // Not awaited: a web stream delays its abort until a pending write has settled.
     this.#writer.abort(reason).catch(() => undefined);
+  }
+
+  /** Copies, because the sink may modify or transfer the buffer, which other streams may share. */
+  async #writeCopy(data: Uint8Array): Promise<void> {
+    try {
+      await this.#writer.write(new Uint8Array(data));
+    } catch (error) {
+      throw createSinkError(error, "failed");
+    }
   }
 }
 
@@ -90,34 +88,59 @@ export const aSink: Rule = rule("a writable stream or an async function", (value
 /** Takes over `sink`. */
 export function createSinkWriter(sink: Sink): SinkWriter {
   if (typeof sink === "function") return createFunctionWriter(sink);
-  return "getWriter" in sink ? sink.getWriter() : createNodeWriter(sink);
+  return "getWriter" in sink ? sink.getWriter() : createNodeWriter(sink as Writable);
 }
 
-function createNodeWriter(stream: NodeWritable): SinkWriter {
-  let failure: unknown = null;
+/**
+ * Waits for events, as `pipeline()` does. Express middleware and the streams of streamx ignore the
+ * callbacks of `write()` and `end()`.
+ */
+function createNodeWriter(stream: Writable): SinkWriter {
+  const wasEnded = stream.writableEnded === true;
+  let failure: unknown = wasEnded ? new Error("it had already ended; pass a new stream") : null;
+  let isEnding = false;
+  let onDrain = (): void => undefined;
+  let onFinish = (): void => undefined;
   let rejectPending: (error: unknown) => void = () => undefined;
-  const fail = (error: unknown): void => {
-    failure ??= error;
+  finished(stream, { readable: false }, (error) => {
+    if (!error && isEnding) return onFinish();
+    failure ??= error ?? new Error("it was ended before the end of the content");
     rejectPending(failure);
-  };
-  stream.on("error", fail);
-  stream.on("close", () => fail(new Error("it was closed before the end of the content")));
-  const call = (start: (done: (error?: unknown) => void) => void): Promise<void> =>
+  });
+  stream.on("drain", () => onDrain());
+  const call = (start: (done: () => void) => void): Promise<void> =>
     new Promise((resolve, reject) => {
       rejectPending = reject;
       if (failure !== null) reject(failure);
-      else start((error) => (error === undefined || error === null ? resolve() : fail(error)));
+      else start(resolve);
     });
   return {
-    write: (data) => call((done) => stream.write(data, done)),
-    close: () => call((done) => stream.end(done)),
-    // Without an error, `destroy()` would not emit one, and a listener could miss the failure.
-    abort: async (reason) =>
-      void stream.destroy(
+    write: (data) =>
+      call((done) => {
+        onDrain = done;
+        if (stream.write(data) !== false) done();
+      }),
+    close: () =>
+      call((done) => {
+        isEnding = true;
+        onFinish = done;
+        // The process still needs its standard streams, so only wait until they are flushed.
+        if (!isStandardStream(stream)) stream.end();
+        else stream.write("", (error) => (error ? rejectPending(error) : done()));
+      }),
+    abort: async (reason) => {
+      // A stream that had ended may still be flushing the data of its previous writer.
+      if (wasEnded) return;
+      // Without an error, `destroy()` would not emit one, and a listener could miss the failure.
+      stream.destroy(
         reason instanceof Error ? reason : new Error("Transfer cancelled.", { cause: reason }),
-      ),
+      );
+    },
   };
 }
+
+const isStandardStream = (stream: Writable): boolean =>
+  stream === process.stdout || stream === process.stderr;
 
 function createFunctionWriter(consume: SinkFunction): SinkWriter {
   let controller: TransformStreamDefaultController<Uint8Array> | undefined;
@@ -130,18 +153,18 @@ function createFunctionWriter(consume: SinkFunction): SinkWriter {
   let hasSeenEnd = false;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     // If the sink leaves its loop early, canceling would fail the writer without the sink's error.
-    // The stream stays open instead, until `finished` fails it with that error.
+    // The stream stays open instead, until `consumed` fails it with that error.
     yield* readable.values({ preventCancel: true });
     hasSeenEnd = true;
   }
-  const finished = (async () => {
+  const consumed = (async () => {
     await consume(chunks());
     if (!hasSeenEnd) throw new Error("it returned before the end of the content");
   })();
-  finished.catch((error: unknown) => controller?.error(error));
+  consumed.catch((error: unknown) => controller?.error(error));
   return {
     write: (data) => writer.write(data),
-    close: () => writer.close().then(() => finished),
+    close: () => writer.close().then(() => consumed),
     abort: async (reason) => controller?.error(reason),
   };
 }

@@ -6,6 +6,8 @@ import type { BasisFile } from "./basis-file.js";
 export interface Target {
   /** The partial file of an earlier attempt, or null. */
   readonly basis: BasisFile | null;
+  /** Whether published content is on disk. Otherwise the handler may still have to store it. */
+  readonly isDurable: boolean;
   /** Only for a batch: its part of the result of `saveTo()`. */
   readonly result?: Pick<SaveResult, "skipped" | "directory">;
   /** Only for a batch. Returns, for each entry, whether its content is needed. */
@@ -58,6 +60,7 @@ export class MemoryBudget {
 /** Receives a transfer into a buffer. The buffer of a stream grows as the content arrives. */
 export class MemoryTarget implements Target {
   readonly basis = null;
+  readonly isDurable = false;
   readonly #budget: MemoryBudget;
   readonly #maxBytes: number;
   #buffer: Uint8Array = new Uint8Array(0);

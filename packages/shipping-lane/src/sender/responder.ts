@@ -1,24 +1,29 @@
-import { aPath, aString, checkArgument, checkOptions, onAbort, type Rules } from "@octopii/common";
+import { aPath, aString, checkArgument, checkOptions, onAbort } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
+import { anchorPath } from "@octopii/system";
 import type { ResolvedDependencies } from "../dependencies.js";
 import { createLocalError, getSystemCode, LaneError, withDetails } from "../errors.js";
 import { findNameProblem, runsOnWindows } from "../name.js";
+import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { maxResponseBytes } from "../protocol/frame-format.js";
-import { decodeRequest } from "../protocol/frames.js";
+import { decodeRequest, encodeCount } from "../protocol/frames.js";
 import { createAbortFrame } from "../protocol/incoming-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
+import { createHandlerTimeoutError, HandlerWatchdog } from "../stream/handler-watchdog.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type { IncomingRequest, RequestHandler, SendOptions, TransferResult } from "../transfer.js";
+import { sendRules } from "./send-rules.js";
 
 interface ResponderOptions {
   readonly dependencies: ResolvedDependencies;
   readonly peer: PeerIdentity;
   readonly stream: Stream;
-  readonly timeoutMs: number;
+  readonly config: ShippingLaneConfig;
   /** Aborts when the lane closes. */
   readonly closing: AbortSignal;
-  readonly sendRules: Rules<SendOptions>;
+  /** Called while the handler works. */
+  readonly onActivity: () => void;
   /** Sends a file. Calls `takeStream` once the file is open, and then owns the stream. */
   readonly send: (
     file: { readonly name: string; readonly path: string; readonly takeStream: () => Stream },
@@ -31,6 +36,7 @@ export class Responder {
   readonly #options: ResponderOptions;
   readonly #frames: FrameStream;
   readonly #watchdog: ProgressWatchdog;
+  readonly #handlerWatchdog: HandlerWatchdog;
   readonly #controller: AbortController = new AbortController();
   #isDecided = false;
   #ownsStream = true;
@@ -38,7 +44,8 @@ export class Responder {
 
   constructor(options: ResponderOptions) {
     this.#options = options;
-    const { dependencies, peer, stream, timeoutMs } = options;
+    const { dependencies, peer, stream, config } = options;
+    const timeoutMs = config.noProgressTimeoutMs;
     this.#frames = new FrameStream(stream, maxResponseBytes, (close) =>
       createStreamError(peer.name, close, "failed"),
     );
@@ -46,6 +53,20 @@ export class Responder {
     this.#watchdog = new ProgressWatchdog(dependencies, timeoutMs, () => {
       const message = `The request from ${peer.name} made no progress for ${timeoutMs} ms (noProgressTimeoutMs).`;
       this.#abort(new LaneError("OCTOPII_LANE_INTERRUPTED", message));
+    });
+    this.#handlerWatchdog = new HandlerWatchdog({
+      dependencies,
+      config,
+      keepAlive: () => {
+        this.#watchdog.recordProgress();
+        if (this.#ownsStream) this.#frames.tryWrite(encodeCount("receipt", 0));
+        options.onActivity();
+      },
+      onExpired: () => {
+        const error = createHandlerTimeoutError("The request handler", config, "failed");
+        dependencies.logger.warn({ peer: peer.name, err: error }, "Request handler timed out");
+        if (this.#ownsStream) this.#abort(error);
+      },
     });
   }
 
@@ -65,12 +86,21 @@ export class Responder {
     try {
       const request = this.#createRequest(await this.#readName());
       this.#watchRequester().catch((error: unknown) => this.#abort(error));
+      this.#handlerWatchdog.start();
       await Promise.race([handler(request), closed]);
     } catch (error) {
       dependencies.logger.warn({ peer: peer.name, err: error }, "Incoming request failed");
     }
-    if (!this.#isDecided) this.#reject("the request was not accepted");
+    if (!this.#isDecided) {
+      // The request stays undecided. A callback that accepts it later then gets a rejected promise,
+      // whereas an exception would end the process.
+      const message =
+        "The request was rejected, because its handler ended without accepting it. Return or await the promise of sendFile().";
+      const reason = "the request was not accepted";
+      this.#abort(createLocalError("OCTOPII_LANE_REJECTED", message, reason));
+    }
     await this.#transfer;
+    this.#handlerWatchdog.close();
     unwatch();
   }
 
@@ -99,7 +129,7 @@ export class Responder {
   }
 
   #createRequest(name: string): IncomingRequest {
-    const { peer, send, sendRules } = this.#options;
+    const { dependencies, peer, send } = this.#options;
     return {
       name,
       peer,
@@ -109,8 +139,13 @@ export class Responder {
         checkOptions("sendFile()", options, sendRules);
         this.#assertUndecided();
         this.#isDecided = true;
-        const transfer = send({ name, path, takeStream: () => this.#takeStream() }, options);
-        this.#transfer = transfer.catch((error: unknown) => this.#abort(hideLocalPath(error)));
+        this.#handlerWatchdog.stop();
+        const file = { name, path: anchorPath(path, dependencies.fileSystem) };
+        const transfer = send({ ...file, takeStream: () => this.#takeStream() }, options);
+        this.#transfer = transfer
+          .catch((error: unknown) => this.#abort(hideLocalPath(error)))
+          // A handler that works on keeps its slot, so the queued transfers wait for it.
+          .then(() => this.#handlerWatchdog.start());
         return transfer;
       },
       reject: (reason) => {
