@@ -32,6 +32,8 @@ import type {
   ShippingLaneStats,
   TransferResult,
 } from "@octopii/shipping-lane";
+import { anchorPath } from "@octopii/system";
+import { copyMetadata } from "../network/copy-metadata.js";
 import { loadLane } from "../network/load-lane.js";
 import type { CoreError } from "../types/errors.js";
 import { LaneConnections, type LaneRouting } from "./lane-connections.js";
@@ -137,14 +139,16 @@ export class ClientTransfers {
   readonly methods: ClientLane = {
     sendFile: async (member, path, options = {}) => {
       checkArgument("sendFile()", "path", path, aPath);
+      const file = anchorPath(path, this.#host.fileSystem);
       return this.#run("sendFile()", member, options, (lane, connection, laneOptions) =>
-        lane.sendFile(connection, path, laneOptions),
+        lane.sendFile(connection, file, laneOptions),
       );
     },
     sendDirectory: async (member, path, options = {}) => {
       checkArgument("sendDirectory()", "path", path, aPath);
+      const root = anchorPath(path, this.#host.fileSystem);
       return this.#run("sendDirectory()", member, options, (lane, connection, laneOptions) =>
-        lane.sendDirectory(connection, path, laneOptions),
+        lane.sendDirectory(connection, root, laneOptions),
       );
     },
     sendBytes: async (member, bytes, options) => {
@@ -164,11 +168,16 @@ export class ClientTransfers {
     fetchFile: async (member, name, path, options = {}) => {
       checkArgument("fetchFile()", "name", name, aString);
       checkArgument("fetchFile()", "path", path, aPath);
+      const file = anchorPath(path, this.#host.fileSystem);
       return this.#run("fetchFile()", member, options, (lane, connection, laneOptions) =>
-        lane.fetchFile(connection, name, path, laneOptions),
+        lane.fetchFile(connection, name, file, laneOptions),
       );
     },
-    cleanUp: async (directory) => (await this.#getLane()).cleanUp(directory),
+    cleanUp: async (directory) => {
+      checkArgument("cleanUp()", "directory", directory, aPath);
+      const root = anchorPath(directory, this.#host.fileSystem);
+      return (await this.#getLane()).cleanUp(root);
+    },
     stats: () => this.#lane?.stats() ?? unusedStats,
   };
 
@@ -204,7 +213,8 @@ export class ClientTransfers {
   ): Promise<WithMember<Result>> {
     checkArgument(caller, "member", member, aMember);
     checkArgument(caller, "options", options, anObject);
-    const { connectTimeoutMs = this.#host.requestTimeoutMs, ...laneOptions } = options;
+    const { connectTimeoutMs = this.#host.requestTimeoutMs, ...laneOptions } =
+      copyMetadata(options);
     const { signal } = options;
     checkOptions(caller, { connectTimeoutMs, signal }, connectRules);
     const lease = await this.#connections.acquire(member, connectTimeoutMs, signal);

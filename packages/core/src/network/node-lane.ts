@@ -8,7 +8,7 @@ import {
   integer,
   withSource,
 } from "@octopii/common";
-import type { Connection, NodeId } from "@octopii/interfaces";
+import type { Connection, FileSystem, NodeId } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import {
   type FetchOptions,
@@ -19,8 +19,10 @@ import {
   type ShippingLaneStats,
   type TransferResult,
 } from "@octopii/shipping-lane";
+import { anchorPath } from "@octopii/system";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
+import { copyMetadata } from "./copy-metadata.js";
 
 /** Options of {@link NodeLane.sendFile}. */
 export interface NodeSendOptions extends SendOptions {
@@ -110,34 +112,40 @@ interface Route {
 const maxReroutes = 3;
 
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */
-export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
+export function createNodeLane(
+  lane: ShippingLane,
+  fileSystem: FileSystem,
+  connect: Connect,
+): NodeLane {
   return {
     async sendFile(member, path, options = {}) {
       checkArgument("sendFile()", "member", member, integer(1));
       checkArgument("sendFile()", "path", path, aPath);
       checkArgument("sendFile()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = options;
-      return send(connect, member, options, (over) => lane.sendFile(over, path, sendOptions));
+      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+      const file = anchorPath(path, fileSystem);
+      return send(connect, member, options, (over) => lane.sendFile(over, file, sendOptions));
     },
     async sendDirectory(member, path, options = {}) {
       checkArgument("sendDirectory()", "member", member, integer(1));
       checkArgument("sendDirectory()", "path", path, aPath);
       checkArgument("sendDirectory()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = options;
-      return send(connect, member, options, (over) => lane.sendDirectory(over, path, sendOptions));
+      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+      const root = anchorPath(path, fileSystem);
+      return send(connect, member, options, (over) => lane.sendDirectory(over, root, sendOptions));
     },
     async sendBytes(member, bytes, options) {
       checkArgument("sendBytes()", "member", member, integer(1));
       checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
       checkArgument("sendBytes()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = options;
+      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
       return send(connect, member, options, (over) => lane.sendBytes(over, bytes, sendOptions));
     },
     async sendStream(member, source, options) {
       checkArgument("sendStream()", "member", member, integer(1));
       checkArgument("sendStream()", "source", source, anAsyncIterable);
       checkArgument("sendStream()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = options;
+      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
       // A stream can be read only once, so it could not be sent again if the bulk TCP connection
       // failed. Send it on the member's main connection.
       return withSource("sendStream()", source, async (taken) =>
@@ -150,8 +158,9 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       checkArgument("fetchFile()", "path", path, aPath);
       checkArgument("fetchFile()", "options", options, anObject);
       const { connectTimeoutMs, ...fetchOptions } = options;
+      const file = anchorPath(path, fileSystem);
       return send(connect, member, options, (over) =>
-        lane.fetchFile(over, name, path, fetchOptions),
+        lane.fetchFile(over, name, file, fetchOptions),
       );
     },
     cleanUp: (directory) => lane.cleanUp(directory),
