@@ -76,7 +76,7 @@ export interface ShippingLane {
    * were already published remain, whatever the error's `outcome`.
    *
    * Resolves once the peer's handler of the last batch has succeeded. If that handler throws or
-   * exceeds its `handlerTimeoutMs`, the outcome is `unknown`. If entries change, vanish or cannot be
+   * exceeds `handlerTimeoutMs`, the outcome is `unknown`. If entries change, vanish or cannot be
    * read or named, the others are sent. The call then fails, and `details.failedEntries` has the
    * `path`, `code` and `message` of each.
    * @returns the totals, and the special files and links that were left out.

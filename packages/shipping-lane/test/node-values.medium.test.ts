@@ -125,14 +125,17 @@ describe.each([
 ] as const)("the values of Node.js over %s", (_title, kind) => {
   useTransport(kind);
 
-  it.each(Object.entries(readableSources))("sends %s once, as pipeline() does", async (_, prepare) => {
-    const expected = fingerprint(await readWithPipeline(prepare, directory));
-    const source = (await prepare(directory))();
-    await lane.sendStream(connection, source, named);
-    expect(readTarget()).toBe(expected);
-    await expect(lane.sendStream(connection, source, named)).rejects.toThrow("Create a new one");
-    expect(readTarget()).toBe(expected);
-  });
+  it.each(Object.entries(readableSources))(
+    "sends %s once, as pipeline() does",
+    async (_, prepare) => {
+      const expected = fingerprint(await readWithPipeline(prepare, directory));
+      const source = (await prepare(directory))();
+      await lane.sendStream(connection, source, named);
+      expect(readTarget()).toBe(expected);
+      await expect(lane.sendStream(connection, source, named)).rejects.toThrow("Create a new one");
+      expect(readTarget()).toBe(expected);
+    },
+  );
 
   it.each(Object.entries(failingSources))("fails for %s", async (_, prepare) => {
     const open = await prepare(directory);

@@ -10,7 +10,7 @@ import {
 } from "@octopii/test-helpers/node-values";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createClient, createNode, keyValueStore } from "../../src/index.js";
+import { connect, createNode, keyValueStore } from "../../src/index.js";
 import { captureError } from "../support/promises.js";
 
 const named = { name: "x" };
@@ -32,24 +32,20 @@ async function start(sender: "node" | "client") {
     }),
   );
   const credentials = await cluster.issueClient();
-  /** Each client is new, so its call has to wait for a connection. */
-  const getLane = () => {
-    if (sender === "node" && node !== undefined) return node.shippingLane;
-    const client = createClient({ addresses: cluster.addresses, credentials, transport: "tcp" });
-    onTestFinished(() => client.close());
-    return client.shippingLane;
-  };
-  return { root: cluster.root, received, getLane };
+  const { root, addresses } = cluster;
+  if (sender === "node" && node !== undefined) return { root, received, lane: node.shippingLane };
+  const client = await connect({ addresses, credentials, transport: "tcp" });
+  onTestFinished(() => client.close());
+  return { root, received, lane: client.shippingLane };
 }
 
 it.each(["node", "client"] as const)("a %s's lane takes the values of Node.js", async (sender) => {
-  const { root, received, getLane } = await start(sender);
+  const { root, received, lane } = await start(sender);
   const takeData = () => received.splice(0).map(({ data }) => data);
   const takeText = () => takeData().map((data) => Buffer.from(data).toString());
 
   for (const [name, prepare] of Object.entries(readableSources)) {
     const expected = (await readWithPipeline(prepare, root)).toString();
-    const lane = getLane();
     const source = (await prepare(root))();
     await lane.sendStream(2, source, named);
     await expect(lane.sendStream(2, source, named), name).rejects.toThrow("Create a new one");
@@ -57,10 +53,9 @@ it.each(["node", "client"] as const)("a %s's lane takes the values of Node.js", 
   }
   for (const [name, prepare] of Object.entries(failingSources)) {
     const open = await prepare(root);
-    await expect(getLane().sendStream(2, open(), named), name).rejects.toThrow(/source/);
+    await expect(lane.sendStream(2, open(), named), name).rejects.toThrow(/source/);
   }
 
-  const lane = getLane();
   for (const [name, create] of Object.entries(nonByteValues)) {
     const value = create() as Uint8Array;
     await expect(lane.sendBytes(2, value, named), name).rejects.toThrow("Uint8Array");

@@ -49,6 +49,6 @@ export function createBatchIds(listingId: Uint8Array, random: Random): () => Uin
   };
 }
 
-/** Identifies the `sendDirectory()` call of a batch. Unlike `directoryId`, it differs in a retry. */
+/** Identifies the call that sent a batch. Unlike `directoryId`, it differs in a retry. */
 export const computeCallId = (directoryId: string, offer: Offer): string =>
   directoryId + toHex(offer.id.subarray(listingIdBytes, counterOffset));
