@@ -57,7 +57,10 @@ export interface LogStorage {
 
 /** Writes the data of one snapshot. */
 export interface SnapshotWriter {
-  /** Appends bytes. Once it resolves, the caller may reuse `chunk` and write more. */
+  /**
+   * Appends bytes. Once it resolves, the caller may reuse `chunk` and write more. If they cannot be
+   * stored, this call or `commit` must reject, because the log is compacted after the commit.
+   */
   write(chunk: Uint8Array): Promise<void>;
   /** Syncs the whole snapshot to stable storage, then makes it visible. */
   commit(): Promise<void>;
@@ -144,13 +147,14 @@ export interface StateMachine<Result> {
   /**
    * Applies committed commands in order and returns one result for each. To reject a command,
    * return a result that says so. A throw or a rejected promise is treated as a bug: the node stops
-   * without counting any of the batch as applied, so nothing is lost.
+   * without counting any of the batch as applied, so nothing is lost. So is an array of promises,
+   * whose commands would overlap. Await each asynchronous command in a loop.
    *
    * To yield between slow commands, the node passes a batch in parts. The first has one command,
    * and the size doubles up to 32. If the previous call waited for I/O, the event loop was not
    * blocked, so the next call gets the whole rest of the batch.
-   * @param commands - must not be modified. `data` may be a view of a whole network frame, so copy
-   *   small parts that you keep.
+   * @param commands - must not be modified. `data` is a plain `Uint8Array`, never a Buffer. It may
+   *   be a view of a whole network frame, so copy small parts that you keep.
    * @param onProgress - call it during a slow batch, so that it is not reported as stalled.
    */
   apply(
@@ -186,7 +190,8 @@ export interface StateMachine<Result> {
    *
    * If it returns chunks, the capture ends when the last one has been read, so a generator may read
    * the live state. If it returns a {@link SnapshotView}, the capture ends at once. The node either
-   * reads to the end or calls the iterator's `return`.
+   * reads to the end or calls the iterator's `return`. The snapshot fails, and the log stays, if a
+   * chunk is not a `Uint8Array` or the stream was used before.
    * @param signal - aborts when the snapshot has ended or failed. Commands are then applied again.
    * @param isCopy - true for `copySnapshot`, whose result does not become the node's snapshot.
    */
@@ -194,6 +199,9 @@ export interface StateMachine<Result> {
   /**
    * Replaces the whole state with a snapshot. Chunk boundaries may differ from those written. A
    * restore that consumes no chunk for `stallTimeouts` is reported as stalled.
+   *
+   * Resolve only after reading all bytes. Otherwise, or after a read error that it has caught, the
+   * node stops or fails to start.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**

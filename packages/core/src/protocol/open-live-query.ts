@@ -3,13 +3,14 @@ import {
   aString,
   checkOptions,
   copyBytes,
+  findBytesError,
   onAbort,
   oneOf,
   orAborted,
 } from "@octopii/common";
 import type { Clock, Logger } from "@octopii/interfaces";
 import type { LiveOptions } from "../types/call-options.js";
-import { findBytesError, isCoreError } from "../types/errors.js";
+import { isCoreError } from "../types/errors.js";
 import { getOutcome, isRetryable } from "./error-mapping.js";
 import { fingerprint, isUnansweredError } from "./query-metadata.js";
 import type { RetryTimers } from "./retry-timers.js";

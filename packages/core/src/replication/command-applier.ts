@@ -1,8 +1,7 @@
-import { andThen, copyBytes, isThenable } from "@octopii/common";
+import { andThen, copyBytes, findBytesError, isThenable, plainView } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
 import { encodeRejection } from "../protocol/encode-rejection.js";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
-import { findBytesError } from "../types/errors.js";
 import { getScreenHooks, type ScreenHooks } from "../types/screened.js";
 import { type Halt, isRejection, type StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
@@ -22,16 +21,6 @@ export const emptyResult: ApplyResult = { result: new Uint8Array(0) };
 const skippedResult = {
   rejection: "The command was skipped by an operator because no replica could apply it.",
 };
-
-/**
- * Converts a Buffer to a plain Uint8Array view. A proposed Buffer stays a Buffer only on the
- * leader, and some transports deliver Buffers. Its `toString` and `slice` behave differently, so
- * replicas that called them would diverge.
- */
-export const plainView = (bytes: Uint8Array): Uint8Array =>
-  bytes.constructor === Uint8Array
-    ? bytes
-    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Commands to apply. The first one without a result is next. */
 export interface ApplyWork {
@@ -242,7 +231,7 @@ function toResult(result: Uint8Array): CachedResult {
   const invalid = findBytesError("The return value of apply()", result);
   if (invalid !== null) throw invalid;
   // The caller reads the result after later commands, which may reuse its buffer.
-  return { result: copyBytes(result) };
+  return { result: copyBytes(plainView(result)) };
 }
 
 function toRejection(error: unknown): CachedResult {

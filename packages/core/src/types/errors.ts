@@ -1,4 +1,4 @@
-import { defineError, defineErrorGuard } from "@octopii/common";
+import { defineError, defineErrorGuard, findBytesError } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
@@ -117,19 +117,6 @@ export function configurationError(problems: readonly string[], cause?: unknown)
     cause,
     details: { problems },
   });
-}
-
-/** Returns a TypeError if `value` is not a Uint8Array, otherwise null. For JavaScript callers. */
-export function findBytesError(what: string, value: unknown): TypeError | null {
-  if (value instanceof Uint8Array) return null;
-  // An async method that throws must not also end the process with an unhandled rejection.
-  if (value instanceof Promise) value.catch(() => undefined);
-  const type = Array.isArray(value)
-    ? "an array"
-    : value instanceof Promise
-      ? "a Promise"
-      : typeof value;
-  return new TypeError(`${what} must be a Uint8Array, got ${type}. Encode it first.`);
 }
 
 /**

@@ -89,8 +89,8 @@ export interface StateMachine {
   snapshot?(): SnapshotSource | Promise<SnapshotSource>;
   /**
    * Replaces the state with the output of {@link StateMachine.snapshot}. Chunk boundaries are not
-   * preserved. The promise must resolve only after the state is complete. If it rejects, or if a
-   * chunk cannot be read, the node stops or fails to start.
+   * preserved. The promise must resolve only after the state is complete. If it rejects, resolves
+   * with bytes unread, or a chunk cannot be read, the node stops or fails to start.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**

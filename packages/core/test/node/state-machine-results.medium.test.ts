@@ -1,7 +1,7 @@
+import { restoreMachine } from "@octopii/raft/internal";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import type { Node, StateMachine } from "../../src/index.js";
-import { restoreMachine } from "../../src/replication/machine-snapshots.js";
 import { bytes, createTestNode } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 

@@ -257,7 +257,10 @@ describe("digest()", () => {
     await write(cluster, "7");
     await cluster.world.runFor(100);
     await cluster.world.runUntilSettled((cluster.nodes[0] as Node).snapshot());
-    await restart(cluster, 1, { ...counter(), restore: async () => undefined });
+    const restore = async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
+      for await (const _chunk of chunks);
+    };
+    await restart(cluster, 1, { ...counter(), restore });
     expect(await waitForAlarms(cluster)).toHaveLength(3);
   });
 

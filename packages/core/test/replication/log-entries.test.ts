@@ -20,7 +20,9 @@ const sink = () => ({
   snapshot: async function* () {
     yield bytes("nothing");
   },
-  restore: async () => undefined,
+  async restore(chunks: AsyncIterable<Uint8Array>) {
+    for await (const _chunk of chunks);
+  },
 });
 
 describe("logEntries()", () => {

@@ -1,3 +1,5 @@
+import { types } from "node:util";
+
 const twoTo32 = 2 ** 32;
 
 /** Reads a little-endian u32. Unlike a `DataView`, this allocates nothing and checks no bounds. */
@@ -65,6 +67,19 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
 export function plainView(bytes: Uint8Array): Uint8Array {
   if (bytes.constructor === Uint8Array) return bytes;
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** Returns a TypeError if `value` is not a Uint8Array, otherwise null. For JavaScript callers. */
+export function findBytesError(what: string, value: unknown): TypeError | null {
+  if (types.isUint8Array(value)) return null;
+  // An async method that throws must not also end the process with an unhandled rejection.
+  if (value instanceof Promise) value.catch(() => undefined);
+  const type = Array.isArray(value)
+    ? "an array"
+    : value instanceof Promise
+      ? "a Promise"
+      : typeof value;
+  return new TypeError(`${what} must be a Uint8Array, got ${type}. Encode it first.`);
 }
 
 /** Registered globally, because each package bundles its own copy of this module. */

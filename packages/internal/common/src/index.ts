@@ -35,6 +35,7 @@ export {
   allocatingKey,
   concatBytes,
   copyBytes,
+  findBytesError,
   markAllocating,
   plainView,
   readU32,
@@ -129,6 +130,8 @@ export {
 } from "./take-messages.js";
 export {
   anAsyncIterable,
+  claimOnce,
+  openSource,
   type TakenSource,
   takeSource,
   withSource,

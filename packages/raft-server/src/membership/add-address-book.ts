@@ -1,6 +1,6 @@
-import { andThen, ChunkReader, isIterable } from "@octopii/common";
+import { andThen, ChunkReader } from "@octopii/common";
 import type { SnapshotSource, SnapshotStorage, StateMachine } from "@octopii/raft";
-import { eagerIterator } from "@octopii/raft/internal";
+import { isSnapshotView, openChunks, restoreMachine } from "@octopii/raft/internal";
 import { memberGroup } from "../storage/member-group.js";
 import type { AddressBook } from "./address-book.js";
 
@@ -13,7 +13,7 @@ export async function addAddressBook<Result>(
   snapshots: SnapshotStorage,
   onChange: () => void,
 ): Promise<StateMachine<Result> & Required<Omit<StateMachine<Result>, "applySome">>> {
-  async function read(chunks: Chunks, restore?: (rest: Chunks) => unknown): Promise<void> {
+  async function read(chunks: Chunks, restore?: (rest: Chunks) => Promise<void>): Promise<void> {
     const reader = new ChunkReader(chunks);
     try {
       await book.restore(reader);
@@ -47,18 +47,14 @@ export async function addAddressBook<Result>(
     },
     snapshot: (signal, isCopy) =>
       andThen(machine.snapshot?.(signal, isCopy) as SnapshotSource, (source): SnapshotSource => {
-        if (isIterable(source)) return prepend(book.encode(), source);
+        if (!isSnapshotView(source)) return prepend(book.encode(), source);
         return { chunks: prepend(book.encode(), source.chunks), release: () => source.release?.() };
       }),
-    restore: (chunks) => read(chunks, (rest) => machine.restore?.(rest)),
+    restore: (chunks) => read(chunks, (rest) => restoreMachine(machine, rest)),
   };
 }
 
-/** Not a generator, which would not close `chunks` if the reader stopped at `head`. */
+/** Opens `chunks` only when Raft reads them, so that it releases a view whose chunks are invalid. */
 const prepend = (head: Uint8Array, chunks: Chunks): Chunks => ({
-  [Symbol.asyncIterator]() {
-    const rest = eagerIterator(chunks);
-    const first = [{ value: head }];
-    return { next: async () => first.pop() ?? rest.next(), return: rest.return };
-  },
+  [Symbol.asyncIterator]: () => openChunks("snapshot()", chunks, [head]),
 });

@@ -14,8 +14,9 @@ export {
   maxChangeContextBytes,
   maxConfigurationMembers,
 } from "../configuration/index.js";
-export { eagerIterator } from "../node/async-iterables.js";
 export { findNewestSnapshot, replayMembership } from "../node/load-node-start.js";
 export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";
 export { explainSnapshotError } from "../node/recover-group.js";
+export { restoreMachine } from "../node/snapshots/restore-machine.js";
+export { isSnapshotView, openChunks } from "../node/snapshots/snapshot-chunks.js";
 export { recoveringIndex, type SnapshotMetadata } from "../types.js";

@@ -1,4 +1,4 @@
-import { isThenable } from "@octopii/common";
+import { isThenable, plainView } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { ApplyRange } from "../core/input-output.js";
 import type { LogStorage, StateMachine } from "../interfaces.js";
@@ -6,6 +6,7 @@ import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import { ApplySlicer, describeResults } from "./apply-slicer.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
+import { restoreMachine } from "./snapshots/restore-machine.js";
 
 /** Callbacks of the {@link Applier}. */
 export interface ApplierEvents<Result> {
@@ -145,7 +146,7 @@ export class Applier<Result> {
         throw new Error(
           "Cannot install the leader's snapshot: the state machine has no restore() method.",
         );
-      await this.#stateMachine.restore(this.#reported(chunks));
+      await restoreMachine(this.#stateMachine, this.#reported(chunks));
       this.#appliedIndex = snapshot.index;
       this.#stateMachine.onApplied?.(snapshot.index, snapshot.term);
       if (!this.#stopped) this.#events.restored(snapshot);
@@ -198,8 +199,9 @@ export class Applier<Result> {
   }
 
   /** Returns a promise only if there is something to wait for. */
-  #apply(entries: readonly Entry[], configurations: Entry[]): void | Promise<void> {
-    if (entries.every(isCommand)) return this.#applyTo(entries, entries, configurations);
+  #apply(batch: readonly Entry[], configurations: Entry[]): void | Promise<void> {
+    if (batch.every(isPlainCommand)) return this.#applyTo(batch, batch, configurations);
+    const entries = batch.map(toPlainEntry);
     const commands = entries.filter(isCommand);
     const persisted = entries.some(changesMembership) ? this.#events.persistCommit() : undefined;
     return persisted === undefined
@@ -260,6 +262,15 @@ function getAppliedPrefix(
   return entries.slice(0, entries.indexOf(next));
 }
 
+/** The application's network or storage may deliver Buffers, and only on some of the members. */
+function toPlainEntry(entry: Entry): Entry {
+  const { index, term, kind } = entry;
+  const data = plainView(entry.data);
+  return data === entry.data ? entry : { index, term, kind, data };
+}
+
+const isPlainCommand = (entry: Entry): boolean =>
+  isCommand(entry) && entry.data.constructor === Uint8Array;
 const changesMembership = ({ kind }: Entry): boolean =>
   kind === "configuration" || kind === "bootstrap";
 const isCommand = (entry: Entry): boolean => entry.kind === "command";

@@ -1,4 +1,4 @@
-import { isThenable } from "@octopii/common";
+import { andThen, isThenable } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { StateMachine } from "../interfaces.js";
 import type { Entry } from "../types.js";
@@ -48,7 +48,7 @@ export class ApplySlicer<Result> {
     const results = this.#machine.applySome(commands.slice(), this.#shouldYield, this.#onProgress);
     this.#isAsync = isThenable(results);
     if (this.#isAsync && this.#yieldAt !== null) this.#watchTurn();
-    return results;
+    return andThen(results, refusePromises);
   }
 
   readonly #shouldYield = (): boolean => {
@@ -111,7 +111,21 @@ function copyResults<Result>(
     throw new Error(
       `apply() must return an array with one result per command, but it returned ${describeResults(results)} for ${count} commands.`,
     );
+  refusePromises(results);
   for (let at = 0; at < count; at++) all[from + at] = results[at] as Result;
+}
+
+/**
+ * A promise among the results means that its command has only started. Commands that arrive one at
+ * a time would seem to work, but those of a batch or a replay would overlap.
+ */
+function refusePromises<Result>(results: readonly Result[]): readonly Result[] {
+  if (!Array.isArray(results) || !results.some(isThenable)) return results;
+  // The node stops with the error below, so their rejections must not end the process first.
+  void Promise.allSettled(results);
+  throw new TypeError(
+    "The state machine returned an array of promises, so its commands would overlap. Make apply() or applySome() an async function that awaits each command in a loop.",
+  );
 }
 
 export const describeResults = (results: unknown): string =>

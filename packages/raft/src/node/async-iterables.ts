@@ -42,27 +42,3 @@ export async function* yieldPeriodically(
     await share.step();
   }
 }
-
-/**
- * Starts `source` immediately, because `return` does not clean up a generator or a stream that has
- * not started.
- */
-export function eagerIterator(
-  source: AsyncIterable<Uint8Array>,
-): AsyncIterableIterator<Uint8Array> & { return(): Promise<IteratorResult<Uint8Array>> } {
-  const iterator = source[Symbol.asyncIterator]();
-  let first: Promise<IteratorResult<Uint8Array>> | null = iterator.next();
-  // A reader still gets the rejection. This only prevents an unhandled one if there is no reader.
-  first.catch(() => undefined);
-  return {
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-    next() {
-      const next = first ?? iterator.next();
-      first = null;
-      return next;
-    },
-    return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
-  };
-}

@@ -1,5 +1,6 @@
 import type { Logger, NodeId } from "@octopii/interfaces";
 import { describeConfiguration } from "../configuration/index.js";
+import { isWellFormed } from "../core/well-formed.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 
 const blockedMoveWarnings = {
@@ -9,11 +10,20 @@ const blockedMoveWarnings = {
     "New data directory has no vote: the other voters have no quorum; start them, or mount the member's previous directory",
 };
 
+/** Receives the events of the core, and the values from the network that do not reach it. */
+export type EventLog = (
+  event: TraceEvent | { readonly type: "invalidMessage"; readonly from: NodeId },
+) => void;
+
 /** Returns a sink that logs the events relevant to operators and omits routine ones. */
-export function createEventLog(logger: Logger): TraceSink {
+export function createEventLog(logger: Logger): EventLog {
   let lastLoggedTerm = 0;
   const warnOfIgnoredVotes = createIgnoredVoteLog(logger);
+  const warnOfInvalidMessage = createInvalidMessageLog(logger);
   return (event) => {
+    if (event.type === "invalidMessage") return warnOfInvalidMessage(event.from);
+    if (event.type === "drop" && event.reason === "malformed" && !isWellFormed(event.message))
+      warnOfInvalidMessage(event.message.from);
     warnOfIgnoredVotes(event);
     // The leader resends the entry after every heartbeat, so log it once per term.
     if (event.type === "drop" && event.reason === "unknownFormat") {
@@ -23,6 +33,22 @@ export function createEventLog(logger: Logger): TraceSink {
     if (event.type === "voteMoveBlocked")
       logger.warn({ peer: event.peer }, blockedMoveWarnings[event.waitsFor]);
     else logEvent(logger, event);
+  };
+}
+
+/**
+ * A network that changes the types of fields makes every call time out, with no other sign of the
+ * cause. It does so for each message, so the node warns only once.
+ */
+function createInvalidMessageLog(logger: Logger): (from: unknown) => void {
+  let hasWarned = false;
+  return (from) => {
+    if (hasWarned) return;
+    hasWarned = true;
+    logger.warn(
+      { from },
+      "Invalid message dropped: a custom network must pass the sender's ID as a number, and serialize with encodeMessages(), not JSON",
+    );
   };
 }
 

@@ -3,7 +3,7 @@ import { listMembers } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import { RaftCore } from "../core/raft-core.js";
 import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js";
-import type { TraceEvent, TraceSink } from "../trace.js";
+import type { TraceEvent } from "../trace.js";
 import type { Entry, GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
 import { maxHoldMs } from "./async-iterables.js";
@@ -14,7 +14,7 @@ import { findCallOptionsError, Waiter, type WaitOptions } from "./calls/waiter.j
 import { Driver, type DriverCallbacks } from "./driver.js";
 import { Inbox } from "./inbox.js";
 import { type NodeStart, replayMembership } from "./load-node-start.js";
-import { createEventLog } from "./log-event.js";
+import { createEventLog, type EventLog } from "./log-event.js";
 import type { RaftNodeEvent, ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
 import { PauseTimer } from "./pause-timer.js";
@@ -34,7 +34,7 @@ export class RaftNodeContext<Result> {
   readonly config: RaftNodeConfig;
   readonly dependencies: ResolvedDependencies<Result>;
   readonly #onEvent: ((event: RaftNodeEvent) => void) | null;
-  readonly #log: TraceSink | null;
+  readonly #log: EventLog | null;
   readonly #metrics: RaftMetrics | null;
   readonly inbox: Inbox;
   readonly pauseTimer: PauseTimer;
@@ -343,8 +343,10 @@ export class RaftNodeContext<Result> {
     return this.dependencies.network.attach(group, {
       receive: (from, messages) => {
         this.driver.receive(from, messages, (message, reason) => {
-          if (message === null) this.#emit({ type: "invalidMessage", from });
-          else this.#traced({ type: "drop", message, reason });
+          if (message !== null && typeof from === "number")
+            return this.#traced({ type: "drop", message, reason });
+          this.#log?.({ type: "invalidMessage", from });
+          this.#emit({ type: "invalidMessage", from });
         });
         if (messages[0]?.type === "Heartbeat") this.dependencies.onTick?.();
       },

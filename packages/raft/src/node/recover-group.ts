@@ -3,6 +3,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
 import type { SnapshotStorage } from "../interfaces.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
+import { checkStores } from "./checked-storage.js";
 import { findNewestSnapshot, inconsistent } from "./load-node-start.js";
 import type { RaftNodeDependencies } from "./node-dependencies.js";
 
@@ -51,7 +52,7 @@ export async function inspectGroup(
 ): Promise<GroupRecoveryInfo> {
   checkArgument("inspectGroup()", "storage", stores?.storage, aLogStorage);
   checkArgument("inspectGroup()", "group", group, integer(0));
-  const { storage, snapshots } = stores;
+  const { storage, snapshots } = checkStores(stores);
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
   const all = snapshots === undefined ? [] : await explainSnapshotError(snapshots.list(group));
@@ -122,12 +123,12 @@ export async function recoverGroup(
   checkArgument("recoverGroup()", "storage", stores?.storage, aLogStorage);
   checkArgument("recoverGroup()", "survivor", survivor, integer(1));
   checkArgument("recoverGroup()", "found", found, anObject);
-  const { storage, snapshots } = stores;
+  const { storage, snapshots } = checkStores(stores);
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
   // The new entry replaces everything after `found.resumesAfter`. If `found` is outdated or from
   // another node, that could truncate the last copy of the log, so the storage is inspected again.
-  const now = await inspectGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
+  const now = await inspectGroup(stores, group);
   const fields = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
   if (
     fields.some((field) => now[field] !== found[field]) ||

@@ -47,8 +47,9 @@ describe("readIndex (thesis §6.4)", () => {
       dependencies: (_id, { stateMachine }) => ({
         stateMachine: {
           apply: (commands) => stateMachine.apply(commands),
-          restore: async () => {
+          restore: async (chunks) => {
             isRestored = false;
+            for await (const _chunk of chunks);
             await new Promise<void>((resolve) => {
               end = resolve;
             });

@@ -1,5 +1,4 @@
-import { readU32, writeU32 } from "@octopii/common";
-import { findBytesError } from "../../types/errors.js";
+import { findBytesError, readU32, writeU32 } from "@octopii/common";
 
 /**
  * A command or query of the key-value store. Encoded little-endian as `version u8, operation u8,

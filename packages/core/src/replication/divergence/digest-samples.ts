@@ -1,6 +1,5 @@
-import { describeCause, hashBytes, hashText } from "@octopii/common";
+import { describeCause, findBytesError, hashBytes, hashText } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import { findBytesError } from "../../types/errors.js";
 import { getScreenHooks, type ScreenHooks } from "../../types/screened.js";
 import type { StateMachine } from "../../types/state-machine.js";
 import type { Checkpoint } from "./result-hashes.js";

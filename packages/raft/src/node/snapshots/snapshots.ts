@@ -1,4 +1,4 @@
-import { describeCause, isIterable, isThenable, orAborted } from "@octopii/common";
+import { describeCause, isThenable, orAborted } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "../../configuration/index.js";
 import type { SnapshotReport } from "../../core/input-output.js";
@@ -12,10 +12,11 @@ import {
   type Index,
   type SnapshotMetadata,
 } from "../../types.js";
-import { eagerIterator, untilAborted, yieldPeriodically } from "../async-iterables.js";
+import { untilAborted, yieldPeriodically } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 import { RetainedLog } from "./retained-log.js";
+import { isSnapshotView, openChunks } from "./snapshot-chunks.js";
 import { SnapshotContext, type SnapshotDependencies, type Watchdog } from "./snapshot-context.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
@@ -248,11 +249,13 @@ export class Snapshots {
     const watchdog = this.#context.watchdog();
     let resume = (): void => undefined;
     try {
-      const result = this.#context.dependencies.stateMachine.snapshot?.(watchdog.signal, isCopy);
-      if (result === undefined) throw new Error("The state machine has no `snapshot` method.");
+      const { stateMachine } = this.#context.dependencies;
+      if (stateMachine.snapshot === undefined)
+        throw new Error("The state machine has no `snapshot` method.");
+      const result = stateMachine.snapshot(watchdog.signal, isCopy);
       // A promise has not captured the state yet, and an iterable reads the live state. Only a
       // `SnapshotView` is unaffected by later commands.
-      if (isThenable(result) || isIterable(result)) resume = this.#events.pauseApplying();
+      if (!isSnapshotView(result)) resume = this.#events.pauseApplying();
       let stored: Promise<void> | undefined;
       const store = (source: SnapshotSource): void => {
         stored = this.#context.track(this.#store(source, metadata, watchdog, resume, copyGroup));
@@ -287,14 +290,14 @@ export class Snapshots {
   ): Promise<void> {
     const context = this.#context;
     const { signal } = watchdog;
-    const isLive = isIterable(source);
+    const isLive = !isSnapshotView(source);
     try {
-      const iterator = eagerIterator(isLive ? source : source.chunks);
+      const iterator = openChunks("snapshot()", isLive ? source : source.chunks);
       if (!isLive) onCaptured();
       const read = untilAborted(iterator, signal);
       // Commands wait while the live state is read, so that is not throttled.
       const chunks = isLive
-        ? copyChunks(yieldPeriodically(read, context.dependencies), onCaptured)
+        ? notifyAtEnd(yieldPeriodically(read, context.dependencies), onCaptured)
         : context.throttle().limit(read, signal);
       const writer = await context.create(metadata, signal, group).catch(async (error: unknown) => {
         // Close the unread iterator, which may hold resources.
@@ -419,14 +422,10 @@ export class Snapshots {
   }
 }
 
-/**
- * Copies each chunk of the live state. A chunk may be the state's own memory, and storage may still
- * hold it when commands resume. Those commands would then change the snapshot.
- */
-async function* copyChunks(
+async function* notifyAtEnd(
   chunks: AsyncIterable<Uint8Array>,
   onEnd: () => void,
 ): AsyncGenerator<Uint8Array, void, void> {
-  for await (const chunk of chunks) yield new Uint8Array(chunk);
+  yield* chunks;
   onEnd();
 }

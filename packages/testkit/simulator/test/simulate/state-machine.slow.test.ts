@@ -149,9 +149,10 @@ describe("state machine checks without a model", () => {
   });
 
   it("detects an ignored snapshot by comparing results", async () => {
-    expect((await run(() => ({ restore: async () => undefined }))).failure?.oracle).toBe(
-      "equal results",
-    );
+    const restore = async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
+      for await (const _chunk of chunks);
+    };
+    expect((await run(() => ({ restore }))).failure?.oracle).toBe("equal results");
   });
 
   it("deterministically fails if the nodes find that their digests differ", async () => {
