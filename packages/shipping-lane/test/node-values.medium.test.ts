@@ -18,7 +18,8 @@ import {
   sourceContent,
 } from "@octopii/test-helpers/node-values";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import type { IncomingOffer, ShippingLane, Sink } from "../src/index.js";
+import type { IncomingOffer, ShippingLane } from "../src/index.js";
+import type { Sink } from "../src/transfer.js";
 import { captureError, fingerprint } from "./support/harness.js";
 import { type Kind, TransportHarness } from "./support/transport-harness.js";
 
