@@ -140,6 +140,7 @@ function createNodeWriter(stream: Writable): SinkWriter {
 }
 
 const isStandardStream = (stream: Writable): boolean =>
+  // oxlint-disable-next-line no-restricted-globals -- The streams are only compared.
   stream === process.stdout || stream === process.stderr;
 
 function createFunctionWriter(consume: SinkFunction): SinkWriter {
