@@ -54,7 +54,7 @@ export async function addAddressBook<Result>(
   };
 }
 
-/** Opens `chunks` only when Raft reads them, so that it releases a view whose chunks are invalid. */
+/** Opens `chunks` when Raft reads them, so that Raft releases a view with invalid chunks too. */
 const prepend = (head: Uint8Array, chunks: Chunks): Chunks => ({
   [Symbol.asyncIterator]: () => openChunks("snapshot()", chunks, [head]),
 });

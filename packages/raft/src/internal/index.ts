@@ -18,5 +18,9 @@ export { findNewestSnapshot, replayMembership } from "../node/load-node-start.js
 export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";
 export { explainSnapshotError } from "../node/recover-group.js";
 export { restoreMachine } from "../node/snapshots/restore-machine.js";
-export { isSnapshotView, openChunks } from "../node/snapshots/snapshot-chunks.js";
+export {
+  type ChunkIterator,
+  isSnapshotView,
+  openChunks,
+} from "../node/snapshots/snapshot-chunks.js";
 export { recoveringIndex, type SnapshotMetadata } from "../types.js";
