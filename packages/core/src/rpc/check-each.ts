@@ -28,7 +28,7 @@ export function checkEach<Message>(
             await checkOrEnd();
           }
         },
-        return: async () => source.return?.() ?? { done: true, value: undefined },
+        return: async (reason) => source.return?.(reason) ?? { done: true, value: undefined },
       };
     },
   };

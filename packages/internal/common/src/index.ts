@@ -130,6 +130,7 @@ export {
 } from "./take-messages.js";
 export {
   anAsyncIterable,
+  callSucceeded,
   claimOnce,
   openSource,
   type TakenSource,

@@ -15,6 +15,12 @@ export const anAsyncIterable: Rule = /* @__PURE__ */ rule(
 /** Registered globally, because each package bundles its own copy of this module. */
 const takenKey: unique symbol = /* @__PURE__ */ Symbol.for("octopii.taken-source.v1");
 
+/**
+ * The argument of a source's `return()` when its call has succeeded without reading it to the end.
+ * Registered globally, like `takenKey`.
+ */
+export const callSucceeded: unique symbol = /* @__PURE__ */ Symbol.for("octopii.succeeded.v1");
+
 const ignore = (): void => undefined;
 const finished = { done: true, value: undefined } as const;
 
@@ -53,11 +59,11 @@ export class TakenSource<Item> implements AsyncIterableIterator<Item> {
    * Closes a source that has not ended. A stream is destroyed at once, also during a pending read.
    * A generator runs its `finally` blocks only after its pending step, so this may never settle.
    */
-  async return(): Promise<IteratorResult<Item>> {
+  async return(reason?: unknown): Promise<IteratorResult<Item>> {
     this.#first = null;
     if (this.#state !== "open") return finished;
     this.#state = "closed";
-    await this.#iterator.return?.();
+    await this.#iterator.return?.(reason);
     return finished;
   }
 
@@ -172,8 +178,9 @@ function openNodeStream<Item>(call: string, stream: Readable): AsyncIterator<Ite
   readable.on("readable", ignore);
   // By default, the iterator destroys a socket at the end of its input, before it can respond.
   const iterator: AsyncIterator<Item> = readable.iterator({ destroyOnReturn: false });
-  const close = async (): Promise<IteratorResult<Item>> => {
+  const close = async (reason?: unknown): Promise<IteratorResult<Item>> => {
     if (isServerRequest(stream)) discardRest(stream);
+    else if (reason === callSucceeded && isWritableSocket(stream)) destroyOnInput(stream);
     else for (const one of new Set([stream, readable])) one.destroy();
     // Not awaited, because the iterator handles `return()` only after its pending read.
     iterator.return?.().catch(ignore);
@@ -203,6 +210,22 @@ function assertUnread(call: string, stream: Readable): void {
   const hasEnded = stream.readableEnded || ("emittedEnd" in stream && stream.emittedEnd === true);
   if (hasEnded) throw createUsedError(call, "was read to its end");
   if (stream.destroyed) throw createUsedError(call, "was destroyed");
+}
+
+/** The pipes of a child process are sockets too, but have neither a server nor an address. */
+function isWritableSocket(stream: object): boolean {
+  const { writable, server, remoteAddress } = stream as Record<string, unknown>;
+  return writable === true && (isObject(server) || typeof remoteAddress === "string");
+}
+
+/**
+ * In a tunnel, such as `pipeline(client.forward(socket), socket)`, the caller still writes buffered
+ * responses to the socket after the call has succeeded. Destroying the socket would discard them,
+ * so it stays open unless it receives more data, which the call can no longer deliver.
+ */
+function destroyOnInput(socket: Readable): void {
+  socket.once("data", () => socket.destroy());
+  socket.off("readable", ignore);
 }
 
 /** A client's response is an `IncomingMessage` too, but has no method. */

@@ -1,4 +1,4 @@
-import { addAbortListener, removeAbortListener } from "@octopii/common";
+import { addAbortListener, callSucceeded, removeAbortListener } from "@octopii/common";
 import type { Outcome, Stream } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
 import { decodeErrorBody } from "../frames/error-body.js";
@@ -166,7 +166,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
       else counters.ignoredFrames += 1;
       return null;
     }
-    this.#forget(call);
+    this.#forget(call, body === null ? callSucceeded : undefined);
     if (body === null) {
       counters.callsSucceeded += 1;
       // `subarray` could return a Buffer, whose `slice` does not copy as callers would expect.
@@ -246,9 +246,9 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.frames.end();
   }
 
-  #forget(call: OutboundCall): void {
+  #forget(call: OutboundCall, stopReason?: unknown): void {
     this.#pending.delete(call.callId);
-    call.duplex?.sender.stop();
+    call.duplex?.sender.stop(stopReason);
     this.#endpoint.counters.pendingCalls -= 1;
     this.#endpoint.deadlines.remove(call);
     if (call.signal !== undefined) removeAbortListener(call.signal, call);

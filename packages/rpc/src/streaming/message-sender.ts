@@ -83,6 +83,7 @@ export class MessageSender<Message> {
   #frame: MessageFrame | null = null;
   #isFull = false;
   #isStopped = false;
+  #stopReason: unknown;
   #resume: (() => void) | null = null;
   /** Ends {@link run} early. Null unless the source is open. */
   #interrupt: (() => void) | null = null;
@@ -102,7 +103,7 @@ export class MessageSender<Message> {
       const iterator = iterateMessages(source);
       // An idle source may settle its pending `next()` only when `return()` is called. Waiting for
       // that `next()` first would hang, so `close` calls `return()` at once.
-      const close = async (): Promise<void> => void (await iterator.return?.());
+      const close = async (): Promise<void> => void (await iterator.return?.(this.#stopReason));
       let isInterrupted = false;
       // `stop()` may be called from any async context. It only resolves this promise, so that the
       // source's cleanup runs in the context of `run`, with its `AsyncLocalStorage` values.
@@ -133,8 +134,9 @@ export class MessageSender<Message> {
     return this.#credit <= streamWindowBytes;
   }
 
-  /** Stops sending and calls `return()` on the source. Queued messages are still written. */
-  stop(): void {
+  /** Stops sending and calls `return(reason)` on the source. Queued messages are still written. */
+  stop(reason?: unknown): void {
+    if (!this.#isStopped) this.#stopReason = reason;
     this.#isStopped = true;
     this.#interrupt?.();
     this.#interrupt = null;
