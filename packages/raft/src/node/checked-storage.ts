@@ -52,7 +52,7 @@ function checkLogStorage(storage: LogStorage): LogStorage {
     },
     async read(group, from, to, maxBytes) {
       const entries = await storage.read(group, from, to, maxBytes);
-      validateEntries(entries, from);
+      validateEntries(entries, from, to);
       return entries;
     },
     compact: (group, index) => Promise.resolve(storage.compact(group, index)),
@@ -82,7 +82,7 @@ function validateStoredLog(stored: StoredLog): void {
   checkArgument(call, "hardState.nonVotingUntilIndex", nonVotingUntilIndex, optional(aCount));
 }
 
-function validateEntries(entries: readonly Entry[], from: Index): void {
+function validateEntries(entries: readonly Entry[], from: Index, to: Index): void {
   const call = "LogStorage.read()";
   checkArgument(call, "its result", entries, anArray);
   let expectedIndex = from;
@@ -94,6 +94,12 @@ function validateEntries(entries: readonly Entry[], from: Index): void {
     if (index !== expectedIndex) {
       throw new TypeError(
         `${call} returned entry ${index} in place of entry ${expectedIndex}. Return consecutive entries in ascending order, or none if the first was compacted.`,
+      );
+    }
+    // Entries after `to` may be uncommitted, and the node would apply them.
+    if (index > to) {
+      throw new TypeError(
+        `${call} returned entry ${index}, but the requested range ends at entry ${to}. Return only the entries from "from" to "to", inclusive.`,
       );
     }
     expectedIndex++;

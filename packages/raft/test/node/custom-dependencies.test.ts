@@ -23,6 +23,12 @@ describe("a log storage", () => {
     read: async (...all: Parameters<LogStorage["read"]>) =>
       (await log.read(...all)).map((entry) => ({ ...entry, ...change })),
   });
+  const readOneMore = (log: LogStorage) => ({
+    async read(group: number, from: number, to: number) {
+      const entries = await log.read(group, from, to, Infinity);
+      return [...entries, { ...entries.at(-1), index: to + 1 }];
+    },
+  });
   const changeLog = (change: (stored: StoredLog) => object) => (log: LogStorage) => ({
     async load(group: number) {
       const stored = await log.load(group);
@@ -36,6 +42,7 @@ describe("a log storage", () => {
     ["an entry's index must be", changeEntries({ index: "1" })],
     ["an entry's data must be", changeEntries({ data: new ArrayBuffer(1) })],
     ["entry 1 in place of entry 2", changeEntries({ index: 1 })],
+    ["the requested range ends at entry", readOneMore],
     ["lastIndex must be", changeLog(({ lastIndex }) => ({ lastIndex: BigInt(lastIndex) }))],
     ["terms[].term must be", changeLog(() => ({ terms: [{ firstIndex: 0, term: "0" }] }))],
     [
