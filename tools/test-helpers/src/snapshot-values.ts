@@ -109,6 +109,11 @@ export const completeRestores: Readonly<Record<string, RestoreStyle>> = {
   "awaits the end of readline": async (chunks, add) => {
     await once(listenForLines(Readable.from(chunks), add), "close");
   },
+  "calls next() while done is false": async (chunks, add) => {
+    const iterator = chunks[Symbol.asyncIterator]();
+    for (let step = await iterator.next(); step.done === false; step = await iterator.next())
+      add(decode(step.value));
+  },
   "reads exactly its bytes": async (chunks, add, size) => {
     let missing = size;
     if (missing === 0) return;

@@ -68,7 +68,8 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
     if (this.#isRestoreOver) return this.#end;
     try {
       const step = await this.#read();
-      if (!this.#isRestoreOver) return step.done ? step : { value: plainView(step.value) };
+      if (!this.#isRestoreOver)
+        return step.done ? step : { done: false, value: plainView(step.value) };
       if (!step.done && step.value.length > 0) this.#hasUnreadBytes = true;
     } catch (error) {
       if (!this.#isRestoreOver) throw error;
