@@ -171,8 +171,12 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#work.end();
   }
 
-  failed({ name, policy }: FunctionTask<unknown>, error: unknown): void {
+  failed(task: FunctionTask<unknown>, error: unknown): void {
     const { logger } = this.#deps;
+    const { name } = task;
+    // Some libraries report an abort with an error of their own, which looks like a failure. The
+    // error of a cancelled task is therefore only reported, so `cancel()` never closes the runtime.
+    const policy = task.isCancelled && task.policy === "close-runtime" ? "report" : task.policy;
     if (policy === "ignore")
       return logger.debug(
         { task: name, group: this.name, error },

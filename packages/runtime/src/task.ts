@@ -6,7 +6,7 @@ import { isRuntimeError, RuntimeError } from "./errors.js";
  * The reaction to a failed task. A cancelled task counts as failed only if it throws an error that
  * the cancellation did not cause, such as that of a final write.
  * - `report`: log the error and emit an event.
- * - `close-runtime`: report it, then close the runtime gracefully.
+ * - `close-runtime`: report it, then close the runtime gracefully, unless the task was cancelled.
  * - `ignore`: only callers of `join` see the error.
  */
 export type ErrorPolicy = "report" | "ignore" | "close-runtime";

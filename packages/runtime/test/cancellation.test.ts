@@ -47,6 +47,16 @@ describe("a cancelled task", () => {
     expect(lines).toMatchObject([["Task failed", { err: error }]]);
   });
 
+  it("does not close the runtime if it throws an error of its own", async () => {
+    const { runtime, lines } = createHarness();
+    const run = throwOnAbort(() => new Error("canceled"));
+    const task = runtime.spawn(run, { onError: "close-runtime" });
+    task.cancel();
+    await getOutcome(task.join());
+    expect(await runtime.spawn(() => "open").join()).toBe("open");
+    expect(lines).toMatchObject([["Task failed", { policy: "report" }]]);
+  });
+
   it("is logged if its signal times out, also before its start", async () => {
     const { runtime, lines } = createHarness();
     const controller = new AbortController();
