@@ -50,12 +50,15 @@ function setLongTimer(delayMs: number, callback: () => void, isBackground: boole
 /**
  * I/O such as a group commit waits for the next turn, and would hang if a test's fake timers held
  * that turn back. This function therefore captures `setImmediate` at import. If that is a fake
- * already, it uses `scheduler.yield()`, which costs a promise, but which no fake replaces.
+ * already, or is missing as in Jest's jsdom environment, it uses `scheduler.yield()`. That costs a
+ * promise, but no fake replaces it.
  */
 function createNextTurn(): Scheduler["nextTurn"] {
   const immediate = globalThis.setImmediate;
   // Node.js defines this property with a getter. The fakes omit it, or assign a value.
-  const isReal = Object.getOwnPropertyDescriptor(immediate, promisify.custom)?.get !== undefined;
+  const isReal =
+    typeof immediate === "function" &&
+    Object.getOwnPropertyDescriptor(immediate, promisify.custom)?.get !== undefined;
   if (isReal) return (callback) => void immediate(callback);
   return (callback) => void scheduler.yield().then(callback);
 }

@@ -22,3 +22,12 @@ describe.each(Object.entries(fakes))("under the fake timers of %s", (_name, enab
     expect(await turn).toBe("ran");
   });
 });
+
+it("runs the next turn in an environment without a global setImmediate", async () => {
+  vi.resetModules();
+  vi.stubGlobal("setImmediate", undefined);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const { systemScheduler } = await import("../src/scheduler.js");
+  const turn = new Promise((resolve) => systemScheduler.nextTurn(() => resolve("ran")));
+  expect(await turn).toBe("ran");
+});
