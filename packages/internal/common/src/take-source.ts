@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { PassThrough, pipeline, Readable } from "node:stream";
+import { Duplex, PassThrough, pipeline, Readable, Transform } from "node:stream";
 import { createArgumentError } from "./arguments.js";
 import { describeCause } from "./errors.js";
 import { isObject } from "./is-object.js";
@@ -180,7 +180,7 @@ function openNodeStream<Item>(call: string, stream: Readable): AsyncIterator<Ite
   const iterator: AsyncIterator<Item> = readable.iterator({ destroyOnReturn: false });
   const close = async (reason?: unknown): Promise<IteratorResult<Item>> => {
     if (isServerRequest(stream)) discardRest(stream);
-    else if (reason === callSucceeded && isWritableSocket(stream)) destroyOnInput(stream);
+    else if (reason === callSucceeded && isWritableToPeer(stream)) destroyOnInput(stream);
     else for (const one of new Set([stream, readable])) one.destroy();
     // Not awaited, because the iterator handles `return()` only after its pending read.
     iterator.return?.().catch(ignore);
@@ -212,10 +212,14 @@ function assertUnread(call: string, stream: Readable): void {
   if (stream.destroyed) throw createUsedError(call, "was destroyed");
 }
 
-/** The pipes of a child process are sockets too, but have neither a server nor an address. */
-function isWritableSocket(stream: object): boolean {
-  const { writable, server, remoteAddress } = stream as Record<string, unknown>;
-  return writable === true && (isObject(server) || typeof remoteAddress === "string");
+/** Whether writes to `stream` go to a peer, as in a socket, a WebSocket or an HTTP/2 stream. */
+function isWritableToPeer(stream: Readable): boolean {
+  if (!(stream instanceof Duplex) || stream instanceof Transform || !stream.writable) return false;
+  if (!("remoteAddress" in stream)) return true;
+  // The stdout of a child process is a socket too, but has neither a server nor an address.
+  return (
+    typeof stream.remoteAddress === "string" || ("server" in stream && isObject(stream.server))
+  );
 }
 
 /**

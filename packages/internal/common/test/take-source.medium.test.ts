@@ -13,7 +13,7 @@ import {
   readWithPipeline,
 } from "@octopii/test-helpers/node-values";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
-import { takeSource, withSource } from "../src/take-source.js";
+import { callSucceeded, takeSource, withSource } from "../src/take-source.js";
 
 const directory = mkdtempSync(join(tmpdir(), "octopii-sources-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -132,6 +132,14 @@ describe("takeSource", () => {
     socket.push(null);
     await withSource("send()", socket, readAll);
     expect(socket.writable).toBe(true);
+  });
+
+  it("destroys a transform after a successful call, but not a stream to a peer", async () => {
+    const toPeer = new Duplex({ read: () => undefined, write: () => undefined });
+    const transform = new PassThrough();
+    await takeSource("send()", toPeer).return(callSucceeded);
+    await takeSource("send()", transform).return(callSucceeded);
+    expect([toPeer.destroyed, transform.destroyed]).toEqual([false, true]);
   });
 
   it("lets an HTTP client finish an upload that the call has abandoned", async () => {
