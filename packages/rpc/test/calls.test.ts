@@ -113,6 +113,9 @@ describe("calls", () => {
     server.router.handle(bytesMethod("size"), (payload) =>
       bytes(`${payload.length}:${payload[0]}`),
     );
+    // Only a built-in transport gets the chunks without a copy, so the fake poses as one.
+    const openStream = near.openStream.bind(near);
+    near.openStream = (...args) => Object.assign(openStream(...args), { isOctopiiStream: true });
     const large = new Uint8Array(100_000).fill(7);
     const request = { ...voidCodec, encode: markAllocating(() => large) };
     const responses = Promise.all([
