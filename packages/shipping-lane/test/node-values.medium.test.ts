@@ -7,7 +7,7 @@ import { PassThrough, Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { createGunzip, createGzip, gunzipSync } from "node:zlib";
+import { createGunzip, createGzip, gunzipSync, gzipSync } from "node:zlib";
 import type { Connection } from "@octopii/interfaces";
 import {
   byteValues,
@@ -195,6 +195,12 @@ describe("the habits of Node.js", () => {
     await expect(sending).rejects.toMatchObject(error);
     await expect(lane.sendBytes(connection, bytes, named)).rejects.toMatchObject(error);
     expect(readTarget()).toBe(fingerprint(previous));
+  });
+
+  it("fails if a zlib sink finds only at the end that the content is truncated", async () => {
+    acceptLate((offer) => offer.pipeTo(createGunzip().resume()));
+    const sending = lane.sendBytes(connection, gzipSync(sourceContent).subarray(0, 2_000), named);
+    await expect(sending).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
   });
 
   it("joins short pieces, but does not wait for a later one", async () => {

@@ -1,4 +1,4 @@
-import { finished, type Writable } from "node:stream";
+import { finished, Transform, type Writable } from "node:stream";
 import { describeCause, isObject, orAborted, type Rule, rule } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { createLocalError, type LaneError } from "../errors.js";
@@ -102,12 +102,13 @@ function createNodeWriter(stream: Writable): SinkWriter {
   let onDrain = (): void => undefined;
   let onFinish = (): void => undefined;
   let rejectPending: (error: unknown) => void = () => undefined;
-  finished(stream, { readable: false }, (error) => {
+  const unwatch = finished(stream, { readable: false }, (error) => {
     if (!error && isEnding) return onFinish();
     failure ??= error ?? new Error("it was ended before the end of the content");
     rejectPending(failure);
   });
-  stream.on("drain", () => onDrain());
+  const handleDrain = (): void => onDrain();
+  stream.on("drain", handleDrain);
   const call = (start: (done: () => void) => void): Promise<void> =>
     new Promise((resolve, reject) => {
       rejectPending = reject;
@@ -120,14 +121,21 @@ function createNodeWriter(stream: Writable): SinkWriter {
         onDrain = done;
         if (stream.write(data) !== false) done();
       }),
-    close: () =>
-      call((done) => {
+    close: async () => {
+      if (isStandardStream(stream)) {
+        // The process still needs its standard streams, so only wait until they are flushed.
+        await call((done) => stream.write("", (error) => (error ? rejectPending(error) : done())));
+        unwatch();
+        stream.off("drain", handleDrain);
+        return;
+      }
+      await call((done) => {
         isEnding = true;
         onFinish = done;
-        // The process still needs its standard streams, so only wait until they are flushed.
-        if (!isStandardStream(stream)) stream.end();
-        else stream.write("", (error) => (error ? rejectPending(error) : done()));
-      }),
+        stream.end();
+      });
+      await waitForOutput(stream);
+    },
     abort: async (reason) => {
       // A stream that had ended may still be flushing the data of its previous writer.
       if (wasEnded) return;
@@ -137,6 +145,18 @@ function createNodeWriter(stream: Writable): SinkWriter {
       );
     },
   };
+}
+
+/**
+ * A zlib stream emits `finish` before it has checked the end of its input, so truncated content
+ * fails only afterward. This therefore waits for the end of a transform's output, unless the
+ * transform has no reader yet. A later reader gets the error itself.
+ */
+function waitForOutput(stream: Writable): Promise<void> {
+  if (!(stream instanceof Transform) || stream.readableFlowing === null) return Promise.resolve();
+  return new Promise((resolve, reject) => {
+    finished(stream, { writable: false }, (error) => (error ? reject(error) : resolve()));
+  });
 }
 
 const isStandardStream = (stream: Writable): boolean =>
