@@ -174,11 +174,11 @@ class Lane implements ShippingLane {
     source: AsyncIterable<Uint8Array>,
     options: SendOptions & { readonly name: string },
   ): Promise<TransferResult> {
-    checkArgument("sendStream()", "connection", connection, aConnection);
     checkArgument("sendStream()", "source", source, anAsyncIterable);
-    checkOptions("sendStream()", options, sendRules);
-    checkArgument("sendStream()", "options.name", options?.name, aString);
     return withSource("sendStream()", source, (taken) => {
+      checkArgument("sendStream()", "connection", connection, aConnection);
+      checkOptions("sendStream()", options, sendRules);
+      checkArgument("sendStream()", "options.name", options?.name, aString);
       const open = async () => new StreamSource(taken, this.#dependencies.scheduler);
       return this.#send(connection, { name: options.name, open }, options);
     });

@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
 import type { IncomingOffer, ShippingLaneOptions } from "../src/index.js";
 import { captureError, content, LaneHarness } from "./support/harness.js";
@@ -85,6 +86,14 @@ it("confirms a buffer if the lane is closed just as the handler returns", async 
   const closed = received.then(() => harness.receiver.close());
   await harness.wait(Promise.all([send(), closed]));
   expect(harness.sender.stats().sent).toBe(1);
+});
+
+it("closes the source of a call whose options are invalid", async () => {
+  const { harness, connection } = await setUp();
+  const source = new PassThrough();
+  const sending = harness.sender.sendStream(connection, source, {} as never);
+  await expect(sending).rejects.toThrow("options.name");
+  expect(source.destroyed).toBe(true);
 });
 
 it("closes within noProgressTimeoutMs although a sink hangs at its end", async () => {

@@ -142,15 +142,16 @@ export function createNodeLane(
       return send(connect, member, options, (over) => lane.sendBytes(over, bytes, sendOptions));
     },
     async sendStream(member, source, options) {
-      checkArgument("sendStream()", "member", member, integer(1));
       checkArgument("sendStream()", "source", source, anAsyncIterable);
-      checkArgument("sendStream()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
-      // A stream can be read only once, so it could not be sent again if the bulk TCP connection
-      // failed. Send it on the member's main connection.
-      return withSource("sendStream()", source, async (taken) =>
-        lane.sendStream((await findRoute(connect, member, options)).shared, taken, sendOptions),
-      );
+      return withSource("sendStream()", source, async (taken) => {
+        checkArgument("sendStream()", "member", member, integer(1));
+        checkArgument("sendStream()", "options", options, anObject);
+        const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+        // A stream can be read only once, so it could not be sent again if the bulk TCP connection
+        // failed. Send it on the member's main connection.
+        const { shared } = await findRoute(connect, member, options);
+        return lane.sendStream(shared, taken, sendOptions);
+      });
     },
     async fetchFile(member, name, path, options = {}) {
       checkArgument("fetchFile()", "member", member, integer(1));
