@@ -64,6 +64,7 @@ jobs:
           - tutorial
           - large-map
           - slow-migrations
+          - slow-links
           - without-quic
           - frameworks
           - upgrade
