@@ -25,11 +25,15 @@ export interface RpcOptions {
   readonly maxFrameBytes?: number;
   /**
    * The limit on each stream's write queue. Calls and responses beyond it fail with
-   * `RESOURCE_EXHAUSTED`. A server stops reading requests while its queue is a quarter full.
+   * `RESOURCE_EXHAUSTED`, except that the unary calls of `connect()` and of a channel wait. A
+   * server stops reading requests while its queue is a quarter full.
    * Default: 64 MiB, or `maxFrameBytes` if that is more.
    */
   readonly maxQueuedBytes?: number;
-  /** The limit on pending calls per client. Further calls are rejected. Default: 4,096. */
+  /**
+   * The limit on pending calls per connection. Further calls are rejected, except that the unary
+   * calls of `connect()` and of a channel wait. Default: 4,096.
+   */
   readonly maxOutboundCalls?: number;
   /**
    * The limit on running handlers per connection. Further requests are rejected. Default: 8,192.
@@ -37,7 +41,8 @@ export interface RpcOptions {
   readonly maxInboundCalls?: number;
   /**
    * The limit on the total payload size of a connection's running handlers. Further requests are
-   * rejected. Default: 64 MiB, or `maxFrameBytes` if that is more.
+   * rejected. `connect()` and a channel keep their pending requests below their own value.
+   * Default: 64 MiB, or `maxFrameBytes` if that is more.
    */
   readonly maxInboundBytes?: number;
   /**

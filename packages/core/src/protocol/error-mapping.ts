@@ -172,11 +172,26 @@ function fromRpcError(error: RpcError): Error {
   // A code such as `CLOSED` describes the remote node. The caller would take it for its own state,
   // and would not try another member.
   const reported = errorTable[known][0] === "node" ? "OCTOPII_UNAVAILABLE" : known;
-  return new CoreError(reported, error.message, {
+  return new CoreError(reported, renameRpcLimits(error).message, {
     outcome: error.outcome,
     cause: error,
     details: pickRemoteDetails(error.details),
   });
+}
+
+/**
+ * RPC's errors name its own options, which a node and a client do not have. Returns the error with
+ * the name of the node's option instead, or without a name if the limit is fixed.
+ */
+export function renameRpcLimits(error: RpcError): RpcError {
+  const { status, outcome, details, cause, method } = error;
+  if (status !== "RESOURCE_EXHAUSTED") return error;
+  const message = error.message
+    .replace("(maxMemoryBytes is", "(maxRpcMemoryBytes is")
+    .replace(/\(max(?:OutboundCalls|InboundCalls|Handlers) is (\d+)/, "(the limit is $1 calls")
+    .replace(/\(max(?:Queued|Inbound)Bytes is (\d+)/, "(the limit is $1 bytes");
+  if (message === error.message) return error;
+  return new RpcError(status, message, { outcome, details, cause, ...(method && { method }) });
 }
 
 /** Returns the details for a remote caller: those of a denial, limit, outage or schema. */

@@ -34,6 +34,6 @@ export function createServiceLimit(): Interceptor {
 }
 
 function createLimitError(limit: string): RpcError {
-  const message = `The node's services are at their limit of ${limit}. Close unused streams, or retry later.`;
+  const message = `The node's services are at their limit of ${limit}. Make fewer calls at once, or close unused streams.`;
   return new RpcError("RESOURCE_EXHAUSTED", message, { outcome: "failed" });
 }

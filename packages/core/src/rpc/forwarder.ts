@@ -195,7 +195,7 @@ export class Forwarder {
     if (limits.timeoutMs <= 0 || this.#queue.size >= config.maxQueuedProposals)
       throw new CoreError(
         "OCTOPII_BUSY",
-        "Too many calls are waiting for the leader. Retry later.",
+        "Too many calls are waiting for the leader. Make fewer calls at once, or raise tuning.maxQueuedProposals.",
       );
     const deadline = dependencies.clock.now() + limits.timeoutMs;
     await this.#queue.sleep(Math.ceil(limits.timeoutMs), limits.signal);

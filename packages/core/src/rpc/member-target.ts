@@ -8,13 +8,21 @@ import {
   type CallOptions as RpcCallOptions,
   RpcError,
 } from "@octopii/rpc";
-import { isClusterError, isRetryable, toCallerError } from "../protocol/error-mapping.js";
+import {
+  isClusterError,
+  isRetryable,
+  renameRpcLimits,
+  toCallerError,
+} from "../protocol/error-mapping.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import { checkEach } from "./check-each.js";
 
-type MemberCallOptions = RpcCallOptions & { readonly idempotent?: boolean };
+type MemberCallOptions = RpcCallOptions & {
+  readonly idempotent?: boolean;
+  readonly retry?: boolean;
+};
 
 const done = { done: true, value: undefined } as const;
 
@@ -30,13 +38,14 @@ export function createMemberTarget(
   createRetryContext: (options: CallOptions) => RetryContext,
 ): CallTarget<MemberCallOptions> {
   async function run<Value>(
-    { timeoutMs, signal, metadata, idempotent = false }: MemberCallOptions,
+    { timeoutMs, signal, metadata, retry, idempotent = false }: MemberCallOptions,
     canResend: boolean,
     send: (client: CallTarget, options: RpcCallOptions) => Promise<Value>,
   ): Promise<Value> {
     const attempts = createRetryContext({
       ...(timeoutMs !== undefined && { timeoutMs: Math.max(0, timeoutMs) }),
       ...(signal && { signal }),
+      ...(retry !== undefined && { retry }),
     });
     const state = new RetryState(idempotent);
     const attempt = async (limits: AttemptLimits) => {
@@ -95,11 +104,12 @@ export function createMemberTarget(
 }
 
 /** The caller may change its options during the wait for a connection, or before a retry. */
-function copyOptions({ signal, timeoutMs, metadata, idempotent }: MemberCallOptions) {
+function copyOptions({ signal, timeoutMs, metadata, idempotent, retry }: MemberCallOptions) {
   return {
     signal,
     timeoutMs,
     idempotent,
+    retry,
     metadata: metadata && { ...metadata },
   } as MemberCallOptions;
 }
@@ -127,7 +137,9 @@ const isUnknownCaller = (error: unknown): boolean =>
   error.details?.role === "non-member";
 
 function toMemberError(cause: unknown): unknown {
-  if (!isUnknownCaller(cause)) return isClusterError(cause) ? toCallerError(cause) : cause;
+  if (!isRpcError(cause)) return cause;
+  if (!isUnknownCaller(cause))
+    return isClusterError(cause) ? toCallerError(cause) : renameRpcLimits(cause);
   const message = "The member does not know this node as a member yet. Retry shortly.";
   return new CoreError("OCTOPII_UNAVAILABLE", message, { cause });
 }

@@ -72,9 +72,10 @@ describe("maxRpcMemoryBytes", () => {
     expect(errors.length).toBeGreaterThan(0);
     for (const error of errors)
       expect(error).toMatchObject({ code: "OCTOPII_BUSY", outcome: "unknown" });
+    expect(String(errors[0])).toContain("(maxRpcMemoryBytes is 2097152");
   });
 
-  it("drains a client's full send queue while a loop retries at once", async () => {
+  it("drains a client's full send queue without rejecting a call", async () => {
     const { connect, settle } = await open(1);
     const client = connect({ addresses: ["n1:7000"], maxEntryBytes: 100_000 });
     await settle([client.propose(request)]);
@@ -87,8 +88,8 @@ describe("maxRpcMemoryBytes", () => {
     const looping = loop();
     for (let tick = 0; tick < 5_000; tick++) await Promise.resolve();
     isNextTurn = true;
-    await settle([...writes, looping]);
-    expect(refusals).toBe(1);
+    expect(findErrors(await settle([...writes, looping]))).toEqual([]);
+    expect(refusals).toBe(0);
   });
 
   it("applies no command that it reports as failed", async () => {

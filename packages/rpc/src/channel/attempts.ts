@@ -1,6 +1,7 @@
-import { type DeadlineQueue, getErrorMessage, onAbort } from "@octopii/common";
+import { type DeadlineQueue, getErrorMessage, onAbort, type Semaphore } from "@octopii/common";
 import type { CodedError } from "@octopii/interfaces";
 import { isRpcError, RpcError } from "../errors.js";
+import type { CallQueue } from "./call-queue.js";
 import {
   type ConnectionPool,
   type Link,
@@ -21,7 +22,10 @@ export interface ChannelState extends PoolSettings {
   /** The calls that are watched for a silent server. */
   readonly watched: DeadlineQueue;
   readonly slowCalls: SlowCalls;
-  /** The calls that had to connect or retry. */
+  readonly queue: CallQueue;
+  /** Limits the calls that are repeated because the server discarded their responses. */
+  readonly repeats: Semaphore;
+  /** The calls that had to connect, wait for room or retry. */
   readonly pending: PendingCalls;
   /** Aborts when `close()` stops waiting for `pending`. */
   readonly closed: AbortSignal;
@@ -135,6 +139,28 @@ export class Attempts {
     if (this.#failovers++ < pool.addresses.length - 1 && this.getRemainingMs() > minBackoffMs)
       this.#previous = reported;
     else if (!link.isAbandoned) await this.#backOff(reported);
+  }
+
+  /**
+   * Waits for a permit to repeat a call that ran, but whose response was discarded. The caller must
+   * release it.
+   * @throws `error` if there is none within half of the remaining time.
+   */
+  protected async acquireRepeat(error: unknown): Promise<void> {
+    const { scheduler, repeats } = this.channel;
+    this.#mayHaveRun = true;
+    this.#previous = error;
+    this.#checkActive();
+    const waiting = new AbortController();
+    const abort = (reason: unknown): void => waiting.abort(reason);
+    const timer = scheduler.setTimer(Math.max(0, this.getRemainingMs() / 2), () => abort(error));
+    const stops = [onAbort(this.signal, abort), onAbort(this.closeSignal, abort)];
+    try {
+      await repeats.acquire(waiting.signal);
+    } finally {
+      timer.cancel();
+      for (const stop of stops) stop();
+    }
   }
 
   /** Returns the error for the caller, which accounts for the earlier attempts. */

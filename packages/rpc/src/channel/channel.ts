@@ -16,6 +16,7 @@ import {
   parseAddress,
   type Rules,
   rule,
+  Semaphore,
   takeMessages,
   withMethods,
 } from "@octopii/common";
@@ -26,10 +27,11 @@ import { RpcError } from "../errors.js";
 import { someMetadata } from "../frames/metadata.js";
 import type { Method, StreamMethod } from "../method.js";
 import { aStreamMethod, aUnaryMethod } from "../method-rules.js";
-import { type RpcConfig, resolveRpcOptions } from "../options.js";
+import { type RpcConfig, resolveRpcOptions, rpcDefaults } from "../options.js";
 import { createRpc } from "../rpc.js";
 import type { RpcStats } from "../stats.js";
 import type { ChannelState } from "./attempts.js";
+import { CallQueue } from "./call-queue.js";
 import { ConnectionPool } from "./connection-pool.js";
 import { PendingCalls } from "./pending-calls.js";
 import { SlowCalls } from "./slow-calls.js";
@@ -106,6 +108,11 @@ function copyOptions(options: ChannelCallOptions): ChannelCallOptions {
   return { signal, timeoutMs, metadata, idempotent, retry, address } as ChannelCallOptions;
 }
 
+/** Returns how many of the largest responses fill half of a server's queue, by default eight. */
+function getMaxRepeats({ maxFrameBytes }: RpcConfig): number {
+  return Math.max(1, Math.floor(rpcDefaults.maxQueuedBytes / 2 / maxFrameBytes));
+}
+
 class FailoverChannel implements Channel {
   readonly #state: ChannelState;
   readonly #closing = new AbortController();
@@ -142,6 +149,8 @@ class FailoverChannel implements Channel {
       ...settings,
       pool,
       slowCalls: new SlowCalls(pool, policy, clock, scheduler),
+      queue: new CallQueue(pool, settings, this.#stopWaiting.signal),
+      repeats: new Semaphore(getMaxRepeats(config)),
       pending: new PendingCalls(),
       closed: this.#stopWaiting.signal,
       policy,

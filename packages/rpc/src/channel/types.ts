@@ -60,6 +60,9 @@ export interface ChannelCallOptions extends CallOptions {
  * idempotent. It also rejects with `UNAUTHENTICATED`, without retrying, if either side rejects the
  * other's identity and no server may just be slow; or with `CANCELLED` if the channel is closed.
  *
+ * If its connection is full, `call` waits in order, for at most half of its time, and then rejects
+ * with `RESOURCE_EXHAUSTED`. A stream and a call with the `address` option do not wait.
+ *
  * `stream` retries in the same way, but only before the first response, and only if `requests` is
  * an array or no attempt has started to send it. Without `timeoutMs`, a stream has no deadline, but
  * connecting is limited to `defaultTimeoutMs`.
@@ -89,7 +92,7 @@ export interface Channel extends CallTarget<ChannelCallOptions> {
   stats(): RpcStats;
   /**
    * Rejects new calls, cancels `cancelOnClose` streams, and waits for the other calls, also for
-   * those that are still connecting or retrying. Then closes the transport. Idempotent.
+   * those that are still connecting, queued or retrying. Then closes the transport. Idempotent.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

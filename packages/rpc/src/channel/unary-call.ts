@@ -1,6 +1,7 @@
 import type { DeadlineEntry } from "@octopii/common";
 import type { CallOptions } from "../connection/client.js";
 import { decodeResponse } from "../connection/payloads.js";
+import { isBacklogError } from "../connection/rejection.js";
 import { isRpcError, RpcError } from "../errors.js";
 import { noBytes } from "../frames/frame-format.js";
 import type { Method } from "../method.js";
@@ -34,6 +35,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   #bytesReceived: number | null = null;
   /** The link's count of responses at the last check. */
   #responses = 0;
+  /** Whether the call has a permit of `ChannelState.repeats`, which it keeps until it ends. */
+  #isRepeated = false;
 
   constructor(
     channel: ChannelState,
@@ -52,6 +55,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     // `close()` waits only for earlier calls, so a later one fails at its first check.
     if (closing.aborted) this.closeSignal = closing;
     const link = pool.find(this.options.address);
+    if (link !== undefined && !closing.aborted && this.#mustWait(link))
+      return this.#run(null, this.#waitForRoom());
     if (link === undefined || closing.aborted || this.#getProbe(link, now) !== undefined)
       return this.#run(null);
     return this.#send(link, now, timeoutMs).then(
@@ -81,20 +86,27 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     }
   }
 
-  /** The slow path: connects, probes and retries. */
-  async #run(recovery: Promise<void> | null): Promise<Response> {
+  /**
+   * The slow path: connects, waits for room, probes and retries.
+   * @param queued - The result of `#waitForRoom`, if the call is already in the queue.
+   */
+  async #run(recovery: Promise<void> | null, queued?: Promise<Link>): Promise<Response> {
     let link: Link;
     let sentAt: number;
     let response: Uint8Array;
     this.channel.pending.add();
     try {
       await recovery;
-      for (;;) {
-        link = await this.connect();
+      for (let room = queued ?? this.#reserveRoom(); ; room = this.#reserveRoom()) {
+        link = await room;
         sentAt = this.channel.clock.now();
         try {
-          const probe = this.#getProbe(link, sentAt);
-          if (probe !== undefined) await this.#probe(link, probe);
+          try {
+            const probe = this.#getProbe(link, sentAt);
+            if (probe !== undefined) await this.#probe(link, probe);
+          } finally {
+            link.client.release(this.#payload.length);
+          }
           response = await this.#send(link, sentAt, this.getRemainingMs());
           break;
         } catch (error) {
@@ -104,9 +116,34 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     } catch (error) {
       throw this.toFinalError(error);
     } finally {
+      if (this.#isRepeated) this.channel.repeats.release();
       this.channel.pending.remove();
     }
     return this.#finish(response, link, sentAt);
+  }
+
+  /** A call with the `address` option cannot use the queue, which selects the server itself. */
+  #mustWait(link: Link): boolean {
+    const { address } = this.options;
+    return address === undefined && this.channel.queue.blocks(link, this.#payload.length);
+  }
+
+  /** Returns a connection on which no other call can take this one's room before it is sent. */
+  async #reserveRoom(): Promise<Link> {
+    const link = await this.connect();
+    this.closeSignal.throwIfAborted();
+    if (this.#mustWait(link)) return this.#waitForRoom();
+    link.client.reserve(this.#payload.length);
+    return link;
+  }
+
+  #waitForRoom(): Promise<Link> {
+    return this.channel.queue.wait({
+      bytes: this.#payload.length,
+      remainingMs: this.getRemainingMs(),
+      signal: this.signal,
+      mayRetry: this.options.retry !== false,
+    });
   }
 
   #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
@@ -146,7 +183,15 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
 
   #recover(error: unknown, link: Link, sentAt: number): Promise<void> {
     this.channel.watched.remove(this);
+    const { idempotent, retry, address } = this.options;
+    const mayRepeat = idempotent && retry !== false && address === undefined && !this.#isRepeated;
+    if (mayRepeat && isBacklogError(error)) return this.#awaitRepeat(error);
     return this.recover(error, link, sentAt);
+  }
+
+  async #awaitRepeat(error: unknown): Promise<void> {
+    await this.acquireRepeat(error);
+    this.#isRepeated = true;
   }
 
   #finish(response: Uint8Array, link: Link, sentAt: number): Response {

@@ -38,6 +38,8 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   readonly #owner: ClientStreamOwner;
   readonly #peerName: string;
   readonly frames: FrameStream;
+  /** The size of the pending calls' requests. */
+  pendingBytes = 0;
   readonly #pending = new Map<number, OutboundCall>();
   #lastId = 0;
   #idsWrapped = false;
@@ -81,6 +83,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   start(call: OutboundCall): void {
     call.callId = this.#allocateId();
     this.#pending.set(call.callId, call);
+    this.pendingBytes += call.requestBytes;
     this.#endpoint.counters.pendingCalls += 1;
     if (call.deadline !== Number.POSITIVE_INFINITY) this.#endpoint.deadlines.add(call);
     if (call.signal !== undefined) addAbortListener(call.signal, call);
@@ -248,6 +251,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
 
   #forget(call: OutboundCall, stopReason?: unknown): void {
     this.#pending.delete(call.callId);
+    this.pendingBytes -= call.requestBytes;
     call.duplex?.sender.stop(stopReason);
     this.#endpoint.counters.pendingCalls -= 1;
     this.#endpoint.deadlines.remove(call);

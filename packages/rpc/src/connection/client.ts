@@ -19,7 +19,12 @@ import {
   noBytes,
   timeoutFieldBytes,
 } from "../frames/frame-format.js";
-import { encodeMetadata, type RpcMetadata, someMetadata } from "../frames/metadata.js";
+import {
+  encodeMetadata,
+  maxMetadataBytes,
+  type RpcMetadata,
+  someMetadata,
+} from "../frames/metadata.js";
 import { encodeMethodName, type Method, type OneWayMethod, type StreamMethod } from "../method.js";
 import { aOneWayMethod, aStreamMethod, aUnaryMethod } from "../method-rules.js";
 import { ClientStream } from "./client-stream.js";
@@ -31,6 +36,9 @@ import { checkPayload, createUnsentError, decodeResponse, encodeArgument } from 
 
 /** Well under the 10 s that many supervisors allow between SIGTERM and SIGKILL. */
 export const closeTimeoutMs = 5_000;
+
+/** Exceeds the header, method name and metadata of any request. */
+const maxPrefixBytes = maxMetadataBytes + 1_024;
 
 const notifyRules: Rules<NotifyOptions> = { metadata: someMetadata };
 export const callRules: Rules<CallOptions> = {
@@ -145,12 +153,16 @@ export class ConnectionClient implements RpcClient {
   readonly connection: Connection;
   onDrain: (() => void) | null = null;
   onServerClosing: (() => void) | null = null;
+  /** Set while a channel's calls wait. Called when {@link hasRoom} may have changed. */
+  onRoom: (() => void) | null = null;
   readonly #endpoint: Endpoint;
   readonly #onClosed: (client: ConnectionClient) => void;
   #stream: ClientStream | null = null;
   #closeReason: string | null = null;
   #drain: Drain | null = null;
   #needsDrain = false;
+  #reservedCalls = 0;
+  #reservedBytes = 0;
 
   constructor(
     endpoint: Endpoint,
@@ -183,13 +195,43 @@ export class ConnectionClient implements RpcClient {
     this.#stream?.cancel(call, "UNAVAILABLE", message);
   }
 
+  /** Whether a channel may send a unary request of this size without exceeding a limit. */
+  hasRoom(bytes: number): boolean {
+    const { maxOutboundCalls, maxQueuedBytes, maxInboundBytes, maxFrameBytes } =
+      this.#endpoint.config;
+    const stream = this.#findStream();
+    // One call at a time fails on a lost connection, which is enough to start a failover.
+    if (stream instanceof Error) return this.#reservedCalls === 0;
+    // An oversized request must fail with its own error.
+    if (bytes > maxFrameBytes) return true;
+    if (stream.pending + this.#reservedCalls >= maxOutboundCalls) return false;
+    const unsentBytes = stream.frames.writer.queuedBytes + this.#reservedBytes;
+    const prefixBytes = (this.#reservedCalls + 1) * maxPrefixBytes;
+    if (unsentBytes > 0 && unsentBytes + prefixBytes + bytes > maxQueuedBytes) return false;
+    // The server holds a request until its call ends, and is assumed to have the same limit. The
+    // margin is for its buffers, which share the connection's part of `maxMemoryBytes`.
+    const heldBytes = stream.pendingBytes + this.#reservedBytes;
+    return heldBytes === 0 || heldBytes + bytes <= (maxInboundBytes * 15) / 16;
+  }
+
+  /** Makes {@link hasRoom} count a request that is about to be sent, until {@link release}. */
+  reserve(bytes: number): void {
+    this.#reservedCalls += 1;
+    this.#reservedBytes += bytes;
+  }
+
+  release(bytes: number): void {
+    this.#reservedCalls -= 1;
+    this.#reservedBytes -= bytes;
+  }
+
   /**
    * Sends one attempt for a `Channel`, the client that retries calls across connections. It has
    * already encoded the request and validated the options, once for all attempts.
    */
   callEncoded(method: string, payload: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     try {
-      return this.#start(method, payload, options).response;
+      return this.#start(method, payload, options, 0, true).response;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -298,6 +340,7 @@ export class ConnectionClient implements RpcClient {
   }
 
   onProgress(): void {
+    this.onRoom?.();
     this.#drain?.check();
     const { maxFrameBytes, maxQueuedBytes } = this.#endpoint.config;
     const queuedBytes = this.#stream?.frames.writer.queuedBytes ?? 0;
@@ -308,9 +351,17 @@ export class ConnectionClient implements RpcClient {
 
   /**
    * Validates and queues a request.
+   * @param mayExceed - Allows an eighth more than `maxOutboundCalls`. A channel's burst fills that
+   *   limit, which must not stop the calls that do not wait for room, such as pings and streams.
    * @throws the error that the call rejects with.
    */
-  #start(method: string, payload: Uint8Array, options: CallOptions, flags = 0): OutboundCall {
+  #start(
+    method: string,
+    payload: Uint8Array,
+    options: CallOptions,
+    flags = 0,
+    mayExceed = this.onRoom !== null,
+  ): OutboundCall {
     const { config, counters, clock } = this.#endpoint;
     const isUnlimited = flags === frameFlags.stream && options.timeoutMs === undefined;
     const { signal, timeoutMs = isUnlimited ? Number.POSITIVE_INFINITY : config.defaultTimeoutMs } =
@@ -339,7 +390,7 @@ export class ConnectionClient implements RpcClient {
           "DEADLINE_EXCEEDED",
           `The deadline expired before "${method}" was called.`,
         );
-      const stream = this.#admit(method, size);
+      const stream = this.#admit(method, size, mayExceed);
       const deadline = clock.now() + timeoutMs;
       const call = new OutboundCall(
         { method, flags, methodBytes, metadataBytes, payload, timeoutMs, deadline, signal },
@@ -357,7 +408,7 @@ export class ConnectionClient implements RpcClient {
    * Returns the stream for a new call.
    * @throws {RpcError} if none is available or a limit is reached.
    */
-  #admit(method: string, size: number): ClientStream {
+  #admit(method: string, size: number, mayExceed: boolean): ClientStream {
     const { maxOutboundCalls, maxQueuedBytes } = this.#endpoint.config;
     const stream = this.#findStream();
     if (stream instanceof Error) {
@@ -368,12 +419,12 @@ export class ConnectionClient implements RpcClient {
         stream,
       );
     }
-    if (stream.pending >= maxOutboundCalls) {
-      const message = `Cannot call "${method}" on ${this.#describePeer()}: too many pending calls (maxOutboundCalls is ${maxOutboundCalls}). Retry later.`;
+    if (stream.pending >= maxOutboundCalls * (mayExceed ? 9 / 8 : 1)) {
+      const message = `Cannot call "${method}" on ${this.#describePeer()}: too many pending calls (maxOutboundCalls is ${maxOutboundCalls}). Make fewer calls at once, or close unused streams.`;
       throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
     }
     if (this.#hasRoom(stream, size)) return stream;
-    const message = `Cannot call "${method}" on ${this.#describePeer()}: the send queue is full (maxQueuedBytes is ${maxQueuedBytes}). Retry later.`;
+    const message = `Cannot call "${method}" on ${this.#describePeer()}: the send queue is full (maxQueuedBytes is ${maxQueuedBytes}). Make fewer calls at once.`;
     throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
   }
 

@@ -1,3 +1,4 @@
+import { isRpcError, RpcError } from "../errors.js";
 import { frameFlags } from "../frames/frame-format.js";
 import { maxMetadataBytes } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
@@ -67,13 +68,38 @@ export function findRejection(
 }
 
 export function createMemoryRejection(config: RpcConfig): Rejection {
-  const message = `The server is overloaded (its memory budget is ${config.maxMemoryBytes} bytes, a quarter of it per connection). Retry later.`;
+  const message = `The server is overloaded: it has used up its memory budget (maxMemoryBytes is ${config.maxMemoryBytes}, a quarter of it per connection). Make fewer calls at once, or retry later.`;
   return { status: "RESOURCE_EXHAUSTED", message };
+}
+
+/**
+ * Creates the error that replaces a response for which `limit` leaves no room. If the server as a
+ * whole has memory, only this connection is backed up, and a later attempt is likely to succeed.
+ * The error then has `details.backlog`. An overloaded server must not invite further work.
+ */
+export function createDiscardError(
+  { config, counters }: Endpoint,
+  method: string,
+  limit: "maxMemoryBytes" | "maxQueuedBytes",
+): RpcError {
+  const discarded = `"${method}" ran, but its response was discarded.`;
+  if (counters.memoryBytes >= config.maxMemoryBytes) {
+    const { status, message } = createMemoryRejection(config);
+    return new RpcError(status, `${discarded} ${message}`);
+  }
+  const share = limit === "maxMemoryBytes" ? ", a quarter of it per connection" : "";
+  const message = `${discarded} The server holds too much data for this connection (${limit} is ${config[limit]}${share}). Make fewer calls at once, or use a stream.`;
+  return new RpcError("RESOURCE_EXHAUSTED", message, { details: { backlog: true } });
+}
+
+/** Whether the server discarded a response only because the caller's connection was backed up. */
+export function isBacklogError(error: unknown): boolean {
+  return isRpcError(error, "OCTOPII_RPC_RESOURCE_EXHAUSTED") && error.details?.backlog === true;
 }
 
 export function createLimitRejection(name: string, limit: number): Rejection {
   return {
     status: "RESOURCE_EXHAUSTED",
-    message: `The server is overloaded (${name} is ${limit}). Retry later.`,
+    message: `The server is overloaded (${name} is ${limit}). Make fewer calls at once, or retry later.`,
   };
 }

@@ -22,6 +22,7 @@ import { createInternalError } from "./handler-failure.js";
 import { InboundCall, type InboundCallOwner } from "./inbound-call.js";
 import { runStreamHandler } from "./inbound-stream.js";
 import {
+  createDiscardError,
   createLimitRejection,
   createMemoryRejection,
   findRejection,
@@ -427,7 +428,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   #findResponseError(call: InboundCall): RpcError | null {
     const bytes = getPrefixSize(call) + call.payload.length;
-    const { maxFrameBytes, maxQueuedBytes } = this.endpoint.config;
+    const { maxFrameBytes } = this.endpoint.config;
     if (bytes - lengthBytes > maxFrameBytes) {
       return new RpcError(
         "RESOURCE_EXHAUSTED",
@@ -438,19 +439,11 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       call.payload.length > Math.max(call.reservedBytes, smallPayloadBytes) &&
       !this.hasMemory(call.heldBytes) &&
       !this.endpoint.priorityMethods.includes(call.method)
-    ) {
-      const { status, message } = createMemoryRejection(this.endpoint.config);
-      return new RpcError(
-        status,
-        `"${call.method}" ran, but its response was discarded. ${message}`,
-      );
-    }
+    )
+      return createDiscardError(this.endpoint, call.method, "maxMemoryBytes");
     // The response of a streaming call is empty, so an error in its place would save no space.
     if (call.duplex !== null || this.#frames.writer.hasRoom(bytes)) return null;
-    return new RpcError(
-      "RESOURCE_EXHAUSTED",
-      `The response queue is full because the caller is not reading (maxQueuedBytes is ${maxQueuedBytes}).`,
-    );
+    return createDiscardError(this.endpoint, call.method, "maxQueuedBytes");
   }
 
   #sendError(call: InboundCall, error: RpcError): void {

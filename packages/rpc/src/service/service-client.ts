@@ -1,10 +1,12 @@
 import {
   aFunction,
   arrayOf,
+  boolean,
   checkArgument,
   checkOptions,
   closeMessages,
   markAllocating,
+  type Rules,
   takeMessages,
   withMethods,
 } from "@octopii/common";
@@ -31,7 +33,7 @@ export type MethodCaller<Method> =
         request: Kind extends "unary" | "serverStream"
           ? Sent<Request>
           : Iterable<Sent<Request>> | AsyncIterable<Sent<Request>>,
-        options?: CallOptions,
+        options?: CallOptions & Pick<ChannelCallOptions, "retry">,
       ) => Kind extends "unary" | "clientStream"
         ? Promise<Received<Response>>
         : AsyncIterable<Received<Response>>
@@ -43,8 +45,11 @@ export type ServiceClient<Definition extends Service> = {
 };
 
 type Messages = AsyncIterable<unknown>;
-type Send = (options: CallOptions | undefined) => unknown;
-type Caller<Result> = (request: unknown, options?: CallOptions) => Result;
+type Options = CallOptions & Pick<ChannelCallOptions, "retry">;
+type Send = (options: Options | undefined) => unknown;
+type Caller<Result> = (request: unknown, options?: Options) => Result;
+
+const optionRules: Rules<Options> = { ...callRules, retry: boolean };
 
 /**
  * Creates a typed client on an existing channel or connection-level client, which several services
@@ -100,8 +105,9 @@ function createMethodCaller(
       return hasOneResponse ? reject : () => ({ [Symbol.asyncIterator]: () => ({ next: reject }) });
     }
   };
-  const intercept = (sendWith: Send, given: CallOptions = {}, onEnd?: () => void): unknown => {
-    const options = copyCallOptions(given);
+  const intercept = (sendWith: Send, given: Options = {}, onEnd?: () => void): unknown => {
+    const { retry } = given;
+    const options = { ...copyCallOptions(given), ...(retry !== undefined && { retry }) };
     const metadata = { ...options.metadata };
     const call = { method: name, kind, metadata, context: null };
     const invoke = () => sendWith({ ...options, metadata });
@@ -110,7 +116,7 @@ function createMethodCaller(
     return onEnd === undefined ? response : response.finally(onEnd);
   };
   const start: Caller<unknown> = (request, options) => {
-    checkOptions(label, options, callRules);
+    checkOptions(label, options, optionRules);
     if (!chain.active)
       return kind === "serverStream" ? encodeNow(request)(options) : send(request, options);
     if (hasOneRequest) return intercept(encodeNow(request), options);
@@ -133,11 +139,13 @@ function createMethodCaller(
 
 function createSender(target: CallTarget, method: CompiledMethod): Caller<unknown> {
   const { name, kind, codecs, cancelOnClose } = method;
-  // Only a channel retries, so a connection-level client has no `idempotent` option.
-  const defaults =
-    method.idempotent && !("connection" in target) ? { idempotent: true } : undefined;
-  const complete = (options: CallOptions | undefined): ChannelCallOptions | undefined =>
-    options && defaults ? { ...options, ...defaults } : (options ?? defaults);
+  // A connection-level client never retries, so it has neither `idempotent` nor `retry`.
+  const canRetry = !("connection" in target);
+  const defaults = method.idempotent && canRetry ? { idempotent: true } : undefined;
+  const complete = (options: Options | undefined): ChannelCallOptions | undefined => {
+    if (!canRetry && options && "retry" in options) return copyCallOptions(options);
+    return options && defaults ? { ...options, ...defaults } : (options ?? defaults);
+  };
   if (kind === "unary") {
     const unary = defineMethod(name, codecs);
     return (request, options) => target.call(unary, request, complete(options));
