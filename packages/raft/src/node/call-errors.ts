@@ -6,8 +6,9 @@ import type { ProposalRejection } from "../messages.js";
 
 /** Errors with which a node rejects calls. */
 
-export function busy(what: string): RaftError {
-  return new RaftError("OCTOPII_RAFT_BUSY", `Too many ${what} are pending; retry later.`, {
+export function busy(what: string, option = "maxQueuedProposals"): RaftError {
+  const message = `Too many ${what} are pending. Make fewer calls at once, or raise ${option}.`;
+  return new RaftError("OCTOPII_RAFT_BUSY", message, {
     outcome: "failed",
   });
 }
@@ -90,7 +91,7 @@ const proposalRejections = {
   transferring: ["OCTOPII_RAFT_NOT_LEADER", "A leadership transfer is in progress; retry shortly."],
   tooManyUncommittedBytes: [
     "OCTOPII_RAFT_BUSY",
-    "The leader has reached maxUncommittedBytes; retry later.",
+    "The leader has reached maxUncommittedBytes. Propose less at once, or raise that limit.",
   ],
   entryTooLarge: [
     "OCTOPII_RAFT_ENTRY_TOO_LARGE",

@@ -94,7 +94,9 @@ export class Reads {
     if (request === undefined) return;
     for (const waiter of request.waiters) {
       if (read.rejection !== null)
-        waiter.reject(read.rejection === "noLeader" ? noLeader() : busy("reads"));
+        waiter.reject(
+          read.rejection === "noLeader" ? noLeader() : busy("reads", "maxPendingReads"),
+        );
       else if (read.index <= readableIndex) waiter.resolve(read.index);
       else this.#awaitingApply.push({ waiter, index: read.index });
     }
