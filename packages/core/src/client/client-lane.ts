@@ -15,7 +15,6 @@ import {
   withSource,
 } from "@octopii/common";
 import type {
-  Clock,
   CodedErrorGuard,
   Connection,
   FileSystem,
@@ -107,7 +106,6 @@ export interface ClientLane {
 }
 
 interface LaneHost extends LaneRouting {
-  readonly clock: Clock;
   readonly random: Random;
   readonly fileSystem: FileSystem;
   readonly logger: Logger | undefined;

@@ -1,5 +1,5 @@
-import { getErrorMessage, onAbort, orAborted } from "@octopii/common";
-import type { Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
+import { AdaptiveDialer, getErrorMessage, onAbort, orAborted } from "@octopii/common";
+import type { Clock, Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
 import { tooManyClientsCode } from "../network/transport/close-codes.js";
 import { statusMethod } from "../protocol/methods.js";
@@ -11,13 +11,16 @@ import type { NodeStatus } from "../types/status.js";
 /** How long an unused connection stays open, so that a series of transfers needs one handshake. */
 const idleMs = 1_000;
 const retryDelayMs = 100;
+/** The round trips of a handshake on TCP: its own, that of TLS, and the transport's hello. */
+const handshakeRoundTrips = 3;
 
 /** The parts of a client that connect its transfers. */
 export interface LaneRouting {
   readonly channel: Channel;
   readonly transport: Transport;
+  readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** The timeout of one dial. */
+  /** The timeout of a first dial. */
   readonly connectTimeoutMs: number;
 }
 
@@ -26,6 +29,8 @@ interface Link {
   readonly opening: Promise<Connection>;
   users: number;
   idleTimer: Timer | null;
+  /** The wall time at which the last transfer ended. */
+  releasedAt: number;
 }
 
 /** One transfer's use of a connection. */
@@ -43,13 +48,17 @@ interface Lease {
 export class LaneConnections {
   readonly #routing: LaneRouting;
   readonly #retryTimers: RetryTimers;
+  readonly #dialer: AdaptiveDialer;
   /** By member ID, or by address if any member will do. */
   readonly #links = new Map<NodeId | string, Link>();
   readonly #closing = new AbortController();
   #status: Promise<NodeStatus | null> | null = null;
+  /** How long the last status request took. */
+  #statusMs = 0;
 
   constructor(routing: LaneRouting) {
     this.#routing = routing;
+    this.#dialer = new AdaptiveDialer(routing);
     this.#retryTimers = new RetryTimers(routing.scheduler);
   }
 
@@ -110,7 +119,7 @@ export class LaneConnections {
     signal.throwIfAborted();
     const key = member === "any" ? this.#routing.channel.preferredAddress : member;
     const addresses = typeof key === "string" ? [key] : this.#listAddresses(key, status);
-    const link = this.#links.get(key) ?? this.#add(key, this.#dial(member, addresses));
+    const link = this.#find(key) ?? this.#add(key, this.#dial(member, addresses));
     link.users += 1;
     link.idleTimer?.cancel();
     const release = (isSuspect: boolean): void => this.#release(key, link, isSuspect);
@@ -128,7 +137,8 @@ export class LaneConnections {
    * may still permit the transfer.
    */
   async #requestStatus(): Promise<NodeStatus | null> {
-    const { channel, connectTimeoutMs } = this.#routing;
+    const { channel, clock, connectTimeoutMs } = this.#routing;
+    const startedAt = clock.now();
     // Longer than a dial, so that the error says why the dial failed.
     const timeoutMs = Math.min(2 * connectTimeoutMs, maxCallTimeoutMs);
     try {
@@ -136,6 +146,8 @@ export class LaneConnections {
     } catch (error) {
       if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return null;
       throw error;
+    } finally {
+      this.#statusMs = clock.now() - startedAt;
     }
   }
 
@@ -157,10 +169,12 @@ export class LaneConnections {
 
   /** Dials all `addresses`, and keeps the first connection whose certificate is `member`'s. */
   async #dial(member: NodeId | "any", addresses: readonly string[]): Promise<Connection> {
-    const { transport, connectTimeoutMs } = this.#routing;
+    // On a slow link, the channel has already spent a part of the deadline on a dial that was too
+    // short. The status request has measured the link, so this dial need not repeat that.
+    const expectedMs = handshakeRoundTrips * this.#statusMs;
     let isFound = false;
     const dials = addresses.map(async (address) => {
-      const connection = await transport.connect(address, { timeoutMs: connectTimeoutMs });
+      const connection = await this.#dialer.connect(address, expectedMs);
       const { nodeId, name } = connection.peer;
       if (isFound || nodeId === null || (member !== "any" && nodeId !== member)) {
         connection.close(0, "not needed");
@@ -177,8 +191,20 @@ export class LaneConnections {
     }
   }
 
+  /**
+   * Timers stop while the machine is suspended, so an unused connection can outlast `idleMs` by
+   * hours, and the member has then dropped it. Only the wall clock shows that.
+   */
+  #find(key: NodeId | string): Link | undefined {
+    const link = this.#links.get(key);
+    if (link === undefined || link.users > 0) return link;
+    if (this.#routing.clock.wallTime() - link.releasedAt <= idleMs) return link;
+    this.#close(key, link);
+    return undefined;
+  }
+
   #add(key: NodeId | string, opening: Promise<Connection>): Link {
-    const link: Link = { opening, users: 0, idleTimer: null };
+    const link: Link = { opening, users: 0, idleTimer: null, releasedAt: 0 };
     this.#links.set(key, link);
     const forget = (): void => this.#forget(key, link);
     opening.then((connection) => connection.closed).then(forget, forget);
@@ -194,12 +220,15 @@ export class LaneConnections {
     if (isSuspect) this.#forget(key, link);
     link.users -= 1;
     if (link.users > 0) return;
-    const close = (): void => {
-      this.#forget(key, link);
-      // A failed dial leaves nothing to close.
-      link.opening.then((connection) => connection.close(0, "idle")).catch(() => undefined);
-    };
-    if (this.#links.get(key) !== link) close();
-    else link.idleTimer = this.#routing.scheduler.setTimer(idleMs, close);
+    const { clock, scheduler } = this.#routing;
+    link.releasedAt = clock.wallTime();
+    if (this.#links.get(key) !== link) this.#close(key, link);
+    else link.idleTimer = scheduler.setTimer(idleMs, () => this.#close(key, link));
+  }
+
+  #close(key: NodeId | string, link: Link): void {
+    this.#forget(key, link);
+    // A failed dial leaves nothing to close.
+    link.opening.then((connection) => connection.close(0, "idle")).catch(() => undefined);
   }
 }

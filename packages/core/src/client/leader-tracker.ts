@@ -11,8 +11,12 @@ const checkIntervalMs = 1_000;
 const quietMs = 500;
 /** How long a follower may be silent. A shorter pause is more likely a garbage collection. */
 const followerSilenceMs = 500;
-/** A ping waits behind the requests before it. Assume a slow link. */
+/**
+ * A member needs time to handle large requests, and a transport may deliver their first bytes late.
+ * The allowance has a limit, because a member reports an upload that takes longer.
+ */
 const bytesPerMs = 1_000;
+const maxRequestDelayMs = 2_000;
 /** How long a term is remembered without confirmation. A rebuilt cluster starts at term 1. */
 const memoryMs = 10_000;
 
@@ -34,10 +38,12 @@ class Member {
   isPinging = false;
   pingedAt: number = never;
   /**
-   * How long a ping has been unanswered. Counted in ticks, so that a pause of this process is not
-   * attributed to the member.
+   * How long the member has sent nothing while a ping was unanswered. Counted in ticks, so that a
+   * pause of this process is not attributed to the member.
    */
   silentMs = 0;
+  /** The longest silence that ended while a ping was waiting behind an upload or a download. */
+  gapMs = 0;
   /** Whether the member was silent when it was abandoned, and has answered no ping since. */
   wasLeftSilent = false;
   /** When the channel last reported a slow call to this member. */
@@ -117,13 +123,17 @@ export class LeaderTracker {
   }
 
   /** Implements `ChannelPolicy.onSlow`. */
-  onSlow(address: string, requestBytes: number): void {
+  onSlow(address: string, requestBytes: number, isActive: boolean): void {
     const slow = this.#find(address);
     if (slow === undefined) return;
     const now = this.#clock.now();
     slow.slowAt = now;
     slow.requestBytes = requestBytes;
     if (slow.isPinging) slow.silentMs += tickMs;
+    if (isActive) {
+      slow.gapMs = Math.max(slow.gapMs, Math.min(slow.silentMs, this.#timeoutMs));
+      slow.silentMs = 0;
+    }
     if (now - slow.pingedAt >= quietMs || this.#isReplaced(slow)) void this.#ping(slow);
     // A poll returns early only after an election, and a silent follower causes none. Ping the
     // other members as well, because `#isLost` needs a recent report of the leader.
@@ -152,7 +162,10 @@ export class LeaderTracker {
     const term = this.#term;
     const view = await this.#request(member, null, this.#timeoutMs);
     member.isPinging = false;
-    if (view !== "silent") member.silentMs = 0;
+    if (view !== "silent") {
+      member.silentMs = 0;
+      member.gapMs = 0;
+    }
     if (typeof view === "string") return;
     member.wasLeftSilent = false;
     member.lastPingMs = this.#clock.now() - member.pingedAt;
@@ -178,8 +191,9 @@ export class LeaderTracker {
     afterTerm: number | null,
     timeoutMs: number,
   ): Promise<LeaderView | "silent" | "failed"> {
+    const options = { address, timeoutMs, idempotent: true };
     try {
-      return await this.#channel.call(leaderMethod, afterTerm, { address, timeoutMs });
+      return await this.#channel.call(leaderMethod, afterTerm, options);
     } catch (error) {
       return isCoreError(error, "OCTOPII_TIMEOUT") ? "silent" : "failed";
     }
@@ -223,7 +237,9 @@ export class LeaderTracker {
 
   /** Whether `member` is cut off from the leader that `reporter` reports. */
   #isLost(member: Member, reporter: Member): boolean {
-    const { view, silentMs, roundTripMs } = member;
+    const { view, roundTripMs } = member;
+    // A slow link delivers data in bursts, so only a silence well beyond their gaps counts.
+    const silentMs = member.silentMs - 3 * member.gapMs;
     const { leaderId = 0, leaderAddress } = reporter.view ?? {};
     if (leaderId === 0 || leaderId === view?.id || leaderAddress === member.address) return false;
     // A member that still reports an old term, in a ping sent after the election was known, is cut
@@ -235,7 +251,8 @@ export class LeaderTracker {
     const isReportFresh = this.#clock.now() - reporter.viewedAt <= 2 * quietMs;
     // If the reporter is slow too, the whole cluster is busy, and moving the calls gains nothing.
     const patienceMs = followerSilenceMs + 4 * reporter.lastPingMs;
-    return isReportFresh && silentMs >= patienceMs + member.requestBytes / bytesPerMs;
+    const requestDelayMs = Math.min(member.requestBytes / bytesPerMs, maxRequestDelayMs);
+    return isReportFresh && silentMs >= patienceMs + requestDelayMs;
   }
 
   #abandonIfLost(member: Member): void {
@@ -251,6 +268,7 @@ export class LeaderTracker {
     this.#abandonedAt = now;
     member.wasLeftSilent = member.silentMs > 0;
     member.silentMs = 0;
+    member.gapMs = 0;
     member.expectedTerm = 0;
     member.slowAt = never;
     const reason = `The member has lost contact with this client or with the leader of term ${this.#term}.`;

@@ -1,4 +1,5 @@
 export { addAbortListener, onAbort, orAborted, removeAbortListener, sleep } from "./abort.js";
+export { AdaptiveDialer } from "./adaptive-dialer.js";
 export {
   formatAddress,
   type HostPort,

@@ -2,6 +2,7 @@ import { type DeadlineQueue, getErrorMessage, onAbort, type Semaphore } from "@o
 import type { CodedError } from "@octopii/interfaces";
 import { isRpcError, RpcError } from "../errors.js";
 import type { CallQueue } from "./call-queue.js";
+import type { CheckResult } from "./connection-check.js";
 import {
   type ConnectionPool,
   type Link,
@@ -85,24 +86,59 @@ export class Attempts {
     return Math.min(this.#deadline - this.channel.clock.now(), this.channel.maxTimeoutMs);
   }
 
-  /** Returns a connection. Dials, with backoff, until the deadline. */
-  protected async connect(): Promise<Link> {
+  /**
+   * Returns a connection that is ready for the call. Dials, with backoff, until the deadline.
+   * @param found - The result of `pool.find`, if the caller has it. With round robin, a second
+   *   lookup would skip that server.
+   */
+  protected async connect(found?: Link): Promise<Link> {
     const { pool } = this.channel;
     const { address, retry } = this.options;
-    const mayRetry = address === undefined && retry !== false;
-    for (;;) {
+    let mayRetry = address === undefined && retry !== false;
+    for (let next = found; ; next = undefined) {
       this.#checkActive();
-      const link = pool.find(address);
-      if (link !== undefined) return link;
       try {
-        const dialed = await this.#wait(pool.connect(address, this.getRemainingMs()));
-        if (dialed !== null) return dialed;
+        const link =
+          next ??
+          pool.find(address) ??
+          (await this.#wait(pool.connect(address, this.getRemainingMs())));
+        if (link === null) continue;
+        if (!this.needsCheck(link, this.channel.clock.now())) return link;
+        const result = await this.#wait(this.#joinCheck(link));
+        if (result === "alive") return link;
+        // The server may only be blocked. The request would have waited for it until the deadline,
+        // so the call keeps dialing for as long.
+        if (result === "silent") mayRetry = true;
       } catch (error) {
         this.#checkActive();
         if (!mayRetry || !isRpcError(error, "OCTOPII_RPC_UNAVAILABLE")) throw error;
         await this.#backOff(error);
       }
     }
+  }
+
+  /** Whether the call has to wait for a `ConnectionCheck` before it is sent on `link`. */
+  protected needsCheck({ check, close }: Link, now: number): boolean {
+    // On a connection that is known to be closed, the call fails locally with the reason.
+    if (close !== null) return false;
+    if (check.running !== null) return true;
+    const { idempotent, retry } = this.options;
+    return (!idempotent || retry === false) && check.isDue(now);
+  }
+
+  #joinCheck(link: Link): StartOperation<CheckResult> {
+    const { scheduler, pool, slowCalls } = this.channel;
+    const isPinned = this.options.address !== undefined;
+    return (resolve, reject) => {
+      void link.check.run().then(resolve);
+      if (!isPinned) slowCalls.watch();
+      const timer = scheduler.setTimer(Math.max(0, this.getRemainingMs()), () => {
+        if (!isPinned) pool.failOverFrom(link.address);
+        const message = `The request was not sent: ${link.address} did not respond to a ping before the deadline. It is safe to retry.`;
+        reject(new RpcError("DEADLINE_EXCEEDED", message, { outcome: "failed" }));
+      });
+      return () => timer.cancel();
+    };
   }
 
   /**

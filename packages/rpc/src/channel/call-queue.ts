@@ -129,11 +129,17 @@ export class CallQueue {
       if (link === undefined) return this.#connect();
       this.#stopDial();
       this.#outage = null;
-      if (link.client.hasRoom(this.#getFirst().call.bytes)) {
+      if (link.client.hasRoom(this.#getFirst().call.bytes) && this.#isChecked(link)) {
         fullLinks = 0;
         this.#startFirst(link);
       } else fullLinks += 1;
     }
+  }
+
+  /** The process may have been paused while the calls waited. Starts a check if one is due. */
+  #isChecked({ check }: Link): boolean {
+    if (check.running === null && check.isDue(this.#settings.clock.now())) void check.run();
+    return check.running === null;
   }
 
   #getFirst(): Entry {

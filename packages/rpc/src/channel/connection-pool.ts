@@ -1,17 +1,12 @@
-import { getErrorMessage, getIdentityRejection, HappyEyeballs } from "@octopii/common";
-import type {
-  Clock,
-  ConnectionClose,
-  IdentityRejection,
-  Random,
-  Scheduler,
-  Transport,
-} from "@octopii/interfaces";
+import { AdaptiveDialer, getIdentityRejection, HappyEyeballs } from "@octopii/common";
+import type { Clock, ConnectionClose, Random, Scheduler, Transport } from "@octopii/interfaces";
 import type { ConnectionClient } from "../connection/client.js";
-import { isRpcError, RpcError } from "../errors.js";
+import { isRpcError } from "../errors.js";
 import { noBytes, pingMethod } from "../frames/frame-format.js";
 import type { Rpc } from "../rpc.js";
+import { type CheckResult, ConnectionCheck } from "./connection-check.js";
 import { ServerList } from "./server-list.js";
+import { unreachableError } from "./unreachable-error.js";
 
 /**
  * The first retry delay: short compared with a restart or an election, long compared with a call.
@@ -22,6 +17,7 @@ export const minBackoffMs = 50;
 export interface Link {
   readonly address: string;
   readonly client: ConnectionClient;
+  readonly check: ConnectionCheck;
   /**
    * The calls that `abandon` leaves running, identified by their response promises: unary calls
    * with the `address` option, and those that the policy's `waitsForSilentServer` selects.
@@ -33,7 +29,7 @@ export interface Link {
   isAbandoned: boolean;
   /** When the last successful call was sent, or null if there was none. */
   usedAt: number | null;
-  /** The number of successful calls. It keeps growing on a server that is only slow. */
+  /** The number of successful calls and PROGRESS frames. It grows while a server is only slow. */
   responses: number;
   close: ConnectionClose | null;
 }
@@ -84,6 +80,7 @@ export class ConnectionPool {
   preferred: string;
   readonly #settings: PoolSettings;
   readonly #servers: ServerList;
+  readonly #dialer: AdaptiveDialer;
   readonly #links = new Map<string, Link>();
   /** Connections that get no new calls, and close when their calls have ended. */
   readonly #retired = new Set<Link>();
@@ -99,6 +96,7 @@ export class ConnectionPool {
 
   constructor(settings: PoolSettings) {
     this.#settings = settings;
+    this.#dialer = new AdaptiveDialer(settings);
     const { addresses, random } = settings;
     this.#servers = new ServerList(addresses, settings, {
       onRemoved: (record, name) => this.#onRemoved(record, name),
@@ -225,6 +223,11 @@ export class ConnectionPool {
       if (link.movableCalls.has(call.response)) client.abandon(call, reason);
   }
 
+  #onCheckFailed(link: Link, result: CheckResult): void {
+    if (result === "silent") this.failOverFrom(link.address);
+    this.#retire(link, "no response to a ping");
+  }
+
   #onServerClosing(link: Link): void {
     if (!this.#isCurrent(link)) return;
     this.#retire(link, "the server is closing");
@@ -300,13 +303,17 @@ export class ConnectionPool {
   }
 
   async #dial(address: string): Promise<Link> {
-    const { transport, rpc, connectTimeoutMs } = this.#settings;
+    const { rpc, clock } = this.#settings;
+    const dialedAt = clock.now();
     this.#servers.refresh(address);
     try {
-      const connection = await transport.connect(address, { timeoutMs: connectTimeoutMs });
+      const connection = await this.#dialer.connect(address);
+      const client = rpc.client(connection) as ConnectionClient;
+      const onFailure = (result: CheckResult): void => this.#onCheckFailed(link, result);
       const link: Link = {
         address,
-        client: rpc.client(connection) as ConnectionClient,
+        client,
+        check: new ConnectionCheck(client, dialedAt, this.#settings, onFailure),
         keptCalls: new WeakSet(),
         movableCalls: new WeakSet(),
         isPinging: false,
@@ -317,7 +324,10 @@ export class ConnectionPool {
       };
       this.#wasAccepted = true;
       this.#links.set(address, link);
-      link.client.onServerClosing = () => this.#onServerClosing(link);
+      client.onServerClosing = () => this.#onServerClosing(link);
+      client.onServerReading = () => {
+        link.responses += 1;
+      };
       void connection.closed.then((close) => {
         link.close = close;
         this.#retired.delete(link);
@@ -353,6 +363,7 @@ export class ConnectionPool {
     if (address === this.preferred || this.#links.has(address)) return false;
     this.#backoffs.delete(address);
     this.#skippedUntil.delete(address);
+    this.#dialer.forget(address);
     return true;
   }
 
@@ -422,76 +433,4 @@ function happyEyeballs<Value>(
   };
   attempts.startNext();
   return stop;
-}
-
-/** A server that could not be reached. `failure` is `undefined` if it did not respond in time. */
-interface UnreachableServer {
-  readonly address: string;
-  readonly failure: unknown;
-}
-
-interface RejectingServer extends IdentityRejection {
-  readonly address: string;
-}
-
-/**
- * Builds the error for a call that reached no server. It reports an identity rejection only if no
- * server may just be slow, so that one misconfigured server does not decide the result.
- * @param wasAccepted - A server has accepted this client before. Unreachable servers then count as
- *   slow, since they may be restarting.
- */
-function unreachableError(servers: readonly UnreachableServer[], wasAccepted: boolean): RpcError {
-  const rejections = servers.flatMap(({ address, failure }): RejectingServer[] => {
-    const rejection = getIdentityRejection(failure);
-    return rejection === null ? [] : [{ address, ...rejection }];
-  });
-  const isSlow = ({ failure }: UnreachableServer): boolean =>
-    failure === undefined || (wasAccepted && getIdentityRejection(failure) === null);
-  if (rejections.length > 0 && !servers.some(isSlow))
-    return identityRejectedError(servers, rejections);
-  // Name a server without an identity problem, since a retry may succeed there.
-  const candidate =
-    servers.find(({ failure }) => getIdentityRejection(failure) === null) ?? servers[0];
-  const others = servers.length > 1 ? " or any other server" : "";
-  const failures = servers.flatMap(({ failure }) => failure ?? []);
-  const causes = new Set([candidate?.failure, ...failures].map(describeFailure));
-  // The failures usually end with the same advice, so keep only the last copy of each sentence.
-  const sentences = [...causes].flatMap((cause) => cause.split(/(?<=\.) /));
-  const distinct = sentences.filter((sentence, at) => sentences.lastIndexOf(sentence) === at);
-  const message = `Cannot reach ${candidate?.address ?? "a server"}${others}: ${distinct.join(" ")}`;
-  return new RpcError("UNAVAILABLE", message, { outcome: "failed", cause: candidate?.failure });
-}
-
-function identityRejectedError(
-  servers: readonly UnreachableServer[],
-  rejections: readonly RejectingServer[],
-): RpcError {
-  const groups = new Map<string, string[]>();
-  for (const { address, by, reason } of rejections) {
-    const group = `${by} ${reason}`;
-    groups.set(group, [...(groups.get(group) ?? []), address]);
-  }
-  const clauses = [...groups].map(([group, addresses]) => {
-    const list = addresses.join(", ");
-    return group.startsWith("local ")
-      ? `this client rejected the identity of ${list}: ${group.slice("local ".length)}`
-      : `the identity of this client was rejected by ${list}: ${group.slice("remote ".length)}`;
-  });
-  const unreachable = servers
-    .filter(({ address }) => !rejections.some((rejection) => rejection.address === address))
-    .map(({ address }) => address);
-  if (unreachable.length > 0) clauses.push(`${unreachable.join(", ")} cannot be reached`);
-  clauses.push(
-    "check that the client's certificate, authorities and cluster name match the server's and are still valid",
-  );
-  const text = clauses.join("; ");
-  return new RpcError("UNAUTHENTICATED", `${text.charAt(0).toUpperCase()}${text.slice(1)}.`, {
-    outcome: "failed",
-    details: { rejections },
-  });
-}
-
-function describeFailure(failure: unknown): string {
-  if (failure === undefined) return "no response before the timeout.";
-  return getErrorMessage(failure);
 }

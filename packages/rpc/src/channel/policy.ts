@@ -50,8 +50,10 @@ export interface ChannelPolicy {
    * Called every 100 ms while a connection has an open stream or a call that is at least that old,
    * unless the server is closing or is sending much data.
    * @param requestBytes - The size of the pending requests, which may still be in transit.
+   * @param isActive - Whether the server has sent anything since the previous report, such as a
+   *   part of a response, or a notice that it is receiving an upload.
    */
-  onSlow?(address: string, requestBytes: number): void;
+  onSlow?(address: string, requestBytes: number, isActive: boolean): void;
   /**
    * Whether calls to `method` are exempt from `onSlow` and `Channel.abandon`, as unary
    * calls with the `address` option are.

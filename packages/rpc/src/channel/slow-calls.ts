@@ -20,6 +20,8 @@ export class SlowCalls {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #bytesReceived = new WeakMap<Link, number>();
+  /** The client's `bytesReceived` at the last report, while the connection stays slow. */
+  readonly #reportedBytes = new WeakMap<Link, number>();
   #timer: Timer | null = null;
 
   constructor(pool: ConnectionPool, policy: ChannelPolicy, clock: Clock, scheduler: Scheduler) {
@@ -56,16 +58,26 @@ export class SlowCalls {
       if (link.keptCalls.has(call.response)) continue;
       // The first call is the oldest, and started at its deadline minus its timeout. A stream,
       // which has a `duplex`, may have no deadline, and always counts as slow.
-      if (ageMs < 0) ageMs = call.duplex === null ? now - call.deadline + call.timeoutMs : slowMs;
-      if (ageMs < slowMs) return Math.max(0, ageMs);
+      if (ageMs < 0)
+        ageMs = call.duplex === null ? Math.max(0, now - call.deadline + call.timeoutMs) : slowMs;
+      if (ageMs < slowMs) break;
       requestBytes += call.requestBytes;
     }
-    if (ageMs < 0) return ageMs;
+    if (ageMs < slowMs) {
+      this.#reportedBytes.delete(link);
+      return ageMs;
+    }
     const { bytesReceived } = link.client.connection.stats();
     const before = this.#bytesReceived.get(link) ?? bytesReceived;
     this.#bytesReceived.set(link, bytesReceived);
-    if (bytesReceived - before < minTransferBytes)
-      this.#policy.onSlow?.(link.address, requestBytes);
+    if (bytesReceived - before < minTransferBytes) this.#report(link, requestBytes);
     return ageMs;
+  }
+
+  #report(link: Link, requestBytes: number): void {
+    const { bytesReceived } = link.client;
+    const before = this.#reportedBytes.get(link) ?? bytesReceived;
+    this.#reportedBytes.set(link, bytesReceived);
+    this.#policy.onSlow?.(link.address, requestBytes, bytesReceived !== before);
   }
 }

@@ -111,6 +111,7 @@ export class StreamingCall<Request, Response>
       const first = await this.#responses.next();
       if (this.#isEnded) return done;
       link.usedAt = sentAt;
+      link.check.confirm(sentAt);
       this.#onError = (error) => this.#fail(error, link, sentAt);
       if (address === undefined) policy.onResponse?.(link.address, this.method);
       return first;

@@ -57,6 +57,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     const link = pool.find(this.options.address);
     if (link !== undefined && !closing.aborted && this.#mustWait(link))
       return this.#run(null, this.#waitForRoom());
+    if (link !== undefined && !closing.aborted && this.needsCheck(link, now))
+      return this.#run(null, this.#reserveRoom(link));
     if (link === undefined || closing.aborted || this.#getProbe(link, now) !== undefined)
       return this.#run(null);
     return this.#send(link, now, timeoutMs).then(
@@ -88,7 +90,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
 
   /**
    * The slow path: connects, waits for room, probes and retries.
-   * @param queued - The result of `#waitForRoom`, if the call is already in the queue.
+   * @param queued - The pending connection, if the call already waits for room or for a check.
    */
   async #run(recovery: Promise<void> | null, queued?: Promise<Link>): Promise<Response> {
     let link: Link;
@@ -129,8 +131,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   /** Returns a connection on which no other call can take this one's room before it is sent. */
-  async #reserveRoom(): Promise<Link> {
-    const link = await this.connect();
+  async #reserveRoom(found?: Link): Promise<Link> {
+    const link = await this.connect(found);
     this.closeSignal.throwIfAborted();
     if (this.#mustWait(link)) return this.#waitForRoom();
     link.client.reserve(this.#payload.length);
@@ -197,6 +199,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   #finish(response: Uint8Array, link: Link, sentAt: number): Response {
     this.channel.watched.remove(this);
     link.usedAt = sentAt;
+    link.check.confirm(sentAt);
     link.responses++;
     if (this.options.address === undefined)
       this.channel.policy.onResponse?.(link.address, this.method);

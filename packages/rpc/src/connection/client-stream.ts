@@ -22,6 +22,8 @@ export interface ClientStreamOwner {
   onProgress(): void;
   /** Called when the server announces that it has started to close. */
   readonly onServerClosing: (() => void) | null;
+  /** Called when the server reports that it is receiving an upload. */
+  readonly onServerReading: (() => void) | null;
 }
 
 /**
@@ -51,7 +53,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.#endpoint = endpoint;
     this.#owner = owner;
     this.#peerName = peerName;
-    this.frames = new FrameStream(stream, endpoint, this);
+    this.frames = new FrameStream(stream, endpoint, this, "client");
   }
 
   /** Whether new calls can use this stream. */
@@ -141,6 +143,10 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     }
     if (type === frameTypes.draining) {
       this.#owner.onServerClosing?.();
+      return null;
+    }
+    if (type === frameTypes.progress) {
+      this.#owner.onServerReading?.();
       return null;
     }
     if (type === frameTypes.goAway) {

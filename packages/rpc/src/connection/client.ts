@@ -153,6 +153,7 @@ export class ConnectionClient implements RpcClient {
   readonly connection: Connection;
   onDrain: (() => void) | null = null;
   onServerClosing: (() => void) | null = null;
+  onServerReading: (() => void) | null = null;
   /** Set while a channel's calls wait. Called when {@link hasRoom} may have changed. */
   onRoom: (() => void) | null = null;
   readonly #endpoint: Endpoint;
@@ -182,6 +183,11 @@ export class ConnectionClient implements RpcClient {
 
   get isIdle(): boolean {
     return this.#stream === null || !this.#stream.open || this.#stream.idle;
+  }
+
+  /** The bytes that the server has sent on the current stream, without keep-alives. */
+  get bytesReceived(): number {
+    return this.#stream?.frames.bytesReceived ?? 0;
   }
 
   /** The calls awaiting a response, oldest first. */

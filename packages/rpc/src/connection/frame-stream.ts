@@ -1,10 +1,14 @@
 import { getErrorMessage, readChunk } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { FrameDecoder, type FrameProblem, type FrameSink } from "../frames/frame-decoder.js";
-import type { OutgoingFrame } from "../frames/frame-encoder.js";
-import { rpcStreamCodes } from "../frames/frame-format.js";
+import { type OutgoingFrame, PlainFrame } from "../frames/frame-encoder.js";
+import { frameTypes, rpcStreamCodes } from "../frames/frame-format.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameWriter, type FrameWriterOwner } from "./frame-writer.js";
+
+/** A server sends PROGRESS after this many bytes, the size of a TLS record, and this much time. */
+const progressBytes = 16 * 1024;
+const progressMs = 100;
 
 /** Callbacks of a {@link FrameStream}. */
 export interface FrameStreamOwner extends FrameSink {
@@ -33,13 +37,24 @@ export class FrameStream implements FrameWriterOwner {
   readonly decoder: FrameDecoder;
   readonly writer: FrameWriter;
   open = true;
+  bytesReceived = 0;
+  /** `bytesReceived` and the time at the last PROGRESS frame. */
+  #reportedBytes = 0;
+  #reportedAt = Number.NEGATIVE_INFINITY;
   /** Whether `mayRead` stopped the last read, which may have left bytes in the stream. */
   #isPaused = false;
+  readonly #isServer: boolean;
   #reading = false;
   #ending = false;
   #peerEnded = false;
 
-  constructor(stream: Stream, endpoint: Endpoint, owner: FrameStreamOwner) {
+  constructor(
+    stream: Stream,
+    endpoint: Endpoint,
+    owner: FrameStreamOwner,
+    side: "client" | "server",
+  ) {
+    this.#isServer = side === "server";
     this.#stream = stream;
     this.#endpoint = endpoint;
     this.#owner = owner;
@@ -76,9 +91,11 @@ export class FrameStream implements FrameWriterOwner {
       const bytes = this.#isPaused ? null : readChunk(this.#stream);
       if (bytes === null) break;
       this.#endpoint.counters.bytesReceived += bytes.length;
+      this.bytesReceived += bytes.length;
       const problem = this.decoder.push(bytes);
       if (problem !== null) this.#abortMalformed(problem);
     }
+    if (this.#isServer) this.#reportProgress();
     this.#reading = false;
     if (this.open && this.#stream.ended && !this.#peerEnded) this.#endOfInput();
     const { resetCode } = this.#stream;
@@ -121,6 +138,21 @@ export class FrameStream implements FrameWriterOwner {
     const reason = getErrorMessage(error);
     const code = getAbortCode((error as { details?: Partial<StreamClose> } | null)?.details);
     this.abort(rpcStreamCodes.closed, `Failed to write to the stream: ${reason}`, code);
+  }
+
+  /**
+   * A client cannot see its upload move once the kernel has buffered it, and its pings wait behind
+   * it. On a slow link, it would take the server for dead. The server therefore reports that bytes
+   * are arriving, unless it has other frames to send. A peer that does not read gets no more.
+   */
+  #reportProgress(): void {
+    if (this.bytesReceived - this.#reportedBytes < progressBytes) return;
+    if (this.decoder.bufferedBytes === 0 || !this.idle) return;
+    const now = this.#endpoint.clock.now();
+    if (now - this.#reportedAt < progressMs) return;
+    this.#reportedBytes = this.bytesReceived;
+    this.#reportedAt = now;
+    this.send(new PlainFrame({ frameType: frameTypes.progress, callId: 0 }));
   }
 
   #onDrain(): void {

@@ -81,7 +81,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     this.#router = server.router;
     this.load = load;
     this.load.streams += 1;
-    this.#frames = new FrameStream(stream, server.endpoint, this);
+    this.#frames = new FrameStream(stream, server.endpoint, this, "server");
     this.memory = new StreamMemory(server.endpoint, load, this.#frames);
   }
 

@@ -23,11 +23,12 @@ import { readU32, writeU32 } from "@octopii/common";
  *                     request that it ran, and runs no more.
  *           DRAINING: empty, with call ID 0. The server has started to close. Running calls
  *                     continue, and new calls need another connection. It precedes GOAWAY.
+ *           PROGRESS: empty, with call ID 0. The server is receiving a long upload.
  *
  * A metadata block is a u16 length followed by entries: u8 key length, key, u16 value length and
  * value, in UTF-8.
  *
- * Types 13 to 15 are reserved. A receiver skips and counts
+ * Types 13 and 14 are reserved. A receiver skips and counts
  * frames of unknown types, and responds with UNIMPLEMENTED to a request with an unknown flag. Later
  * releases can therefore extend version 1 compatibly.
  */
@@ -71,6 +72,7 @@ export const frameTypes = {
   fragment: 10,
   goAway: 11,
   draining: 12,
+  progress: 15,
 } as const;
 
 export const frameFlags = {
