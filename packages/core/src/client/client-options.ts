@@ -11,8 +11,8 @@ export interface ClientOptions {
   readonly requestTimeoutMs?: number;
   /**
    * The timeout for dialing one member; the next member is dialed in parallel well before that.
-   * When a call has had no response for this long, later calls go to the next member. Default:
-   * 2,000, about the duration of an election.
+   * Each dial that times out doubles it, up to eightfold. When a call has had no response for this
+   * long, later calls go to the next member. Default: 2,000, about the duration of an election.
    */
   readonly connectTimeoutMs?: number;
   /**

@@ -18,8 +18,9 @@ export interface ChannelOptions extends RpcOptions {
    */
   readonly loadBalancing?: "pick-first" | "round-robin";
   /**
-   * The timeout for dialing one server; the next one is dialed in parallel after 250 ms. When a
-   * call has had no response for this long, later calls go to the next server. Default: 2,000.
+   * The timeout for dialing one server; the next one is dialed in parallel after 250 ms. Each dial
+   * that times out doubles it, up to eightfold. When a call has had no response for this long,
+   * later calls go to the next server. Default: 2,000.
    */
   readonly connectTimeoutMs?: number;
   /**
