@@ -301,7 +301,7 @@ export class ConnectionClient implements RpcClient {
     const payload = encodeArgument(method.message, message, name);
     checkPayload(name, payload);
     const methodBytes = encodeMethodName(name);
-    const metadataBytes = this.#encodeMetadata(options.metadata);
+    const metadataBytes = options.metadata ? encodeMetadata(options.metadata) : noBytes;
     const size = this.#checkSize(name, methodBytes.length + metadataBytes.length + payload.length);
     const { counters } = this.#endpoint;
     const stream = this.#findStream();
@@ -385,7 +385,7 @@ export class ConnectionClient implements RpcClient {
       }
       checkPayload(method, payload);
       const methodBytes = encodeMethodName(method);
-      const metadataBytes = this.#encodeMetadata(options.metadata);
+      const metadataBytes = options.metadata ? encodeMetadata(options.metadata) : noBytes;
       const size = this.#checkSize(
         method,
         timeoutFieldBytes + methodBytes.length + metadataBytes.length + payload.length,
@@ -459,10 +459,6 @@ export class ConnectionClient implements RpcClient {
     const room = stream.frames.writer.hasRoom(size) && stream.open;
     if (!room) this.#needsDrain = true;
     return room;
-  }
-
-  #encodeMetadata(metadata: RpcMetadata | undefined): Uint8Array {
-    return metadata === undefined ? noBytes : encodeMetadata(metadata);
   }
 
   /**

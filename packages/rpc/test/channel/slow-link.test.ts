@@ -129,6 +129,22 @@ describe("a channel whose connection may have been dropped", () => {
     },
   );
 
+  it("completes the calls that waited for room during a pause", async () => {
+    const { world, channel, settle, client, loseConnection, received } = await start({
+      ...single,
+      maxOutboundCalls: 1,
+    });
+    const first = new AbortController();
+    world.process("a").pause();
+    channel.call(ask, "sent", { ...long, signal: first.signal }).catch(() => undefined);
+    const waiting = channel.call(ask, "waiting", long);
+    await loseConnection();
+    client.stepWallClock(3_600_000);
+    first.abort();
+    expect(await settle(waiting)).toBe("a");
+    expect(received).toContain("waiting");
+  });
+
   it("sends the call to another server if the first stays silent", async () => {
     const { world, channel, settle } = await start({});
     await world.runFor(6_000);
