@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -73,6 +74,22 @@ describe("loadDevCertificates", () => {
     const directory = createDirectory("dev-1.pem");
     chmodSync(join(directory, "dev-1.pem"), 0o644);
     await expect(loadDevCertificates(directory)).rejects.toMatchObject(unreadable("another user"));
+  });
+
+  it("rejects a directory whose parent exists but accepts no entries", async ({ skip }) => {
+    skip(process.platform !== "linux", "needs /proc");
+    await expect(loadDevCertificates("/proc/missing/tls")).rejects.toMatchObject(
+      unreadable("ENOENT"),
+    );
+  });
+
+  it("rejects a named pipe without waiting for a writer", async ({ skip }) => {
+    skip(process.platform === "win32", "needs mkfifo");
+    const directory = createDirectory();
+    execFileSync("mkfifo", [join(directory, "dev-1.pem")]);
+    await expect(loadDevCertificates(directory)).rejects.toMatchObject(
+      unreadable("not a regular file"),
+    );
   });
 
   it("rejects a corrupt file", async () => {

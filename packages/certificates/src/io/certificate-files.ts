@@ -1,4 +1,4 @@
-import { link, mkdir, open } from "node:fs/promises";
+import { constants, link, open } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import {
@@ -12,7 +12,7 @@ import {
   toHex,
 } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { rm, syncHandle, systemClock, systemRandom } from "@octopii/system";
+import { nodeFileSystem, rm, syncHandle, systemClock, systemRandom } from "@octopii/system";
 import {
   type CertificateDependencies,
   createAuthority,
@@ -43,7 +43,7 @@ export async function loadDevCertificates(
   for (let generation = 1; ; generation++) {
     const path = join(directory, `dev-${generation}.pem`);
     try {
-      await mkdir(directory, { recursive: true, mode: 0o700 });
+      await nodeFileSystem.makeDirectory(directory);
       const pem = await readPrivateFile(path).catch(async (error: unknown) => {
         if (getErrorCode(error) !== "ENOENT") throw error;
         await createFileOnce(path, await issueDevPem(dependencies));
@@ -72,9 +72,12 @@ async function issueDevPem(dependencies: CertificateDependencies): Promise<strin
 }
 
 async function readPrivateFile(path: string): Promise<string> {
-  const file = await open(path);
+  // Opening a named pipe waits for a writer, possibly forever, unless O_NONBLOCK is set.
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
-    const { mode, uid } = await file.stat();
+    const stats = await file.stat();
+    if (!stats.isFile()) throw new Error("it is not a regular file");
+    const { mode, uid } = stats;
     // Windows has neither user IDs nor permission bits.
     if (process.getuid !== undefined && (uid !== process.getuid() || (mode & 0o077) !== 0))
       throw new Error("another user can access the private key");
