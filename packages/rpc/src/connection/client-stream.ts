@@ -12,6 +12,7 @@ import {
   rpcStreamCodes,
 } from "../frames/frame-format.js";
 import { type RpcStatus, statusFromNumber } from "../status.js";
+import { UploadBudget } from "../streaming/upload-budget.js";
 import type { Endpoint } from "./endpoint.js";
 import { FrameStream, type FrameStreamOwner } from "./frame-stream.js";
 import type { OutboundCall, OutboundCallOwner } from "./outbound-call.js";
@@ -42,6 +43,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   readonly frames: FrameStream;
   /** The size of the pending calls' requests. */
   pendingBytes = 0;
+  readonly uploads: UploadBudget;
   readonly #pending = new Map<number, OutboundCall>();
   #lastId = 0;
   #idsWrapped = false;
@@ -54,6 +56,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     this.#owner = owner;
     this.#peerName = peerName;
     this.frames = new FrameStream(stream, endpoint, this, "client");
+    this.uploads = new UploadBudget(endpoint.config);
   }
 
   /** Whether new calls can use this stream. */

@@ -217,7 +217,8 @@ export class ConnectionClient implements RpcClient {
     // The server holds a request until its call ends, and is assumed to have the same limit. The
     // margin is for its buffers, which share the connection's part of `maxMemoryBytes`.
     const heldBytes = stream.pendingBytes + this.#reservedBytes;
-    return heldBytes === 0 || heldBytes + bytes <= (maxInboundBytes * 15) / 16;
+    const totalBytes = heldBytes + stream.uploads.unreadBytes + bytes;
+    return heldBytes === 0 || totalBytes <= (maxInboundBytes * 15) / 16;
   }
 
   /** Makes {@link hasRoom} count a request that is about to be sent, until {@link release}. */

@@ -9,6 +9,9 @@ import type { InboundCall } from "./inbound-call.js";
 import { createMemoryRejection } from "./rejection.js";
 import { type StreamMemory, smallPayloadBytes } from "./stream-memory.js";
 
+/** Up to this many calls keep too little unreturned credit to matter to an `UploadBudget`. */
+const maxUncrowdedCalls = 8;
+
 /** Runs the handler of a streaming call. The call's response or error follows its last message. */
 export function runStreamHandler(
   call: InboundCall,
@@ -17,16 +20,18 @@ export function runStreamHandler(
   memory: StreamMemory,
 ): void {
   const { owner, method } = call;
-  const { config } = owner.endpoint;
+  const { config, counters } = owner.endpoint;
   const duplex = new Duplex(
     {
       callId: call.callId,
+      uploads: null,
       send: (frame) => frames.send(frame),
       grow: (bytes) => frames.grow(bytes),
       hold: (bytes) => memory.addPayload(bytes),
+      isCrowded: () => counters.runningHandlers > maxUncrowdedCalls,
       admit: (bytes) => {
         if (headerBytes + bytes > config.maxFrameBytes) {
-          const message = `A response of "${method}" is too large (maxFrameBytes is ${config.maxFrameBytes}).`;
+          const message = `A response of "${method}" is too large (maxFrameBytes is ${config.maxFrameBytes}). Split it, or raise the limit on both ends.`;
           throw new RpcError("RESOURCE_EXHAUSTED", message);
         }
         // Without memory, a large message fails the call. A small one is still sent, but the result

@@ -15,7 +15,9 @@ import { readU32, writeU32 } from "@octopii/common";
  *           CANCEL:   empty
  *           MESSAGE:  one message of a streaming call
  *           BATCH:    one or more messages, each preceded by its u32 length
- *           CREDIT:   u32 bytes that the peer may send in addition
+ *           CREDIT:   u32 bytes that the peer may send in addition. With 0 bytes, a caller
+ *                     announces a message that it holds back. The server replies with 0 bytes,
+ *                     once per message, when the handler waits for it or has stopped reading.
  *           END:      empty; the caller has sent its last message
  *           FRAGMENT: empty. The call ID field counts the unframed bytes that follow the frame.
  *                     Together, those bytes form a second sequence of frames.

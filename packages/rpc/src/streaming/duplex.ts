@@ -13,14 +13,19 @@ import { MessageSender, type SenderLink } from "./message-sender.js";
  * sender starts with `streamWindowBytes` of credit, and spends it on each frame. The receiver
  * returns it in CREDIT frames as the application reads. Any positive credit allows one more
  * message, so a message that is larger than the window can still be sent.
+ *
+ * A caller whose `UploadBudget` is used up holds its next message back, and sends a CREDIT of 0
+ * bytes. The server returns a CREDIT of 0 bytes once the handler waits for that message.
  */
 export class Duplex<Sent = unknown, Received = unknown> {
   readonly sender: MessageSender<Sent>;
   readonly receiver: MessageReceiver<Received>;
+  readonly #isServer: boolean;
 
   constructor(link: SenderLink & ReceiverLink, sent: Codec<Sent>, received: Codec<Received>) {
+    this.#isServer = link.uploads === null;
     this.sender = new MessageSender(link, sent);
-    this.receiver = new MessageReceiver(link, received);
+    this.receiver = new MessageReceiver(link, received, this.#isServer);
   }
 
   /** Handles a MESSAGE, BATCH, CREDIT or END frame whose body is `bytes[start, end)`. */
@@ -31,6 +36,11 @@ export class Duplex<Sent = unknown, Received = unknown> {
       return { code: rpcStreamCodes.malformedFrame, reason: `Malformed frame of type ${type}.` };
     if (type === frameTypes.end) {
       this.receiver.end();
+      return null;
+    }
+    if (type === frameTypes.credit && readU32(body, 0) === 0) {
+      if (this.#isServer) this.receiver.reportDemand();
+      else this.sender.onDemand();
       return null;
     }
     const isAllowed =

@@ -15,6 +15,8 @@ export interface ReceiverLink {
   send(frame: PlainFrame): void;
   /** Reports a change of the buffered bytes. */
   hold(bytes: number): void;
+  /** Whether this is a server that runs many calls. */
+  isCrowded(): boolean;
   /** Ends the call because a message could not be decoded, and returns the reader's error. */
   onUndecodable(cause: unknown): Error;
 }
@@ -29,6 +31,14 @@ interface UnreadFrame {
 type Result<Message> = IteratorResult<Message, undefined>;
 
 const done: Result<never> = Object.freeze({ done: true, value: undefined });
+
+/** Credit is returned in steps of at least this size. */
+const creditStepBytes = streamWindowBytes / 4;
+/**
+ * The step of a crowded server when a call has nothing left to read. A caller counts unreturned
+ * credit as unread, so many idle calls would otherwise use up its `UploadBudget`.
+ */
+const idleCreditStepBytes = 4_096;
 
 /**
  * Buffers the messages of one direction of a streaming call, and grants credit as they are read.
@@ -45,10 +55,14 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   #credit = streamWindowBytes;
   #consumed = 0;
   #isEnded = false;
+  readonly #isServer: boolean;
+  /** The state of {@link reportDemand} for the peer's next frame. */
+  #demand: "unrequested" | "requested" | "reported" = "unrequested";
   /** Thrown once, after the buffered messages. */
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(link: ReceiverLink, codec: Codec<Message>) {
+  constructor(link: ReceiverLink, codec: Codec<Message>, isServer: boolean) {
+    this.#isServer = isServer;
     this.#link = link;
     this.#codec = codec;
   }
@@ -57,6 +71,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   push(isBatch: boolean, body: Uint8Array): boolean {
     if (this.#credit <= 0) return false;
     this.#credit -= body.length + frameCostBytes;
+    this.#demand = "unrequested";
     if (this.#isEnded) return true;
     // A small view would keep a whole chunk of the transport alive, although only its own length
     // counts against the limits. Such a body is copied.
@@ -65,6 +80,20 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     this.#hold(body.length + frameCostBytes);
     this.#serveReaders();
     return true;
+  }
+
+  /**
+   * Sends a CREDIT of 0 bytes as soon as the next frame would not be buffered: a reader waits for
+   * it, or it would be discarded. Repeated requests for one frame get one reply, so a flood of them
+   * cannot fill the write queue.
+   */
+  reportDemand(): void {
+    if (this.#demand === "reported") return;
+    this.#demand = "requested";
+    if (this.#readers.length === 0 && !this.#isEnded) return;
+    this.#demand = "reported";
+    if (this.#consumed > 0) this.#returnCredit();
+    this.#sendCredit(0);
   }
 
   /** Ends the iteration after the buffered messages, with `failure` if given. */
@@ -89,7 +118,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   next(): Promise<Result<Message>> {
     const frame = this.#frames[0];
     if (frame !== undefined) return this.#read(frame);
-    if (!this.#isEnded) return new Promise((resolve) => this.#readers.push(resolve));
+    if (!this.#isEnded) return this.#waitForMessage();
     const failure = this.#failure;
     this.#failure = null;
     return failure === null ? Promise.resolve(done) : Promise.reject(failure.error);
@@ -97,11 +126,18 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
 
   return(): Promise<Result<Message>> {
     this.discard(null);
+    if (this.#demand === "requested") this.reportDemand();
     return Promise.resolve(done);
   }
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #waitForMessage(): Promise<Result<Message>> {
+    const result = new Promise<Result<Message>>((resolve) => this.#readers.push(resolve));
+    if (this.#demand === "requested") this.reportDemand();
+    return result;
   }
 
   #read(frame: UnreadFrame): Promise<Result<Message>> {
@@ -123,10 +159,20 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     this.#frames.shift();
     this.#hold(-cost);
     this.#consumed += cost;
-    if (this.#isEnded || this.#consumed < streamWindowBytes / 4) return;
-    const payload = encodeCredit(this.#consumed);
+    // A caller that has sent its last message still needs the credit for its `UploadBudget`.
+    if (this.#isEnded && !this.#isServer) return;
+    const isIdle = this.#frames.length === 0 && this.#link.isCrowded();
+    if (this.#consumed >= (isIdle ? idleCreditStepBytes : creditStepBytes)) this.#returnCredit();
+  }
+
+  #returnCredit(): void {
     this.#credit += this.#consumed;
+    this.#sendCredit(this.#consumed);
     this.#consumed = 0;
+  }
+
+  #sendCredit(bytes: number): void {
+    const payload = encodeCredit(bytes);
     const { callId } = this.#link;
     this.#link.send(new PlainFrame({ frameType: frameTypes.credit, callId, payload }));
   }

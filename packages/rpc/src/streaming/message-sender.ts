@@ -1,14 +1,16 @@
 import { types } from "node:util";
 import { describeCause, iterateMessages, type Messages, writeU32 } from "@octopii/common";
 import { type Codec, toOwnedBytes } from "../codecs/codec.js";
-import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
+import { type FrameState, type OutgoingFrame, PlainFrame } from "../frames/frame-encoder.js";
 import {
+  encodeCredit,
   frameCostBytes,
   frameTypes,
   lengthBytes,
   noBytes,
   streamWindowBytes,
 } from "../frames/frame-format.js";
+import type { UploadBudget } from "./upload-budget.js";
 
 /** A message of at least this size gets its own frame. Smaller ones are copied into a batch. */
 const largeMessageBytes = 8_192;
@@ -18,6 +20,8 @@ const fullBatchBytes = 24_000;
 /** Connects a {@link MessageSender} to its call. */
 export interface SenderLink {
   readonly callId: number;
+  /** The budget that a caller's calls share. Null on a server. */
+  readonly uploads: UploadBudget | null;
   send(frame: OutgoingFrame): void;
   /** Reports that the payload of a queued frame has grown. */
   grow(bytes: number): void;
@@ -83,6 +87,8 @@ export class MessageSender<Message> {
   #frame: MessageFrame | null = null;
   #isFull = false;
   #isStopped = false;
+  /** Whether a message is held back until the handler waits for it. */
+  #isAwaitingDemand = false;
   #stopReason: unknown;
   #resume: (() => void) | null = null;
   /** Ends {@link run} early. Null unless the source is open. */
@@ -91,6 +97,7 @@ export class MessageSender<Message> {
   constructor(link: SenderLink, codec: Codec<Message>) {
     this.#link = link;
     this.#codec = codec;
+    if (link.uploads !== null) link.uploads.calls += 1;
   }
 
   /**
@@ -129,14 +136,23 @@ export class MessageSender<Message> {
 
   /** Adds credit from the peer. Returns false if the peer granted more than it has received. */
   grant(bytes: number): boolean {
-    this.#credit += bytes;
+    this.#spend(-bytes);
     this.#wake();
     return this.#credit <= streamWindowBytes;
   }
 
+  /** Sends the message that was held back, because its handler now waits for it. */
+  onDemand(): void {
+    this.#isAwaitingDemand = false;
+    this.#wake();
+  }
+
   /** Stops sending and calls `return(reason)` on the source. Queued messages are still written. */
   stop(reason?: unknown): void {
-    if (!this.#isStopped) this.#stopReason = reason;
+    if (!this.#isStopped) {
+      this.#stopReason = reason;
+      this.#leaveBudget();
+    }
     this.#isStopped = true;
     this.#interrupt?.();
     this.#interrupt = null;
@@ -150,15 +166,16 @@ export class MessageSender<Message> {
   ): Promise<void> {
     while (!this.#isStopped) {
       if (this.#credit <= 0 || this.#isFull) {
-        await new Promise<void>((resolve) => {
-          this.#resume = resolve;
-        });
+        await this.#pause();
         continue;
       }
       const result = isAsync ? await iterator.next() : (iterator as Iterator<Message>).next();
       if (result.done || this.#isStopped) return;
       try {
-        this.#send(this.#encode(result.value));
+        const message = this.#encode(result.value);
+        const mayContinue = this.#link.admit(message.length);
+        if (this.#isWithinBudget(message)) this.#send(message, mayContinue);
+        else await this.#sendOnDemand(message, mayContinue);
       } catch (error) {
         this.#interrupt = null;
         // As in a `for await` loop, the first error wins.
@@ -178,18 +195,33 @@ export class MessageSender<Message> {
     }
   }
 
-  #send(message: Uint8Array): void {
-    const mayContinue = this.#link.admit(message.length);
+  #isWithinBudget(message: Uint8Array): boolean {
+    const { uploads } = this.#link;
+    return uploads === null || uploads.allows(streamWindowBytes - this.#credit, message.length);
+  }
+
+  async #sendOnDemand(message: Uint8Array, mayContinue: boolean): Promise<void> {
+    // The codec may reuse its buffer for another call during the wait.
+    const owned = toOwnedBytes(this.#codec, message);
+    const { callId } = this.#link;
+    const payload = encodeCredit(0);
+    this.#isAwaitingDemand = true;
+    this.#link.send(new PlainFrame({ frameType: frameTypes.credit, callId, payload }));
+    while (this.#isAwaitingDemand && !this.#isStopped) await this.#pause();
+    if (!this.#isStopped) this.#send(owned, mayContinue);
+  }
+
+  #send(message: Uint8Array, mayContinue: boolean): void {
     if (message.length >= largeMessageBytes) {
       this.#open(frameTypes.message, toOwnedBytes(this.#codec, message));
-      this.#credit -= message.length;
+      this.#spend(message.length);
       this.#isFull = true;
       return;
     }
     const batch = this.#frame?.frameState === "queued" ? this.#frame : this.#open(frameTypes.batch);
     batch.append(message);
     this.#link.grow(lengthBytes + message.length);
-    this.#credit -= lengthBytes + message.length;
+    this.#spend(lengthBytes + message.length);
     this.#isFull = !mayContinue || batch.length >= fullBatchBytes;
   }
 
@@ -201,9 +233,29 @@ export class MessageSender<Message> {
       this.#wake();
     });
     this.#frame = frame;
-    this.#credit -= frameCostBytes;
+    this.#spend(frameCostBytes);
     this.#link.send(frame);
     return frame;
+  }
+
+  #spend(bytes: number): void {
+    const { uploads } = this.#link;
+    this.#credit -= bytes;
+    if (uploads !== null && !this.#isStopped) uploads.unreadBytes += bytes;
+  }
+
+  /** The server discards the unread messages of a call that has ended. */
+  #leaveBudget(): void {
+    const { uploads } = this.#link;
+    if (uploads === null) return;
+    uploads.calls -= 1;
+    uploads.unreadBytes -= streamWindowBytes - this.#credit;
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+    });
   }
 
   #wake(): void {
