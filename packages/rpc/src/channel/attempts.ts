@@ -15,6 +15,9 @@ import { type ChannelPolicy, classify, type Failure } from "./policy.js";
 import type { SlowCalls } from "./slow-calls.js";
 import type { ChannelCallOptions } from "./types.js";
 
+const idleTimeoutAdvice =
+  "The connection timed out, so the server is unreachable or its process is blocked. If a handler blocks, move its work to a thread, or raise transportOptions.idleTimeoutMs on both ends.";
+
 /** The state that the calls of one channel share. */
 export interface ChannelState extends PoolSettings {
   readonly pool: ConnectionPool;
@@ -61,6 +64,8 @@ export class Attempts {
   #refusals = 0;
   #previous: unknown = null;
   #mayHaveRun = false;
+  /** Whether an attempt ended because its connection reached the idle timeout. */
+  #hasIdledOut = false;
 
   constructor(
     channel: ChannelState,
@@ -155,6 +160,7 @@ export class Attempts {
     const { address, idempotent, retry } = this.options;
     const failure = await this.#classify(error, link, sentAt);
     const reported = failure.error ?? error;
+    if (link.close?.by === "timeout") this.#hasIdledOut = true;
     this.isRequestError = failure.kind === "request";
     if (this.isRequestError || address !== undefined) throw reported;
     pool.failOverFrom(link.address);
@@ -211,10 +217,11 @@ export class Attempts {
     const outcome = this.#mayHaveRun ? "unknown" : error.outcome;
     // An attempt that starts just before the deadline only times out, which would hide why the call
     // was retried. The message therefore includes the previous error.
-    const message =
+    const history =
       status === "DEADLINE_EXCEEDED" && this.#previous !== null
         ? `${error.message} The previous attempt failed: ${getErrorMessage(this.#previous)}`
         : error.message;
+    const message = this.#hasIdledOut ? `${history} ${idleTimeoutAdvice}` : history;
     if (outcome === error.outcome && message === error.message && error.method !== null)
       return error;
     return new RpcError(status, message, {

@@ -30,6 +30,7 @@ const sharedRules = {
       aDuplexTransport.accepts(value),
   ),
   serverName: aString,
+  transportOptions: anObject,
   logger: systemRules.logger,
   interceptors: arrayOf(aFunction),
   limits: anObject,
@@ -41,6 +42,14 @@ const aDirectory = rule(
 const pemText = rule('a string (read PEM files with the "utf8" encoding)', aString.accepts);
 const replaced = rule("omitted when credentials is set", (value) => !value);
 const unused = rule("omitted when transport is an object with connect()", (value) => !value);
+const derived = rule("omitted, because the other options determine it", (value) => !value);
+const transportKeys = [
+  "certificates",
+  "credentials",
+  "dev",
+  "serverName",
+  "transportOptions",
+] as const;
 
 /** Checks the options of `serve()` or `connect()`, which differ only in the keys of `own`. */
 export function checkEndpointOptions(
@@ -51,9 +60,11 @@ export function checkEndpointOptions(
   checkArgument(call, "options", options, anObject);
   checkCertificateOptions(call, options);
   checkOptions(call, options, { ...own, ...sharedRules });
+  const transportOptions: Record<string, unknown> = { ...options.transportOptions };
+  for (const key of ["credentials", "identify", "serverName"])
+    checkArgument(call, `options.transportOptions.${key}`, transportOptions[key], derived);
   if (aTransport.accepts(options.transport)) {
-    for (const key of ["certificates", "credentials", "dev", "serverName"] as const)
-      checkArgument(call, `options.${key}`, options[key], unused);
+    for (const key of transportKeys) checkArgument(call, `options.${key}`, options[key], unused);
   } else if (options.credentials !== undefined) {
     for (const key of ["certificates", "dev"] as const)
       checkArgument(call, `options.${key}`, options[key], replaced);

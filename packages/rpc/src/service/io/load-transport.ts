@@ -1,7 +1,13 @@
 /** The only file of this package that uses other components, all of which are optional peers. */
 import { inspect } from "node:util";
 import { describeCause, noopLogger } from "@octopii/common";
-import type { DuplexTransport, Logger, TlsCredentials, Transport } from "@octopii/interfaces";
+import type {
+  DuplexTransport,
+  Logger,
+  TlsCredentials,
+  TlsTransportOptions,
+  Transport,
+} from "@octopii/interfaces";
 import { printToStderr } from "@octopii/system";
 import { RpcError } from "../../errors.js";
 
@@ -30,6 +36,12 @@ export interface TransportOptions {
    * name that `octopii certs` issues.
    */
   readonly serverName?: string;
+  /**
+   * Settings for the transport, which rejects an unknown or invalid one. If a process may block for
+   * longer than `idleTimeoutMs` (10 s), raise it on both ends. A lost peer is then detected that
+   * much later. Not allowed with a full `Transport`.
+   */
+  readonly transportOptions?: Omit<TlsTransportOptions, "credentials" | "identify" | "serverName">;
   /** Default: errors, such as those thrown by handlers, are printed to stderr. */
   readonly logger?: Logger;
 }
@@ -63,7 +75,7 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
     cluster === null ? files.identifyByName() : files.identifyForCluster({ cluster });
   const dependencies = { logger, ...(typeof transport !== "string" && { duplex: transport }) };
   const created = create(
-    { credentials, identify, ...(serverName && { serverName }) },
+    { ...options.transportOptions, credentials, identify, ...(serverName && { serverName }) },
     dependencies,
   );
   if (dev || certificates === undefined) return created;
