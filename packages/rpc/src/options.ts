@@ -5,6 +5,7 @@ import {
   type OptionTable,
   OptionValidator,
 } from "@octopii/common";
+import { cborLimitRules, defaultCborDepth, defaultMaxItems } from "./codecs/cbor-codec.js";
 
 /** Options of `createRpc`. Every limit is finite, and `undefined` selects the default. */
 export interface RpcOptions {
@@ -24,6 +25,14 @@ export interface RpcOptions {
    */
   readonly maxFrameBytes?: number;
   /**
+   * The limit on the values in one CBOR message of a service, counting keys and containers. A value
+   * can take 200 bytes once decoded. Use the same limit on both ends. A `cborCodec()` that sets its
+   * own limit keeps it. Default: 250,000.
+   */
+  readonly maxItems?: number;
+  /** Like `maxItems`, for the nesting of a message: 1 to 512. Default: 64. */
+  readonly maxDepth?: number;
+  /**
    * The limit on each stream's write queue. Calls and responses beyond it fail with
    * `RESOURCE_EXHAUSTED`, except that the unary calls of `connect()` and of a channel wait. A
    * server stops reading requests while its queue is a quarter full.
@@ -41,8 +50,8 @@ export interface RpcOptions {
   readonly maxInboundCalls?: number;
   /**
    * The limit on the total payload size of a connection's running handlers. Further requests are
-   * rejected. `connect()` and a channel keep their pending requests below their own value.
-   * Default: 64 MiB, or `maxFrameBytes` if that is more.
+   * rejected. A caller paces its streams by its own value, and `connect()` and a channel keep their
+   * pending requests below it. Default: 64 MiB, or `maxFrameBytes` if that is more.
    */
   readonly maxInboundBytes?: number;
   /**
@@ -70,6 +79,8 @@ const table: OptionTable<RpcConfig> = {
   maxTimeoutMs: [600_000, integer(1, maxTimerMs)],
   // gRPC's default. Larger payloads should use the shipping lane.
   maxFrameBytes: [4_194_304, integer(32_768, 1_073_741_824)],
+  maxItems: [defaultMaxItems, cborLimitRules.maxItems],
+  maxDepth: [defaultCborDepth, cborLimitRules.maxDepth],
   // Sixteen maximum-size frames. This absorbs a burst and bounds the cost of a stalled peer.
   maxQueuedBytes: [67_108_864, integer(32_768, 4_294_967_296)],
   // Ten times the concurrency that saturates one core over loopback.

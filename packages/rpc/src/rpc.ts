@@ -12,6 +12,7 @@ import {
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
 import { createDefaultLogger, systemClock, systemScheduler } from "@octopii/system";
+import { setCodecLimits } from "./codecs/service-codec.js";
 import {
   type CloseOptions,
   ConnectionClient,
@@ -134,6 +135,7 @@ class RpcEndpoint implements Rpc {
   constructor(endpoint: Endpoint, router: RpcRouter) {
     this.#endpoint = endpoint;
     this.router = router;
+    setCodecLimits(router, endpoint.config);
     this.#server = new RpcServer(endpoint, router);
   }
 
@@ -156,6 +158,7 @@ class RpcEndpoint implements Rpc {
       this.#clients.delete(closed),
     );
     this.#clients.add(client);
+    setCodecLimits(client, this.#endpoint.config);
     // After close(), return a closed client instead of throwing, so that its calls reject normally.
     if (this.#closed !== null) void client.closeBy(this.#endpoint.clock.now());
     return client;

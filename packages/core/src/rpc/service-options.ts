@@ -1,5 +1,5 @@
 import type { ClientRole } from "@octopii/interfaces";
-import type { Interceptor } from "@octopii/rpc";
+import type { Interceptor, ServiceOptions } from "@octopii/rpc";
 
 /** Options of `Node.serve`. */
 export interface NodeServiceOptions {
@@ -12,4 +12,6 @@ export interface NodeServiceOptions {
   readonly callers?: "members" | ClientRole;
   /** Run for permitted callers. The first is the outermost. Default: none. */
   readonly interceptors?: readonly Interceptor[];
+  /** `maxItems` and `maxDepth` of the service's messages. Default: those of `rpcDefaults`. */
+  readonly limits?: ServiceOptions["limits"];
 }

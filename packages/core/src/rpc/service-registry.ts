@@ -1,4 +1,4 @@
-import { aFunction, arrayOf, checkOptions, oneOf } from "@octopii/common";
+import { aFunction, anObject, arrayOf, checkOptions, oneOf } from "@octopii/common";
 import {
   createRouter,
   type Interceptor,
@@ -38,6 +38,7 @@ const operations = {
 const optionRules = {
   callers: oneOf(...Object.keys(operations)),
   interceptors: arrayOf(aFunction),
+  limits: anObject,
 };
 
 /** Holds the RPC methods of the application, and of a layer that embeds the node. */
@@ -58,7 +59,7 @@ export class ServiceRegistry {
     checkOptions("serve()", options, optionRules);
     const router = createRouter();
     const interceptors = [this.#limit, convertErrors, ...(options.interceptors ?? [])];
-    registerService(router, service, handlers, { interceptors });
+    registerService(router, service, handlers, { interceptors, limits: options.limits ?? {} });
     const names = Object.keys(service.methods).map((key) => `${service.name}.${key}`);
     this.#add(names, { router, operation: operations[options.callers ?? "members"] });
   }

@@ -21,6 +21,7 @@ import {
   withMethods,
 } from "@octopii/common";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { setCodecLimits } from "../codecs/service-codec.js";
 import { type CloseOptions, closeTimeoutMs } from "../connection/client.js";
 import { encodeArgument } from "../connection/payloads.js";
 import { RpcError } from "../errors.js";
@@ -134,6 +135,7 @@ class FailoverChannel implements Channel {
       policy = {},
     } = dependencies;
     const rpc = createRpc({ clock, scheduler, logger }, config);
+    setCodecLimits(this, config);
     const settings = {
       ...options,
       maxTimeoutMs: config.maxTimeoutMs,

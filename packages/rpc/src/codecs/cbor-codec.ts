@@ -10,6 +10,7 @@ import {
   describeCause,
   integer,
   markAllocating,
+  type Rule,
 } from "@octopii/common";
 import { clearSource } from "cbor-x/decode";
 import { addExtension, Encoder } from "cbor-x/encode";
@@ -30,12 +31,16 @@ export interface CborCodecOptions<T> {
    * safe only if the peer runs the same program.
    */
   readonly check?: (value: unknown) => T;
-  /** The nesting limit for arrays, maps and tags: 1 to 512. Default: 64. */
+  /**
+   * The nesting limit for arrays, maps and tags: 1 to 512. Default: in a service, the endpoint's
+   * limit of that name, and otherwise 64.
+   */
   readonly maxDepth?: number;
   /**
    * The limit on the values in one message, counting keys, containers and tags. It bounds memory:
    * one byte of input can decode to an object of about 200 bytes. Above it, `encode` throws a
-   * `TypeError` with `details.maxItems`. Default: 250,000.
+   * `TypeError` with `details.maxItems`. Default: in a service, the endpoint's limit of that name,
+   * and otherwise 250,000.
    */
   readonly maxItems?: number;
   /**
@@ -76,7 +81,19 @@ export interface CborStructures {
 
 /** The default of {@link CborCodecOptions.maxDepth}. */
 export const defaultCborDepth = 64;
-const defaultMaxItems = 250_000;
+/** The default of {@link CborCodecOptions.maxItems}. */
+export const defaultMaxItems = 250_000;
+export const cborLimitRules: Readonly<Record<"maxDepth" | "maxItems", Rule>> = {
+  maxDepth: integer(1, 512),
+  maxItems: integer(1),
+};
+
+const optionsByCodec = new WeakMap<object, CborCodecOptions<unknown>>();
+
+/** Returns the options of a codec that {@link cborCodec} has created. */
+export function findCborOptions(codec: object): CborCodecOptions<unknown> | undefined {
+  return optionsByCodec.get(codec);
+}
 
 // Produces standard CBOR: no record extension and shortest map headers. A Buffer is a byte string
 // and a Uint8Array has tag 64 (RFC 8746), so each keeps its type. Decoded bytes are copied, so that
@@ -218,8 +235,7 @@ function decodeValid(bytes: Uint8Array, decoder: Encoder): unknown {
 export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
   checkOptions("cborCodec()", options, {
     check: aFunction,
-    maxDepth: integer(1, 512),
-    maxItems: integer(1),
+    ...cborLimitRules,
     trusted: boolean,
     dataClasses: boolean,
     structures: anObject,
@@ -232,7 +248,7 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
     rejectProblem(findCborProblem(bytes, maxDepth, maxItems, structures?.list));
   };
 
-  return Object.freeze({
+  const codec = Object.freeze({
     validate,
     encode: markAllocating((value: T) =>
       encodeCbor(value, maxDepth, maxItems, structures, dataClasses),
@@ -243,6 +259,8 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
       return check === undefined ? (value as T) : check(value);
     },
   });
+  optionsByCodec.set(codec, { ...options });
+  return codec;
 }
 
 function createDecoder({ list, select }: CborStructures): Encoder {

@@ -110,7 +110,7 @@ class CborValidator {
 
   #readItem(): string | null {
     if (++this.#items > this.#maxItems)
-      return `The CBOR message has more than ${this.#maxItems} items (maxItems). Split it.`;
+      return `The CBOR message has more than ${this.#maxItems} items (maxItems). Split it, or raise the limit.`;
     if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
     // An `#info` of 31 means an indefinite length.
     switch (this.#major) {
@@ -171,7 +171,7 @@ class CborValidator {
     if (items !== Number.POSITIVE_INFINITY && items > this.#bytes.length - this.#position)
       return "A CBOR array or map is truncated.";
     if (this.#remaining.length >= this.#maxDepth)
-      return `The CBOR item nests deeper than ${this.#maxDepth} levels.`;
+      return `The CBOR item nests deeper than ${this.#maxDepth} levels (maxDepth).`;
     // One more, because `run` next subtracts the container's own head from this entry.
     this.#remaining.push(items + 1);
     return null;

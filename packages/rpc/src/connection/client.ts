@@ -470,7 +470,7 @@ export class ConnectionClient implements RpcClient {
     const { maxFrameBytes } = this.#endpoint.config;
     const size = headerBytes + bodyBytes;
     if (size <= maxFrameBytes) return size;
-    const message = `The request for "${method}" is too large: ${size} bytes, but maxFrameBytes is ${maxFrameBytes}. Use the shipping lane for large payloads.`;
+    const message = `The request for "${method}" is too large: ${size} bytes, but maxFrameBytes is ${maxFrameBytes}. Raise the limit on both ends, or use a stream or the shipping lane.`;
     throw createUnsentError(method, "RESOURCE_EXHAUSTED", message);
   }
 

@@ -214,6 +214,8 @@ function describeClose(close: StreamClose): string {
   const { by, code } = close.error;
   if (by === "connection") return "The connection was closed.";
   if (by === "local") return "The stream was closed locally.";
+  if (code === rpcStreamCodes.frameTooLarge)
+    return "A message exceeded the peer's maxFrameBytes. Use the same value on both ends.";
   return code === rpcStreamCodes.closed
     ? "The peer closed the stream."
     : `The peer aborted the stream with code ${code}.`;

@@ -432,7 +432,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     if (bytes - lengthBytes > maxFrameBytes) {
       return new RpcError(
         "RESOURCE_EXHAUSTED",
-        `The response of "${call.method}" is too large (maxFrameBytes is ${maxFrameBytes}).`,
+        `The response of "${call.method}" is too large (maxFrameBytes is ${maxFrameBytes}). Use a stream, or raise the limit on both ends.`,
       );
     }
     if (

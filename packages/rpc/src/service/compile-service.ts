@@ -1,6 +1,7 @@
-import { anObject, checkArgument, isStandardSchema, rule } from "@octopii/common";
-import { cborCodec } from "../codecs/cbor-codec.js";
+import { anObject, checkArgument, checkOptions, isStandardSchema, rule } from "@octopii/common";
+import { cborCodec, cborLimitRules } from "../codecs/cbor-codec.js";
 import type { Codec } from "../codecs/codec.js";
+import { applyCodecLimits, type CodecLimits } from "../codecs/service-codec.js";
 import type { MessageType, MethodKind, Service } from "./define-service.js";
 import {
   createOutputCodec,
@@ -32,15 +33,25 @@ const aService = rule("the result of defineService()", (value) =>
 const selectCodec = (type: MessageType | undefined): Codec<unknown> =>
   type === undefined || isStandardSchema(type) ? cbor : type;
 
-/** @param call - The public function, for error messages. */
-export function compileService(call: string, service: Service): CompiledMethod[] {
+/**
+ * @param call - The public function, for error messages.
+ * @param owner - The router, client or channel, whose limits apply where `limits` has none.
+ */
+export function compileService(
+  call: string,
+  service: Service,
+  owner: object,
+  limits: CodecLimits | undefined,
+): CompiledMethod[] {
   checkArgument(call, "service", service, aService);
+  checkOptions(call, limits, cborLimitRules);
   return Object.entries(service.methods).map(([key, method]) => {
     const { kind, request, response, idempotent = false, cancelOnClose = false } = method;
     const name = `${service.name}.${key}`;
     // A single request is validated before its handler runs, so an invalid one has no effect. The
     // handler of a request stream may have acted on earlier messages, so its outcome is unknown.
     const outcome = kind === "unary" || kind === "serverStream" ? "failed" : "unknown";
+    const responseCodec = applyCodecLimits(selectCodec(response), owner, limits);
     return {
       key,
       name,
@@ -48,8 +59,10 @@ export function compileService(call: string, service: Service): CompiledMethod[]
       idempotent,
       cancelOnClose,
       codecs: {
-        request: selectCodec(request),
-        response: isStandardSchema(response) ? createOutputCodec(cbor, name) : (response ?? cbor),
+        request: applyCodecLimits(selectCodec(request), owner, limits),
+        response: isStandardSchema(response)
+          ? createOutputCodec(responseCodec, name)
+          : responseCodec,
       },
       validateRequest: isStandardSchema(request)
         ? createRequestValidator(request, name, outcome)

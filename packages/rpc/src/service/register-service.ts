@@ -13,6 +13,7 @@ import {
 import type { RpcContext } from "../context.js";
 import { RpcError } from "../errors.js";
 import { defineMethod, defineStream } from "../method.js";
+import type { RpcOptions } from "../options.js";
 import type { RpcRouter } from "../router.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
@@ -41,6 +42,8 @@ export type ServiceHandlers<Definition extends Service> = {
 export interface ServiceOptions {
   /** The first interceptor is the outermost. Default: none. */
   readonly interceptors?: readonly Interceptor[];
+  /** The limits of this service's CBOR messages. Default: those of the endpoint. */
+  readonly limits?: Pick<RpcOptions, "maxItems" | "maxDepth">;
 }
 
 type Handler<Request = unknown, Result = unknown> = (
@@ -62,9 +65,9 @@ export function registerService<Definition extends Service>(
 ): void {
   const call = "registerService()";
   checkArgument(call, "router", router, withMethods("a router", "handle", "handleStream"));
-  const methods = compileService(call, service);
+  checkOptions(call, options, { interceptors: arrayOf(aFunction), limits: anObject });
+  const methods = compileService(call, service, router, options.limits);
   checkArgument(call, "handlers", handlers, anObject);
-  checkOptions(call, options, { interceptors: arrayOf(aFunction) });
   const table = handlers as Readonly<Record<string, unknown>>;
   for (const { key } of methods) checkArgument(call, `handlers.${key}`, table[key], aFunction);
   const chain = new InterceptorChain("server", options.interceptors);

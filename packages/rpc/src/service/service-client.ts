@@ -1,5 +1,6 @@
 import {
   aFunction,
+  anObject,
   arrayOf,
   boolean,
   checkArgument,
@@ -62,8 +63,8 @@ export function createServiceClient<Definition extends Service>(
 ): ServiceClient<Definition> {
   const call = "createServiceClient()";
   checkArgument(call, "target", target, withMethods("a channel or client", "call", "stream"));
-  const methods = compileService(call, service);
-  checkOptions(call, options, { interceptors: arrayOf(aFunction) });
+  checkOptions(call, options, { interceptors: arrayOf(aFunction), limits: anObject });
+  const methods = compileService(call, service, target, options.limits);
   const chain = new InterceptorChain("client", options.interceptors);
   return Object.fromEntries(
     methods.map((method) => [method.key, createMethodCaller(target, method, chain)]),

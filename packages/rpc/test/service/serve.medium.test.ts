@@ -192,3 +192,23 @@ it("never falls back to development certificates", async () => {
     serve(service, handlers, { address, certificates: createDirectory() }),
   ).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_UNREADABLE" });
 });
+
+it("applies limits.maxItems to both ends", async () => {
+  const shared = { dev: true, certificates: createDirectory(), limits: { maxItems: 300_000 } };
+  const rows = defineService("rows", { list: unary<void, number[]>() });
+  const list = () => Array<number>(260_000).fill(0);
+  const server = closeLater(await serve(rows, { list }, { ...shared, address }));
+  const client = closeLater(await connect(rows, { ...shared, addresses: [server.address] }));
+  expect((await client.list()).length).toBe(260_000);
+});
+
+it.each(["tcp", "quic"] as const)("passes transportOptions to %s", async (transport) => {
+  const dev = { dev: true, certificates: createDirectory(), transport };
+  const options = { ...dev, transportOptions: { idleTimeoutMs: 1 } };
+  await expect(serve(service, handlers, { ...options, address })).rejects.toThrow("idleTimeoutMs");
+  await expect(connect(service, { ...options, addresses: ["a:1"] })).rejects.toThrow(
+    "idleTimeoutMs",
+  );
+  const ignored = { ...dev, address, transportOptions: { identify: () => null } as never };
+  await expect(serve(service, handlers, ignored)).rejects.toThrow("transportOptions.identify");
+});
