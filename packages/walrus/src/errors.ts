@@ -28,9 +28,10 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `OCTOPII_WALRUS_CLOSED`: The log is closed, or the cursor was dropped or its topic deleted.
  *   Remedy: Open it again.
  * - `OCTOPII_WALRUS_BUSY`: `maxQueuedBytes` is reached. Remedy: Retry after some appends have
- *   resolved.
- * - `OCTOPII_WALRUS_FULL`: The log is at `maxDiskBytes`. Remedy: Call `truncateFront()` or raise
- *   the limit. First fix any `cause`, which prevented reclaiming.
+ *   resolved, or raise the limit.
+ * - `OCTOPII_WALRUS_FULL`: The log is at `maxDiskBytes`, or a queue's volume is nearly full.
+ *   Remedy: Consume entries, call `truncateFront()`, raise the limit or free disk space.
+ *   First fix any `cause`, which prevented reclaiming.
  * - `OCTOPII_WALRUS_LIMIT_EXCEEDED`: A size or count exceeds the limit in the message. Remedy:
  *   Split the data, or use fewer topics or cursors.
  * - `OCTOPII_WALRUS_TRUNCATED`: The entry was dropped, or its topic deleted. Remedy: Read from

@@ -33,6 +33,7 @@ import { Replayer } from "./tools/replay.js";
 import type { Corruption, Walrus, WalrusDependencies } from "./types.js";
 import { WalrusLog, type WalrusLogDependencies } from "./walrus-log.js";
 import { type DirectoryDependencies, writeCleanShutdownMarker } from "./write/atomic-file.js";
+import { DiskLimits } from "./write/disk-limits.js";
 import { SegmentWriter } from "./write/segment-writer.js";
 
 const deadCorruptionWarning =
@@ -75,7 +76,7 @@ export async function openWalrus(
     throw error;
   });
   try {
-    const { state, logId, segments, active, loss, recovery } = await openLocked(context, lock);
+    const opened = await openLocked(context, lock);
     const scheduler: Scheduler = dependencies.scheduler ?? systemScheduler;
     return new WalrusLog({
       lock,
@@ -88,12 +89,7 @@ export async function openWalrus(
       directory: config.directory,
       hasher: context.hasher,
       logger: context.logger,
-      state,
-      logId,
-      segments,
-      active,
-      loss,
-      recovery,
+      ...opened,
     });
   } catch (error) {
     await logFiles.stop?.();
@@ -143,7 +139,7 @@ async function takeLock({
 
 type Opened = Pick<
   WalrusLogDependencies,
-  "state" | "logId" | "segments" | "active" | "loss" | "recovery"
+  "state" | "limits" | "logId" | "segments" | "active" | "loss" | "recovery"
 >;
 
 /**
@@ -162,23 +158,19 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   await lock.confirm();
   await removeTemporaries(files);
   const log = await restoreMissingBits(files, found, context.logger);
+  const state = log?.state ?? new LogState();
+  const limits = new DiskLimits(context.config, fileSystem, state);
+  await limits.measure();
+  const { preallocateBytes } = context.config;
   const createSegmentWriter = (logId: Uint8Array): SegmentWriter =>
-    new SegmentWriter({
-      fileSystem,
-      directory,
-      logFiles,
-      logId,
-      hasher,
-      segmentBytes: context.config.segmentBytes,
-      preallocateBytes: context.config.preallocateBytes,
-    });
+    new SegmentWriter({ fileSystem, directory, logFiles, logId, hasher, limits, preallocateBytes });
   if (log === null) {
     const logId = random.bytes(logIdBytes);
     const segments = createSegmentWriter(logId);
-    const state = new LogState();
     const active = await segments.create(state);
     return {
       state,
+      limits,
       logId,
       segments,
       active,
@@ -203,9 +195,10 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     await active.close().catch(() => undefined);
     throw error;
   });
-  const { state, logId, clean, tornBytes } = log;
+  const { logId, clean, tornBytes } = log;
   return {
     state,
+    limits,
     logId,
     segments,
     active,

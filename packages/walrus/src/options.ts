@@ -44,6 +44,9 @@ export interface WalrusOptions {
    * How many bytes of payloads and record headers may be queued for writing before calls are
    * rejected. At most 2 GiB. Default: the larger of 128 MiB + 64 KiB and `maxRecordBytes` + 64 MiB.
    *
+   * After an append is rejected, so are the later ones to its topic until the next write completes.
+   * Appends that are made at once therefore store a prefix of their entries.
+   *
    * This also limits the size of a batch and, separately, the bytes waiting for space in a full
    * log. To free an old segment, the log rewrites its remaining entries to the newest one. That
    * uses additional memory: about 2 MiB, or 1 MiB plus one entry if that is more.
@@ -73,7 +76,9 @@ export interface WalrusOptions {
   readonly syncIntervalMs?: number | undefined;
   /**
    * The disk space that the segments may use. At least 16 KiB, and four times `segmentBytes` if
-   * that is set. Default: no limit.
+   * that is set. Default: no limit, except with `retention: "consumed"` and a `whenFull` other than
+   * `evict`. That limit follows the volume's free space, so that consumers can always drain the
+   * log, and its segments take at most a sixteenth of that space.
    *
    * The log can exceed it by:
    * - the preallocated bytes;
@@ -141,7 +146,7 @@ const logId = new RegExp(`^[0-9a-f]{${2 * logIdBytes}}$`);
 /** The most that a record needs besides its payload, including a topic declaration. */
 const recordOverheadBytes = 512;
 
-const minSegmentBytes = 4 * kib;
+export const minSegmentBytes: number = 4 * kib;
 
 const table: OptionTable<WalrusConfig> = {
   directory: [undefined, text("a path")],

@@ -37,6 +37,7 @@ import { type DirectoryDependencies, writeCleanShutdownMarker } from "./write/at
 import { checkIndex, checkName } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
 import { DiskBudget } from "./write/disk-budget.js";
+import type { DiskLimits } from "./write/disk-limits.js";
 import { LogWriter, SyncPolicy } from "./write/log-writer.js";
 import type { SegmentWriter } from "./write/segment-writer.js";
 
@@ -46,6 +47,7 @@ const indexCacheBytes = 64 * 1024 * 1024;
 /** The dependencies and recovered state that `openWalrus()` passes to the log. */
 export interface WalrusLogDependencies extends DirectoryDependencies {
   readonly config: WalrusConfig;
+  readonly limits: DiskLimits;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
@@ -91,7 +93,7 @@ export class WalrusLog implements Walrus {
 
   constructor(context: WalrusLogDependencies) {
     const { config, fileSystem, hasher, scheduler, state, segments } = context;
-    const { logger, logFiles, loss } = context;
+    const { limits, logger, logFiles, loss } = context;
     const seed = (number: number): bigint => segments.seed(number);
     const wakeWriter = (): void => this.#writer.wakeWriter();
     this.#context = context;
@@ -102,6 +104,8 @@ export class WalrusLog implements Walrus {
     const checkOpen = (): void => this.#checkOpen();
     this.#budget = new DiskBudget({
       config,
+      limits,
+      scheduler,
       state,
       queue: this.#queue,
       checkOpen,
@@ -132,6 +136,7 @@ export class WalrusLog implements Walrus {
     });
     this.#reclaimer = new Reclaimer({
       config,
+      limits,
       fileSystem,
       logFiles,
       logger,
@@ -152,11 +157,12 @@ export class WalrusLog implements Walrus {
 
   #createWriter(index: IndexCache): LogWriter {
     const { config, clock, scheduler, logger, onSync, hasher } = this.#context;
-    const { directory, lock, state, segments, active } = this.#context;
+    const { directory, limits, lock, state, segments, active } = this.#context;
     const onSettled = (onlyAppended: boolean): void => {
       this.#changes.notify();
+      if (limits.isStale) this.#budget.measure();
       // Without a disk limit, new entries give no reason to reclaim before the next segment.
-      if (onlyAppended && config.maxDiskBytes === null) return;
+      if (onlyAppended && limits.maxBytes === null) return;
       this.#reclaimer.maybeStart();
       this.#budget.admitWaiters();
     };
@@ -171,7 +177,7 @@ export class WalrusLog implements Walrus {
         lock,
         state,
         segments,
-        segmentBytes: config.segmentBytes,
+        limits,
         overlaps: !config.blocking,
         queue: this.#queue,
         policy: this.#policy,

@@ -15,10 +15,10 @@ test("removes a segment that became dead while there was nothing to rewrite", as
   const parts = {
     config: {
       directory: "/log",
-      segmentBytes: 1_000,
       maxDiskBytes: null,
       whenFull: "wait",
     },
+    limits: { segmentBytes: 1_000, maxBytes: null },
     state: { segments },
     budget: { lackingBytes: 0, admitWaiters: () => undefined },
     logFiles: { run: async () => undefined },

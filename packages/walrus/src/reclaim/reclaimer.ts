@@ -11,6 +11,7 @@ import type { Segment, SegmentTable } from "../state/segment-table.js";
 import type { AppendAdmission } from "../write/append-admission.js";
 import { isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
 import type { DiskBudget } from "../write/disk-budget.js";
+import type { DiskLimits } from "../write/disk-limits.js";
 import { type Rewriter, stepBytes } from "./rewriter.js";
 
 /**
@@ -45,6 +46,7 @@ const minForcedBytes = 64 * 1024;
 
 export interface ReclaimerDependencies {
   readonly config: WalrusConfig;
+  readonly limits: DiskLimits;
   readonly fileSystem: FileSystem;
   readonly logFiles: LogFiles;
   readonly state: LogState;
@@ -152,8 +154,8 @@ export class Reclaimer {
 
   /** Whether there are enough dead bytes to justify rewriting the oldest segment. */
   #isWasteful(deadBytes: number = this.#context.state.segments.deadBytes): boolean {
-    const { budget, config, state } = this.#context;
-    const { segmentBytes, maxDiskBytes } = config;
+    const { budget, limits, state } = this.#context;
+    const { segmentBytes, maxBytes } = limits;
     const { bytes } = state.segments;
     if (state.segments.first <= this.#forcedTo) return true;
     if (deadBytes < segmentBytes) return false;
@@ -167,7 +169,7 @@ export class Reclaimer {
     if (!hasOlder(state)) return false;
     // A full log still accepts cursor records, so it can grow past its limit with no append
     // waiting.
-    const overBytes = bytes - (maxDiskBytes ?? Number.POSITIVE_INFINITY);
+    const overBytes = bytes - (maxBytes ?? Number.POSITIVE_INFINITY);
     if (Math.min(overBytes, deadBytes) > Math.max(segmentBytes, bytes * overRatio)) return true;
     return deadBytes > Math.max(2 * segmentBytes, bytes * rewriteAtDeadRatio);
   }
@@ -178,10 +180,10 @@ export class Reclaimer {
    * known. An uncertainty of less than a segment justifies the reads only if an append is waiting.
    */
   #needsRecount(): boolean {
-    const { budget, config, state } = this.#context;
+    const { budget, limits, state } = this.#context;
     const { deadBytes, uncertainBytes } = state.segments;
     if (budget.lackingBytes > 0) return uncertainBytes > 0;
-    return uncertainBytes >= config.segmentBytes && this.#isWasteful(deadBytes + uncertainBytes);
+    return uncertainBytes >= limits.segmentBytes && this.#isWasteful(deadBytes + uncertainBytes);
   }
 
   /**
@@ -189,8 +191,8 @@ export class Reclaimer {
    * wasteful.
    */
   #isOldestWanted(): boolean {
-    const { budget, config, state } = this.#context;
-    return budget.lackingBytes > 0 && isOldestWorthMoving(state.segments, config.segmentBytes);
+    const { budget, limits, state } = this.#context;
+    return budget.lackingBytes > 0 && isOldestWorthMoving(state.segments, limits.segmentBytes);
   }
 
   /** Returns the error that stopped it, or null. */

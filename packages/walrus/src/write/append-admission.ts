@@ -96,6 +96,7 @@ export class AppendAdmission {
     else checkIndexesLeft(name, known.next, 1);
     const bytes =
       recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
+    if (settle === undefined && this.#mayRefuse(bytes)) this.#keepPrefix([name], bytes);
     this.#checkLimits(bytes, known === undefined ? 1 : 0);
     // With `settle`, the budget itself is admitting a call that has waited, so it must not wait
     // again.
@@ -119,8 +120,13 @@ export class AppendAdmission {
     const plan = planBatch(operations, this.#topics, this.#config);
     if (plan.bytes > this.#config.maxQueuedBytes) {
       throw limitError(
-        `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it.`,
+        `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it, or raise the limit.`,
       );
+    }
+    if (settle === undefined && plan.appends && this.#mayRefuse(plan.bytes)) {
+      const appends = operations.filter((operation) => "append" in operation);
+      const topics = appends.map(({ topic }) => topic);
+      this.#keepPrefix(topics, plan.bytes);
     }
     this.#checkLimits(plan.bytes, plan.newTopics);
     // Truncations free space, so they must not wait for it.
@@ -276,17 +282,42 @@ export class AppendAdmission {
     }
   }
 
+  #isOverLimit(bytes: number): boolean {
+    return this.#queue.callersBytes + bytes > this.#config.maxQueuedBytes;
+  }
+
+  /** Separate from `#keepPrefix`, so that the fast path allocates no list of topics. */
+  #mayRefuse(bytes: number): boolean {
+    return this.#queue.refusedTopics.size > 0 || this.#isOverLimit(bytes);
+  }
+
+  /**
+   * Refuses an append that does not fit in the queue, or that follows a refused one of its topic.
+   * A short entry could otherwise fit where a long one did not, and a burst would be stored with
+   * gaps. The queue is not empty at a refusal, so a write always follows and ends it.
+   */
+  #keepPrefix(topics: readonly string[], bytes: number): void {
+    const { refusedTopics } = this.#queue;
+    if (!this.#isOverLimit(bytes) && !topics.some((topic) => refusedTopics.has(topic))) return;
+    for (const topic of topics) refusedTopics.add(topic);
+    throw this.#busyError();
+  }
+
   #checkLimits(bytes: number, newTopics: number): void {
-    const { maxQueuedBytes, maxTopics } = this.#config;
-    const queued = this.#queue.callersBytes;
+    const { maxTopics } = this.#config;
     if (newTopics > 0 && this.#topics.size + newTopics > maxTopics) {
       throw limitError(
         `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Delete unused topics or raise the limit.`,
       );
     }
-    if (queued + bytes <= maxQueuedBytes) return;
-    const message = `${queued} bytes are already queued and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry.`;
-    throw new WalrusError("OCTOPII_WALRUS_BUSY", message, {
+    if (this.#isOverLimit(bytes)) throw this.#busyError();
+  }
+
+  #busyError(): WalrusError {
+    const { maxQueuedBytes } = this.#config;
+    const queued = this.#queue.callersBytes;
+    const message = `${queued} bytes are already queued and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry, or raise the limit.`;
+    return new WalrusError("OCTOPII_WALRUS_BUSY", message, {
       outcome: "failed",
       details: { queuedBytes: queued },
     });

@@ -56,7 +56,7 @@ export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
 
 function tooLongError(length: number, limits: BatchLimits): WalrusError {
   return limitError(
-    `A payload of ${length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`,
+    `A payload of ${length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, log a reference to it, or raise the limit.`,
   );
 }
 

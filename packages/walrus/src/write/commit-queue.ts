@@ -7,6 +7,8 @@ const spareGroups = 2;
 
 /** The group commit queue. The next group fills while the current one is written. */
 export class CommitQueue {
+  /** The topics with an append that was refused as `BUSY` since the last write completed. */
+  readonly refusedTopics: Set<string> = new Set();
   readonly #groups: Group[] = [];
   readonly #spare: Group[] = [];
   #queuedBytes = 0;
@@ -66,6 +68,7 @@ export class CommitQueue {
   done(group: Group): void {
     this.#queuedBytes -= group.queuedBytes;
     this.#internalBytes -= group.internalBytes;
+    if (this.refusedTopics.size > 0) this.refusedTopics.clear();
     group.clear();
     if (this.#spare.length < spareGroups) this.#spare.push(group);
   }

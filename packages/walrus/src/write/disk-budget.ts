@@ -1,12 +1,19 @@
 import { getErrorMessage, onAbort } from "@octopii/common";
+import type { Scheduler, Timer } from "@octopii/interfaces";
 import { WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
 import type { CommitQueue } from "./commit-queue.js";
+import type { DiskLimits } from "./disk-limits.js";
 import type { Settle } from "./group.js";
+
+/** Other programs free space without notice, so a waiting call polls the volume this often. */
+const pollIntervalMs = 1_000;
 
 export interface DiskBudgetDependencies {
   readonly config: WalrusConfig;
+  readonly limits: DiskLimits;
+  readonly scheduler: Scheduler;
   readonly state: LogState;
   readonly queue: CommitQueue;
   /** Throws if the log is closed or poisoned. */
@@ -25,6 +32,8 @@ export interface DiskBudgetDependencies {
 interface WaitingCall {
   readonly bytes: number;
   readonly topics: readonly string[];
+  /** How many measurements of the free space had started before the call. */
+  readonly earlierMeasurements?: number;
   readonly signal: AbortSignal | undefined;
   readonly unsubscribe?: (() => void) | undefined;
   /** Admits the call. Throws if it is no longer valid. */
@@ -32,12 +41,17 @@ interface WaitingCall {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Enforces `maxDiskBytes`, and queues the calls that wait for space in FIFO order. */
+/** Enforces the limit on disk space, and queues the calls that wait for space in FIFO order. */
 export class DiskBudget {
   readonly #context: DiskBudgetDependencies;
   readonly #waiting = new Set<WaitingCall>();
+  /** The topics with an append that was refused as `BUSY` since a call last stopped waiting. */
+  readonly #refusedTopics = new Set<string>();
   #waitingBytes = 0;
   #lacksSpace = false;
+  #startedMeasurements = 0;
+  #finishedMeasurements = 0;
+  #pollTimer: Timer | null = null;
 
   constructor(context: DiskBudgetDependencies) {
     this.#context = context;
@@ -61,7 +75,7 @@ export class DiskBudget {
       0,
       this.#usedBytes +
         (first?.bytes ?? 0) -
-        (this.#context.config.maxDiskBytes ?? Number.POSITIVE_INFINITY),
+        (this.#context.limits.maxBytes ?? Number.POSITIVE_INFINITY),
     );
   }
 
@@ -82,9 +96,19 @@ export class DiskBudget {
 
   /** Whether a call can be admitted now: it fits, and no earlier call is waiting. */
   admits(bytes: number): boolean {
-    const { maxDiskBytes, whenFull } = this.#context.config;
-    if (maxDiskBytes === null || whenFull === "evict") return true;
+    const { config, limits } = this.#context;
+    if (limits.maxBytes === null || config.whenFull === "evict") return true;
     return this.#waiting.size === 0 && this.#fits(bytes);
+  }
+
+  /** Starts to update a limit that follows the free space, unless that is in progress. */
+  measure(): void {
+    if (this.#startedMeasurements > this.#finishedMeasurements) return;
+    this.#startedMeasurements += 1;
+    void this.#context.limits.measure().then(() => {
+      this.#finishedMeasurements += 1;
+      this.admitWaiters();
+    });
   }
 
   /**
@@ -98,8 +122,11 @@ export class DiskBudget {
     admit: (settle: Settle) => unknown,
   ): Promise<T> {
     const { maxQueuedBytes } = this.#context.config;
-    if (this.#waitingBytes + bytes > maxQueuedBytes) {
-      const message = `${this.#waitingBytes} bytes are already waiting for space and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry.`;
+    // A short entry must not follow a refused long one, or a burst would be stored with gaps.
+    const followsRefusal = topics.some((topic) => this.#refusedTopics.has(topic));
+    if (followsRefusal || this.#waitingBytes + bytes > maxQueuedBytes) {
+      for (const topic of topics) this.#refusedTopics.add(topic);
+      const message = `${this.#waitingBytes} bytes are already waiting for space and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry, or raise the limit.`;
       throw new WalrusError("OCTOPII_WALRUS_BUSY", message, {
         outcome: "failed",
         details: { waitingBytes: this.#waitingBytes },
@@ -110,6 +137,7 @@ export class DiskBudget {
       this.#waiting.add({
         bytes,
         topics,
+        earlierMeasurements: this.#startedMeasurements,
         signal,
         unsubscribe,
         admit: () => admit(resolve as Settle),
@@ -151,6 +179,9 @@ export class DiskBudget {
           // method.
           if (queue.callersBytes + call.bytes > config.maxQueuedBytes) break;
           call.admit();
+        } else if (failure === null && this.#needsMeasurement(call)) {
+          this.measure();
+          break;
         } else if (failure === null && this.#mayFit(call.bytes)) break;
         else throw this.#fullError(call.bytes, failure);
       } catch (error) {
@@ -158,7 +189,22 @@ export class DiskBudget {
       }
       this.#remove(call);
     }
+    this.#pollWhileWaiting();
     wakeWriter();
+  }
+
+  /** A shortage may have passed, so only a measurement that started after a call can reject it. */
+  #needsMeasurement({ earlierMeasurements = 0 }: WaitingCall): boolean {
+    return this.#context.limits.isDerived && this.#finishedMeasurements <= earlierMeasurements;
+  }
+
+  #pollWhileWaiting(): void {
+    const { limits, scheduler } = this.#context;
+    if (!limits.isDerived || this.#waiting.size === 0) return;
+    this.#pollTimer ??= scheduler.setTimer(pollIntervalMs, () => {
+      this.#pollTimer = null;
+      this.measure();
+    });
   }
 
   /**
@@ -194,6 +240,10 @@ export class DiskBudget {
     call.unsubscribe?.();
     this.#waiting.delete(call);
     this.#waitingBytes -= call.bytes;
+    this.#refusedTopics.clear();
+    if (this.#waiting.size > 0) return;
+    this.#pollTimer?.cancel();
+    this.#pollTimer = null;
   }
 
   get #usedBytes(): number {
@@ -203,15 +253,15 @@ export class DiskBudget {
   #fits(bytes: number): boolean {
     const hadSpace = !this.#lacksSpace;
     this.#lacksSpace =
-      this.#usedBytes + bytes > (this.#context.config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
+      this.#usedBytes + bytes > (this.#context.limits.maxBytes ?? Number.POSITIVE_INFINITY);
     if (hadSpace && this.#lacksSpace) this.#context.onFull();
     return !this.#lacksSpace;
   }
 
   /** Whether a call that does not fit now may fit later. */
   #mayFit(bytes: number): boolean {
-    const { config, isReclaiming, isReleasing, queue, reclaim, state } = this.#context;
-    if (bytes > (config.maxDiskBytes ?? 0)) return false;
+    const { config, isReclaiming, isReleasing, limits, queue, reclaim, state } = this.#context;
+    if (bytes > (limits.maxBytes ?? 0)) return false;
     reclaim();
     if (isReclaiming() || isReleasing()) return true;
     if (config.whenFull !== "wait") return false;
@@ -219,20 +269,22 @@ export class DiskBudget {
     if (queue.queuedBytes > 0) return true;
     // Truncation cannot help if nothing is live. A call that needs more than half the limit may
     // never fit while any entry remains, and would block all later calls.
-    return bytes <= (config.maxDiskBytes ?? 0) / 2 && state.segments.liveBytes > 0;
+    return bytes <= (limits.maxBytes ?? 0) / 2 && state.segments.liveBytes > 0;
   }
 
   #fullError(bytes: number, failure: unknown): WalrusError {
     const usedBytes = this.#usedBytes;
-    const { maxDiskBytes } = this.#context.config;
-    const fact = `No space for ${bytes} bytes: the log uses ${usedBytes} and maxDiskBytes is ${maxDiskBytes}`;
+    const { isDerived, maxBytes } = this.#context.limits;
+    const limit = isDerived
+      ? `the free space of its volume allows ${maxBytes}`
+      : `maxDiskBytes is ${maxBytes}`;
+    const fact = `No space for ${bytes} bytes: the log uses ${usedBytes} and ${limit}`;
     const extras = { outcome: "failed", details: { usedBytes } } as const;
     if (failure === null) {
-      return new WalrusError(
-        "OCTOPII_WALRUS_FULL",
-        `${fact}. Call truncateFront() or raise the limit.`,
-        extras,
-      );
+      const remedy = isDerived
+        ? "Consume entries, free disk space, or set maxDiskBytes to choose the limit"
+        : "Call truncateFront() or raise the limit";
+      return new WalrusError("OCTOPII_WALRUS_FULL", `${fact}. ${remedy}.`, extras);
     }
     const why = getErrorMessage(failure);
     const message = `${fact}, and reclaiming space failed: ${why.replace(/\.$/, "")}. The next append retries.`;

@@ -8,6 +8,7 @@ import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { ActiveSegment } from "./active-segment.js";
 import type { CommitQueue } from "./commit-queue.js";
+import type { DiskLimits } from "./disk-limits.js";
 import type { FinishedFrame } from "./frame-builder.js";
 import type { Group } from "./group.js";
 import type { SegmentWriter } from "./segment-writer.js";
@@ -31,7 +32,7 @@ export interface LogWriterDependencies {
   readonly onSync: ((durationMs: number) => void) | null;
   readonly directory: string;
   readonly lock: FileLock;
-  readonly segmentBytes: number;
+  readonly limits: DiskLimits;
   /** Whether writes are asynchronous, so that other work can overlap them. */
   readonly overlaps: boolean;
   readonly hasher: Hasher;
@@ -158,7 +159,8 @@ export class LogWriter {
   /** Checksums the next frame while the current one is being written. */
   #hashAhead({ frame }: Group): void {
     if (frame.unhashedBytes < minHashAheadBytes) return;
-    const { hasher, segmentBytes } = this.#context;
+    const { hasher } = this.#context;
+    const { segmentBytes } = this.#context.limits;
     const position = this.#active.end + this.#writingBytes;
     // A frame that does not fit goes into the next segment, where its checksums differ.
     if (position + frame.byteLength > segmentBytes) return;
@@ -187,7 +189,8 @@ export class LogWriter {
   /** Starts to write the next group, unless a write is in flight. Every path ends in `#settle`. */
   #start(): void {
     if (this.#writing) return;
-    const { queue, segmentBytes, directory } = this.#context;
+    const { queue, directory } = this.#context;
+    const { segmentBytes } = this.#context.limits;
     const group = queue.take();
     if (group === undefined) return;
     this.#writing = true;

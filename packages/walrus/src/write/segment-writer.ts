@@ -10,7 +10,7 @@ import { buildSeal } from "./seal.js";
 
 export interface SegmentWriterDependencies extends DirectoryDependencies {
   readonly logId: Uint8Array;
-  readonly segmentBytes: number;
+  readonly limits: { readonly segmentBytes: number };
   readonly preallocateBytes: number;
 }
 
@@ -42,7 +42,7 @@ export class SegmentWriter {
   }
 
   #describe(number: number, end: number, previous: bigint, used: boolean): ActiveSegment {
-    const { logFiles, preallocateBytes, segmentBytes } = this.#context;
+    const { logFiles, preallocateBytes, limits } = this.#context;
     const path = this.path(number);
     return new ActiveSegment({
       files: logFiles,
@@ -53,7 +53,7 @@ export class SegmentWriter {
       previous,
       used,
       preallocateBytes,
-      segmentBytes,
+      segmentBytes: limits.segmentBytes,
     });
   }
 

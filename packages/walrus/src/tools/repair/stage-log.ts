@@ -47,7 +47,7 @@ export async function stageLog(
     ...log,
     logFiles,
     logId,
-    segmentBytes,
+    limits: { segmentBytes },
     preallocateBytes: 0,
   });
   const state = new LogState();
