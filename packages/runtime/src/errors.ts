@@ -9,7 +9,8 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  *   `unknown`, the work may have started and may still run. Remedy: Await the work before closing.
  * - `OCTOPII_RUNTIME_TASK_CANCELLED`: The task was canceled and has stopped. Remedy: Check `cause`
  *   before restarting it.
- * - `OCTOPII_RUNTIME_BUSY`: `maxTasks` or `maxQueuedRuns` is reached. Remedy: Retry later.
+ * - `OCTOPII_RUNTIME_BUSY`: `maxTasks`, `maxQueuedRuns` or `maxQueuedBytes` is reached. Remedy:
+ *   Await earlier work first, or raise the limit in the message.
  * - `OCTOPII_RUNTIME_WORKER_LOST`: The thread exited without a result. Remedy: Check the function
  *   for `process.exit` and for its memory use.
  */

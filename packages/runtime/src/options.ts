@@ -6,8 +6,13 @@ import type { ErrorPolicy } from "./task.js";
 export interface RuntimeOptions {
   /** The number of worker threads, started on demand by `run`. 0 disables them. Default: 4. */
   readonly workers?: number;
-  /** How many calls of `run` may wait for a worker. Further calls are rejected. Default: 1,024. */
+  /** How many calls of `run` may wait for a worker. Further calls are rejected. Default: 65,536. */
   readonly maxQueuedRuns?: number;
+  /**
+   * The estimated memory that the inputs of waiting calls may hold, not counting the first 1,024.
+   * Further calls are rejected. Default: 256 MiB.
+   */
+  readonly maxQueuedBytes?: number;
   /** How many tasks may run at once, in all groups. Further tasks are rejected. Default: 65,536. */
   readonly maxTasks?: number;
   /** The error policy of tasks that do not set their own. Default: `report`. */
@@ -25,8 +30,10 @@ export const errorPolicies: readonly ErrorPolicy[] = ["report", "ignore", "close
 const table: OptionTable<RuntimeConfig> = {
   // The size of the Node.js thread pool. Threads start on demand.
   workers: [4, integer(0, 1_024)],
-  // A few hundred per worker: enough for a burst, without queueing calls past their deadlines.
-  maxQueuedRuns: [1_024, integer(0, 1_048_576)],
+  // One call for each file of a large repository. A waiting call takes about 4 KiB.
+  maxQueuedRuns: [65_536, integer(0, 1_048_576)],
+  // About as much as the largest number of waiting calls takes without their inputs.
+  maxQueuedBytes: [268_435_456, integer(0)],
   // Enough for one per connection on a busy server, and stops a runaway loop before memory runs
   // out.
   maxTasks: [65_536, integer(1, 16_777_216)],

@@ -1,7 +1,15 @@
+import { types } from "node:util";
 import { onAbort, Semaphore } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
+import type { RuntimeConfig } from "./options.js";
 import { createPiscinaPool, type WorkerPool } from "./piscina-pool.js";
+import { listChildren, trimViews } from "./trim-views.js";
 import type { WorkerTask } from "./worker-task.js";
+
+/** This many calls may wait whatever their size, so a short queue never pays for measuring. */
+const unmeasuredRuns = 1_024;
+/** The approximate memory of a value, without its characters, bytes or children. */
+const valueBytes = 16;
 
 /** Options of `run`. */
 export interface RunOptions {
@@ -21,17 +29,20 @@ export interface RunOptions {
 export class WorkerRuns {
   readonly #workers: number;
   readonly #maxQueued: number;
+  readonly #maxQueuedBytes: number;
   readonly #onFailure: (error: unknown) => void;
   #pool: Promise<WorkerPool> | null = null;
   #pending = 0;
+  #queuedBytes = 0;
   readonly #slots: Semaphore;
 
   constructor(
-    limits: { readonly workers: number; readonly maxQueuedRuns: number },
+    limits: Pick<RuntimeConfig, "workers" | "maxQueuedRuns" | "maxQueuedBytes">,
     onFailure: (error: unknown) => void,
   ) {
     this.#workers = limits.workers;
     this.#maxQueued = limits.maxQueuedRuns;
+    this.#maxQueuedBytes = limits.maxQueuedBytes;
     this.#onFailure = onFailure;
     this.#slots = new Semaphore(limits.workers);
   }
@@ -50,6 +61,8 @@ export class WorkerRuns {
     options.signal?.throwIfAborted();
     this.#admit(task);
     const captured = captureInput(input, options.transfer ?? []);
+    const bytes = this.#isQueueLong ? estimateBytes(captured.input) : 0;
+    this.#queuedBytes += bytes;
     this.#pending += 1;
     const call = new AbortController();
     const abort = (reason: unknown): void => call.abort(reason);
@@ -68,6 +81,7 @@ export class WorkerRuns {
       throw call.signal.aborted ? call.signal.reason : error;
     } finally {
       this.#pending -= 1;
+      this.#queuedBytes -= bytes;
       for (const stop of stopListening) stop();
     }
   }
@@ -78,13 +92,23 @@ export class WorkerRuns {
     await pool?.close();
   }
 
+  get #isQueueLong(): boolean {
+    return this.#pending >= this.#workers + unmeasuredRuns;
+  }
+
   #admit(task: WorkerTask<unknown, unknown>): void {
     if (this.#workers === 0) {
       const message = "The runtime has no worker threads. Set the workers option above 0.";
       throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message);
     }
-    if (this.#pending < this.#workers + this.#maxQueued) return;
-    const message = `Cannot run "${task.name}": ${this.#maxQueued} calls are already waiting for a worker. Submit fewer calls, or add workers.`;
+    const queued = this.#pending - this.#workers;
+    const hasPlace = queued < this.#maxQueued;
+    const hasMemory = !this.#isQueueLong || this.#queuedBytes < this.#maxQueuedBytes;
+    if (hasPlace && hasMemory) return;
+    const limit = hasPlace
+      ? `their inputs have reached maxQueuedBytes (${this.#maxQueuedBytes})`
+      : `maxQueuedRuns is ${this.#maxQueued}`;
+    const message = `Cannot run "${task.name}": ${queued} calls are already waiting for a worker, and ${limit}. Await some calls before you make more, or raise that option of createRuntime().`;
     throw new RuntimeError("OCTOPII_RUNTIME_BUSY", message);
   }
 
@@ -108,10 +132,32 @@ function captureInput(
 ): { input: unknown; transfer: object[] } {
   const transfer = [...list];
   if (typeof input !== "object" && transfer.length === 0) return { input, transfer };
-  const clone = structuredClone({ input, transfer }, { transfer: transfer as never });
+  const trimmed = trimViews(input, transfer);
+  // A trimmed view is a copy already.
+  if (trimmed !== input && ArrayBuffer.isView(trimmed) && transfer.length === 0)
+    return { input: trimmed, transfer: [trimmed.buffer] };
+  const clone = structuredClone({ input: trimmed, transfer }, { transfer: transfer as never });
   // Only this call has the clone, so binary input can move to the thread without a second copy.
   const buffer = ArrayBuffer.isView(clone.input) ? clone.input.buffer : clone.input;
   if (buffer instanceof ArrayBuffer && !clone.transfer.includes(buffer))
     clone.transfer.push(buffer);
   return clone;
+}
+
+/** Estimates the memory of a captured input. Shared memory is no copy, so it does not count. */
+function estimateBytes(input: unknown): number {
+  const objects = new Set<object>();
+  let bytes = 0;
+  const count = (value: unknown): void => {
+    bytes += valueBytes;
+    if (typeof value === "string") bytes += value.length;
+    else if (typeof value === "object" && value !== null) objects.add(value);
+  };
+  count(input);
+  for (const object of objects) {
+    if (ArrayBuffer.isView(object)) count(object.buffer);
+    else if (types.isArrayBuffer(object)) bytes += object.byteLength;
+    else for (const child of listChildren(object)) count(child);
+  }
+  return bytes;
 }

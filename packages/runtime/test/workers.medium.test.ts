@@ -191,6 +191,7 @@ describe("Runtime.run()", () => {
     const calls = Array.from({ length: 3 }, () => runtime.run(waitFor, cells));
     expect(await getOutcome(runtime.run(waitFor, cells))).toMatchObject({
       code: "OCTOPII_RUNTIME_BUSY",
+      message: expect.stringContaining("maxQueuedRuns is 2"),
       outcome: "failed",
     });
     expect(runtime.stats().runs).toBe(3);
@@ -198,6 +199,35 @@ describe("Runtime.run()", () => {
     expect(await Promise.all(calls)).toEqual(["waited", "waited", "waited"]);
     expect(await runtime.run(waitFor, cells)).toBe("waited");
     expect(Atomics.load(cells, 1)).toBe(4);
+  });
+
+  it("queues thousands of calls by default", async () => {
+    const runtime = open();
+    const calls = Array.from({ length: 3_000 }, (_, n) => getOutcome(runtime.run(double, n)));
+    expect(runtime.stats().runs).toBe(3_000);
+    await runtime.close({ deadlineMs: 0 });
+    await Promise.all(calls);
+  });
+
+  it("rejects calls beyond maxQueuedBytes, and counts only the bytes of a slice", async () => {
+    const runtime = open({ workers: 1, maxQueuedBytes: 25_000 });
+    const echo = defineWorkerTask<(value: unknown) => unknown>(module, "echo");
+    const input = { slice: new Uint8Array(100_000).subarray(0, 5_000), text: "x".repeat(5_000) };
+    // The second round shows that the first has released its bytes.
+    for (let round = 0; round < 2; round++) {
+      const controller = new AbortController();
+      const { signal } = controller;
+      const run = () => getOutcome(runtime.run(echo, input, { signal }));
+      const calls = Array.from({ length: 1 + 1_024 + 3 }, run);
+      const refused = run();
+      expect(runtime.stats().runs).toBe(calls.length);
+      controller.abort();
+      expect(await refused).toMatchObject({
+        code: "OCTOPII_RUNTIME_BUSY",
+        message: expect.stringContaining("maxQueuedBytes (25000)"),
+      });
+      await Promise.all(calls);
+    }
   });
 });
 
