@@ -21,8 +21,8 @@ import type {
  * - `OCTOPII_LANE_TOO_LARGE`: The size exceeds the receiver's limit. Remedy: Raise its `maxBytes`.
  * - `OCTOPII_LANE_EXISTS`: The destination has different content, or is not a regular file.
  *   Remedy: Use another path, or `replace` for a regular file.
- * - `OCTOPII_LANE_BUSY`: Too many transfers are queued, or another call is completing the same
- *   directory. Remedy: Retry later.
+ * - `OCTOPII_LANE_BUSY`: Too many transfers are queued or held in memory, or another call is
+ *   completing the same directory. Remedy: Retry later, or raise the limit in the message.
  * - `OCTOPII_LANE_CORRUPT`: A checksum did not match, and nothing was published, or a directory
  *   lacks its earlier batches. Remedy: Send again, and save all batches to one path.
  * - `OCTOPII_LANE_STORAGE_FAILED`: The receiver's disk, sink or offer handler failed. Remedy:

@@ -382,7 +382,7 @@ class Lane implements ShippingLane {
   #checkSendQueue({ active, waiting }: Semaphore): void {
     const { maxSendingPerConnection } = this.#config;
     if (active < maxSendingPerConnection || waiting < maxWaitingPerConnection) return;
-    const message = `This connection has ${active} active and ${waiting} waiting transfers. Retry later.`;
+    const message = `This connection has ${active} active and ${waiting} waiting transfers. Await some before you start more, or raise maxSendingPerConnection on this lane.`;
     throw new LaneError("OCTOPII_LANE_BUSY", message);
   }
 

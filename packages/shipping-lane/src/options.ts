@@ -26,13 +26,15 @@ export interface ShippingLaneOptions {
   /** The largest transfer to receive into memory. `toMemory()` can override it. Default: 64 MiB. */
   readonly maxMemoryBytes?: number;
   /**
-   * The limit on the total size of concurrent transfers into memory. Further ones fail with `BUSY`.
+   * The limit on the total size of concurrent transfers into memory. Further ones wait in order,
+   * for up to `handlerTimeoutMs`. A stream has no known size, so it fails with `BUSY` instead.
    * Default: 256 MiB.
    */
   readonly maxMemoryTotalBytes?: number;
   /**
    * The limit on concurrent outgoing transfers per connection. Up to 65,536 more are queued, and
-   * further ones fail with `BUSY`. Default: 16.
+   * further ones fail with `BUSY`. A queued stream is not read, so a producer that feeds several
+   * streams in turn needs a place for each. Default: 16.
    */
   readonly maxSendingPerConnection?: number;
   /**

@@ -139,7 +139,7 @@ describe("limits", () => {
     await pair.settle(pair.receiver.close());
     expect(await pair.settle(Promise.all(sending))).toMatchObject([
       ...Array(129).fill({ code: "OCTOPII_LANE_CLOSED" }),
-      { code: "OCTOPII_LANE_BUSY" },
+      { code: "OCTOPII_LANE_BUSY", message: expect.stringContaining("maxReceivingPerPeer") },
     ]);
   });
 

@@ -80,8 +80,8 @@ describe("the receiver", () => {
         ),
       ),
     );
-    expect(both.filter((error) => error === null)).toHaveLength(1);
-    expect(both.find((error) => error !== null)).toMatchObject({ code: "OCTOPII_LANE_BUSY" });
+    // The second waits for the memory of the first.
+    expect(both).toEqual([null, null]);
     // The memory budget has been released.
     expect(await send(500)).toBeNull();
     harness.receiver.onOffer = async (offer) => {

@@ -67,7 +67,7 @@ export class IncomingQueue {
     if (canWait || this.#hasSlotFor(peer)) return null;
     return new LaneError(
       "OCTOPII_LANE_BUSY",
-      `Too many queued incoming transfers: ${fromPeer} from this peer and ${queued.length} in total. Retry later.`,
+      `Too many queued incoming transfers: ${fromPeer} from this peer and ${queued.length} in total. Send fewer at a time, or raise maxReceivingPerPeer (${this.#maxPerPeer}) on the receiver's lane.`,
     );
   }
 

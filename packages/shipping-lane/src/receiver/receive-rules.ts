@@ -43,7 +43,7 @@ export function createTooLargeError(
   return createLocalError(
     "OCTOPII_LANE_TOO_LARGE",
     message,
-    `its size of ${bytes} bytes exceeds the limit of ${maxBytes}`,
+    `its size of ${bytes} bytes exceeds the limit of ${maxBytes}; raise maxBytes in the receiver's call`,
     {
       details: { size, maxBytes },
     },

@@ -12,7 +12,7 @@ import { createAbortFrame, IncomingProtocol } from "../protocol/incoming-protoco
 import { computeCallId, computeDirectoryId } from "../protocol/tree-digest.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { createHandlerTimeoutError, HandlerWatchdog } from "../stream/handler-watchdog.js";
-import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import { describeStall, ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type {
   FetchOptions,
   IncomingOffer,
@@ -70,6 +70,8 @@ export class Receiver {
   #isPublishing = false;
   #isConfirmed = false;
   #isDecided = false;
+  #isStream = false;
+  #isWaitingForMemory = false;
   #hasHandlerSucceeded = false;
   /** The `done` frame if it waits for the handler; see `#confirmAfterHandler`. */
   #heldDone: Uint8Array | null = null;
@@ -182,7 +184,8 @@ export class Receiver {
   }
 
   #handleHandlerTimeout(): void {
-    const { closing, config, dependencies, peer } = this.#options;
+    const { budget, closing, config, dependencies, peer } = this.#options;
+    if (this.#isWaitingForMemory) return this.#abort(budget.createBusyError());
     const outcome = this.#isPublishing ? "unknown" : "failed";
     const error = closing.aborted
       ? new LaneError("OCTOPII_LANE_CLOSED", "The lane closed while its sink worked.", { outcome })
@@ -207,6 +210,7 @@ export class Receiver {
         `${this.#options.peer.name} ended the stream before sending an offer.`,
       );
     const offer = this.#protocol.offer(frame, runsOnWindows);
+    this.#isStream = offer.size === null;
     // The minimum leaves room for the `end` frame, however small the offered chunks are.
     this.#frames.maxFrameBytes = chunkHeaderBytes + Math.max(offer.chunkBytes, 64);
     return offer;
@@ -233,7 +237,7 @@ export class Receiver {
   }
 
   #createIncomingOffer(offer: Offer): IncomingOffer {
-    const { config, budget, peer } = this.#options;
+    const { config, peer } = this.#options;
     const directoryId = computeDirectoryId(peer, offer);
     return {
       id: toHex(offer.id),
@@ -252,7 +256,7 @@ export class Receiver {
       toMemory: (options: ReceiveOptions = {}) => {
         checkOptions("toMemory()", options, receiveRules);
         return this.#accept(async () => {
-          const open = async (maxBytes: number) => new MemoryTarget(offer.size, maxBytes, budget);
+          const open = (maxBytes: number) => this.#openMemory(offer.size ?? 0, maxBytes);
           const { result, target } = await this.#receive(
             offer,
             options,
@@ -322,6 +326,21 @@ export class Receiver {
     };
     const { result, target } = await this.#receive(offer, options, config.maxFileBytes, open);
     return { ...result, ...target.result, path };
+  }
+
+  /**
+   * Waits for the memory budget. No bytes flow meanwhile, and the transfer holds a slot, so the
+   * wait is timed like a step of the handler.
+   */
+  async #openMemory(size: number, maxBytes: number): Promise<MemoryTarget> {
+    const { budget } = this.#options;
+    this.#isWaitingForMemory = true;
+    try {
+      await this.#handlerWatchdog.watch(budget.reserveInOrder(size, this.#controller.signal));
+    } finally {
+      this.#isWaitingForMemory = false;
+    }
+    return new MemoryTarget(size, maxBytes, budget);
   }
 
   async #pipe(offer: Offer, target: SinkTarget, options: ReceiveOptions): Promise<TransferResult> {
@@ -447,7 +466,7 @@ export class Receiver {
 
   #createTimeoutError(): LaneError {
     const { peer, config } = this.#options;
-    const message = `The transfer from ${peer.name} made no progress for ${config.noProgressTimeoutMs} ms (noProgressTimeoutMs).`;
+    const message = `The transfer from ${peer.name} ${describeStall(config.noProgressTimeoutMs, this.#isStream)}`;
     return new LaneError("OCTOPII_LANE_INTERRUPTED", message);
   }
 

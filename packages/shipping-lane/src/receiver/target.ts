@@ -1,3 +1,4 @@
+import { onAbort } from "@octopii/common";
 import { createLocalError, LaneError } from "../errors.js";
 import type { SaveResult } from "../transfer.js";
 import type { BasisFile } from "./basis-file.js";
@@ -33,27 +34,69 @@ export interface Target {
 /** Limits the total size of concurrent transfers into memory. */
 export class MemoryBudget {
   readonly #maxBytes: number;
+  readonly #waiting = new Set<{ readonly bytes: number; readonly grant: () => void }>();
   #bytes = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** @throws {LaneError} `BUSY` */
+  /**
+   * Reserves the whole size of a transfer, after the transfers that already wait. A waiting
+   * transfer holds no memory, so it cannot block the ones that it waits for.
+   * @throws {LaneError} `BUSY` if the size exceeds the whole budget.
+   * @throws the signal's reason if it aborts.
+   */
+  async reserveInOrder(bytes: number, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    if (bytes === 0) return;
+    if (bytes > this.#maxBytes) throw this.createBusyError();
+    await new Promise<void>((resolve, reject) => {
+      const unsubscribe = onAbort(signal, (reason) => {
+        this.#waiting.delete(waiter);
+        unsubscribe();
+        reject(reason);
+        this.#grantWaiting();
+      });
+      const grant = (): void => {
+        unsubscribe();
+        resolve();
+      };
+      const waiter = { bytes, grant };
+      this.#waiting.add(waiter);
+      this.#grantWaiting();
+    });
+  }
+
+  /**
+   * Reserves more for a stream. It cannot wait, because streams that each hold a part of the budget
+   * would wait for each other.
+   * @throws {LaneError} `BUSY`
+   */
   reserve(bytes: number): void {
-    if (this.#bytes + bytes > this.#maxBytes) {
-      const message = `Cannot receive ${bytes} bytes into memory: ${this.#bytes} of ${this.#maxBytes} bytes are in use (maxMemoryTotalBytes).`;
-      throw createLocalError(
-        "OCTOPII_LANE_BUSY",
-        message,
-        "the receiver has reached its memory limit; retry later",
-      );
-    }
+    if (this.#bytes + bytes > this.#maxBytes) throw this.createBusyError();
     this.#bytes += bytes;
   }
 
   release(bytes: number): void {
     this.#bytes -= bytes;
+    this.#grantWaiting();
+  }
+
+  createBusyError(): LaneError {
+    const message = `The transfer does not fit in memory: ${this.#bytes} of ${this.#maxBytes} bytes are in use. Raise maxMemoryTotalBytes, or use saveTo() or pipeTo().`;
+    const reason =
+      "the receiver has reached its memory limit; send less at a time, or raise maxMemoryTotalBytes on the receiver's lane";
+    return createLocalError("OCTOPII_LANE_BUSY", message, reason);
+  }
+
+  #grantWaiting(): void {
+    for (const waiter of this.#waiting) {
+      if (this.#bytes + waiter.bytes > this.#maxBytes) return;
+      this.#bytes += waiter.bytes;
+      this.#waiting.delete(waiter);
+      waiter.grant();
+    }
   }
 }
 
@@ -67,11 +110,14 @@ export class MemoryTarget implements Target {
   #length = 0;
   #isFinished = false;
 
-  /** @throws {LaneError} `BUSY`, `TOO_LARGE` */
-  constructor(size: number | null, maxBytes: number, budget: MemoryBudget) {
+  /**
+   * @param size - The initial size, which the caller has reserved in `budget`.
+   * @throws {LaneError} `TOO_LARGE`
+   */
+  constructor(size: number, maxBytes: number, budget: MemoryBudget) {
     this.#budget = budget;
     this.#maxBytes = maxBytes;
-    this.#grow(size ?? 0);
+    this.#grow(size);
   }
 
   get data(): Uint8Array {
@@ -80,8 +126,11 @@ export class MemoryTarget implements Target {
 
   async write(data: Uint8Array): Promise<void> {
     const length = this.#length + data.length;
-    if (length > this.#buffer.length)
-      this.#grow(Math.max(length, Math.min(2 * this.#buffer.length, this.#maxBytes)));
+    if (length > this.#buffer.length) {
+      const size = Math.max(length, Math.min(2 * this.#buffer.length, this.#maxBytes));
+      this.#budget.reserve(size - this.#buffer.length);
+      this.#grow(size);
+    }
     this.#buffer.set(data, this.#length);
     this.#length = length;
   }
@@ -94,9 +143,9 @@ export class MemoryTarget implements Target {
     this.#release();
   }
 
+  /** The additional bytes must already be reserved. */
   #grow(size: number): void {
     const old = this.#buffer;
-    this.#budget.reserve(size - old.length);
     try {
       this.#buffer = new Uint8Array(size);
     } catch (error) {

@@ -11,7 +11,7 @@ import { decodeRequest, encodeCount } from "../protocol/frames.js";
 import { createAbortFrame } from "../protocol/incoming-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
 import { createHandlerTimeoutError, HandlerWatchdog } from "../stream/handler-watchdog.js";
-import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import { describeStall, ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type { IncomingRequest, RequestHandler, SendOptions, TransferResult } from "../transfer.js";
 import { sendRules } from "./send-rules.js";
 
@@ -51,7 +51,7 @@ export class Responder {
     );
     this.#frames.onClosed = (reason) => this.#abort(reason);
     this.#watchdog = new ProgressWatchdog(dependencies, timeoutMs, () => {
-      const message = `The request from ${peer.name} made no progress for ${timeoutMs} ms (noProgressTimeoutMs).`;
+      const message = `The request from ${peer.name} ${describeStall(timeoutMs, false)}`;
       this.#abort(new LaneError("OCTOPII_LANE_INTERRUPTED", message));
     });
     this.#handlerWatchdog = new HandlerWatchdog({

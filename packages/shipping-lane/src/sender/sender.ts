@@ -8,7 +8,7 @@ import { laneProtocol, maxResponseBytes } from "../protocol/frame-format.js";
 import { computeDigest } from "../protocol/frames.js";
 import { OutgoingProtocol, type OutgoingTransfer } from "../protocol/outgoing-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
-import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import { describeStall, ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type { OnProgress, TransferResult } from "../transfer.js";
 import { PacedWriter, type Pacing } from "./paced-writer.js";
 import type { Source } from "./source.js";
@@ -218,7 +218,8 @@ export class Sender {
 
   #createTimeoutError(): LaneError {
     const { peer, noProgressTimeoutMs, transfer } = this.#options;
-    const message = `The transfer of '${transfer.name}' to ${peer.name} made no progress for ${noProgressTimeoutMs} ms (noProgressTimeoutMs).`;
+    const stall = describeStall(noProgressTimeoutMs, transfer.size === null);
+    const message = `The transfer of '${transfer.name}' to ${peer.name} ${stall}`;
     return new LaneError("OCTOPII_LANE_INTERRUPTED", message, { outcome: this.#protocol.outcome });
   }
 

@@ -1,6 +1,16 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
 /**
+ * Describes a transfer that timed out, with the remedy. Each side applies its own timeout, and
+ * either may expire first, so both use this text.
+ */
+export function describeStall(timeoutMs: number, isStream: boolean): string {
+  const stall = `made no progress for ${timeoutMs} ms (noProgressTimeoutMs). If it can pause for that long, raise that option on both the sender and the receiver's lane.`;
+  if (!isStream) return stall;
+  return `${stall} If one producer feeds many streams, the sender's maxSendingPerConnection and the receiver's maxReceivingPerPeer must allow all of them at once.`;
+}
+
+/**
  * Calls back after `timeoutMs` without progress. Recording progress does not reset the timer, so it
  * is cheap.
  */
