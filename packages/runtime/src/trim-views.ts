@@ -126,5 +126,6 @@ function getElementBytes(view: ArrayBufferView): number {
 /** Returns the class that a clone of `view` has, such as `Uint8Array` for a `Buffer`. */
 function getBuiltInClass(view: ArrayBufferView): ViewConstructor {
   if (!types.isTypedArray(view)) return DataView;
+  // oxlint-disable-next-line no-restricted-globals -- The name is that of a typed array class.
   return Reflect.get(globalThis, view[Symbol.toStringTag]) as ViewConstructor;
 }

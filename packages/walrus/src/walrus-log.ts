@@ -156,8 +156,7 @@ export class WalrusLog implements Walrus {
   }
 
   #createWriter(index: IndexCache): LogWriter {
-    const { config, clock, scheduler, logger, onSync, hasher } = this.#context;
-    const { directory, limits, lock, state, segments, active } = this.#context;
+    const { config, limits, active } = this.#context;
     const onSettled = (onlyAppended: boolean): void => {
       this.#changes.notify();
       if (limits.isStale) this.#budget.measure();
@@ -168,16 +167,7 @@ export class WalrusLog implements Walrus {
     };
     return new LogWriter(
       {
-        clock,
-        scheduler,
-        logger,
-        onSync,
-        hasher,
-        directory,
-        lock,
-        state,
-        segments,
-        limits,
+        ...this.#context,
         overlaps: !config.blocking,
         queue: this.#queue,
         policy: this.#policy,

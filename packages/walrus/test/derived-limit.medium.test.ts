@@ -27,7 +27,7 @@ function createVolume(capacityBytes: number) {
 }
 
 /** Appends until that fails, and returns the error. */
-async function fill(log: Walrus, payload = entry): Promise<unknown> {
+async function fill(log: Walrus, payload: Uint8Array = entry): Promise<unknown> {
   log.cursor("a", "worker");
   try {
     for (;;) await log.append("a", payload);
