@@ -186,7 +186,7 @@ export class Attempts {
   /**
    * Waits for a permit to repeat a call that ran, but whose response was discarded. The caller must
    * release it.
-   * @throws `error` if there is none within half of the remaining time.
+   * @throws `error` if there is none before the deadline.
    */
   protected async acquireRepeat(error: unknown): Promise<void> {
     const { scheduler, repeats } = this.channel;
@@ -195,7 +195,7 @@ export class Attempts {
     this.#checkActive();
     const waiting = new AbortController();
     const abort = (reason: unknown): void => waiting.abort(reason);
-    const timer = scheduler.setTimer(Math.max(0, this.getRemainingMs() / 2), () => abort(error));
+    const timer = scheduler.setTimer(Math.max(0, this.getRemainingMs()), () => abort(error));
     const stops = [onAbort(this.signal, abort), onAbort(this.closeSignal, abort)];
     try {
       await repeats.acquire(waiting.signal);
