@@ -10,6 +10,11 @@ import {
 
 const maxWaitingCalls = 131_072;
 const maxWaitingBytes = 256 * 1024 * 1024;
+/**
+ * How many calls dial on their own. Each runs its own timers and retries, and thousands would keep
+ * the process too busy to complete the handshake that they wait for.
+ */
+const maxDialingCalls = 64;
 /** How often the queue checks for a failover. A connection reports its own room at once. */
 const pollMs = 10;
 
@@ -17,12 +22,15 @@ const pollMs = 10;
 export interface WaitingCall {
   readonly bytes: number;
   readonly remainingMs: number;
+  /** Whether the call found a connection. Otherwise it first waits for one, until its deadline. */
+  readonly isConnected: boolean;
   readonly signal: AbortSignal | undefined;
   /** Whether the call keeps waiting after a round of dials has failed. */
   readonly mayRetry: boolean;
 }
 
 interface Entry extends DeadlineEntry {
+  deadline: number;
   readonly call: WaitingCall;
   readonly stopListening: () => void;
   readonly resolve: (link: Link) => void;
@@ -30,19 +38,25 @@ interface Entry extends DeadlineEntry {
 }
 
 /**
- * The unary calls that wait for room on a connection, oldest first.
+ * The unary calls that wait for room on a connection, or in a burst for the connection itself.
  *
  * They belong to no connection yet. If they did, each would have to fail, dial and retry on its own
  * after a failover, which blocks the process for seconds. The queue dials once for all of them.
  *
- * A call waits for at most half of its time. Under lasting overload, every call would otherwise be
- * sent just before its deadline, and the server would work only on calls that time out.
+ * Calls start in order, and wait for room for at most half of their time. Under lasting overload,
+ * every call would otherwise be sent just before its deadline, and the server would work only on
+ * calls that time out.
  */
 export class CallQueue {
+  /** The number of unary calls that dial on their own. */
+  dialingCalls = 0;
+  readonly #maxDialingCalls: number;
   readonly #pool: ConnectionPool;
   readonly #settings: PoolSettings;
   readonly #deadlines: DeadlineQueue;
   readonly #entries = new Set<Entry>();
+  /** The entries that have not seen a connection yet. */
+  readonly #unconnected = new Set<Entry>();
   /** Kept between calls, because a new iterator steps over all of the Set's deleted items. */
   #cursor: Iterator<Entry> | null = null;
   #first: Entry | null = null;
@@ -55,7 +69,14 @@ export class CallQueue {
     null;
 
   /** @param closed - Rejects the waiting calls when it aborts. */
-  constructor(pool: ConnectionPool, settings: PoolSettings, closed: AbortSignal) {
+  constructor(
+    pool: ConnectionPool,
+    settings: PoolSettings,
+    closed: AbortSignal,
+    maxOutboundCalls: number,
+  ) {
+    // The dialing calls go first, so all of them must fit on the connection.
+    this.#maxDialingCalls = Math.min(maxDialingCalls, maxOutboundCalls);
     this.#pool = pool;
     this.#settings = settings;
     this.#deadlines = new DeadlineQueue(settings.clock, settings.scheduler);
@@ -64,9 +85,11 @@ export class CallQueue {
     });
   }
 
-  /** Whether a request of this size must wait instead of using `link`. */
-  blocks(link: Link, bytes: number): boolean {
-    return this.#entries.size > 0 || !link.client.hasRoom(bytes);
+  /** Whether a request of this size must wait instead of using `link`, or of dialing without one. */
+  blocks(link: Link | undefined, bytes: number): boolean {
+    if (this.#entries.size > 0) return true;
+    if (link === undefined) return this.dialingCalls >= this.#maxDialingCalls;
+    return !link.client.hasRoom(bytes);
   }
 
   /** Resolves with a connection on which room is reserved. The caller must release that room. */
@@ -83,14 +106,15 @@ export class CallQueue {
       }
       const entry: Entry = {
         call,
-        deadline: clock.now() + call.remainingMs / 2,
+        deadline: clock.now() + call.remainingMs / (call.isConnected ? 2 : 1),
         heapIndex: -1,
-        expire: () => this.#fail(entry, this.#createExpiryError()),
+        expire: () => this.#fail(entry, this.#createExpiryError(entry)),
         stopListening: onAbort(call.signal, (reason) => this.#fail(entry, reason)),
         resolve,
         reject,
       };
       this.#entries.add(entry);
+      if (!call.isConnected) this.#unconnected.add(entry);
       this.#deadlines.add(entry);
       this.#bytes += call.bytes;
       if (size > 0) return;
@@ -127,8 +151,7 @@ export class CallQueue {
     while (this.#entries.size > 0 && fullLinks < this.#pool.addresses.length) {
       const link = this.#pool.find(undefined);
       if (link === undefined) return this.#connect();
-      this.#stopDial();
-      this.#outage = null;
+      this.#onConnected();
       if (link.client.hasRoom(this.#getFirst().call.bytes) && this.#isChecked(link)) {
         fullLinks = 0;
         this.#startFirst(link);
@@ -142,6 +165,20 @@ export class CallQueue {
     return check.running === null;
   }
 
+  /** Starts the wait for room of the calls that have so far waited for a connection. */
+  #onConnected(): void {
+    this.#stopDial();
+    this.#outage = null;
+    if (this.#unconnected.size === 0) return;
+    const now = this.#settings.clock.now();
+    for (const entry of this.#unconnected) {
+      this.#deadlines.remove(entry);
+      entry.deadline = (now + entry.deadline) / 2;
+      this.#deadlines.add(entry);
+    }
+    this.#unconnected.clear();
+  }
+
   #getFirst(): Entry {
     this.#cursor ??= this.#entries.values();
     this.#first ??= this.#cursor.next().value as Entry;
@@ -152,7 +189,8 @@ export class CallQueue {
     const entry = this.#getFirst();
     this.#remove(entry);
     // The timer is late if the event loop is busy.
-    if (this.#settings.clock.now() > entry.deadline) return entry.reject(this.#createExpiryError());
+    if (this.#settings.clock.now() > entry.deadline)
+      return entry.reject(this.#createExpiryError(entry));
     link.client.reserve(entry.call.bytes);
     entry.resolve(link);
   }
@@ -190,7 +228,11 @@ export class CallQueue {
     this.#dial = null;
   }
 
-  #createExpiryError(): RpcError {
+  #createExpiryError(entry: Entry): RpcError {
+    if (this.#outage === null && this.#unconnected.has(entry)) {
+      const message = `Cannot reach ${this.#pool.preferred}: no response before the timeout.`;
+      return new RpcError("UNAVAILABLE", message, { outcome: "failed" });
+    }
     if (this.#outage === null) {
       const message =
         "The request was not sent: it waited for half of its timeout behind earlier calls. Make fewer calls at once, or raise timeoutMs.";
@@ -215,6 +257,7 @@ export class CallQueue {
   #remove(entry: Entry): void {
     this.#first = null;
     this.#entries.delete(entry);
+    this.#unconnected.delete(entry);
     this.#deadlines.remove(entry);
     this.#bytes -= entry.call.bytes;
     entry.stopListening();

@@ -151,7 +151,7 @@ class FailoverChannel implements Channel {
       ...settings,
       pool,
       slowCalls: new SlowCalls(pool, policy, clock, scheduler),
-      queue: new CallQueue(pool, settings, this.#stopWaiting.signal),
+      queue: new CallQueue(pool, settings, this.#stopWaiting.signal, config.maxOutboundCalls),
       repeats: new Semaphore(getMaxRepeats(config)),
       pending: new PendingCalls(),
       closed: this.#stopWaiting.signal,

@@ -55,8 +55,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     // `close()` waits only for earlier calls, so a later one fails at its first check.
     if (closing.aborted) this.closeSignal = closing;
     const link = pool.find(this.options.address);
-    if (link !== undefined && !closing.aborted && this.#mustWait(link))
-      return this.#run(null, this.#waitForRoom());
+    if (!closing.aborted && this.#mustWait(link)) return this.#run(null, this.#waitForRoom(link));
     if (link !== undefined && !closing.aborted && this.needsCheck(link, now))
       return this.#run(null, this.#reserveRoom(link));
     if (link === undefined || closing.aborted || this.#getProbe(link, now) !== undefined)
@@ -98,7 +97,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     let response: Uint8Array;
     this.channel.pending.add();
     try {
-      await recovery;
+      // Without a recovery, the call takes its place before later calls can.
+      if (recovery !== null) await recovery;
       for (let room = queued ?? this.#reserveRoom(); ; room = this.#reserveRoom()) {
         link = await room;
         sentAt = this.channel.clock.now();
@@ -125,24 +125,38 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   /** A call with the `address` option cannot use the queue, which selects the server itself. */
-  #mustWait(link: Link): boolean {
+  #mustWait(link: Link | undefined): boolean {
     const { address } = this.options;
     return address === undefined && this.channel.queue.blocks(link, this.#payload.length);
   }
 
   /** Returns a connection on which no other call can take this one's room before it is sent. */
-  async #reserveRoom(found?: Link): Promise<Link> {
-    const link = await this.connect(found);
+  async #reserveRoom(found = this.channel.pool.find(this.options.address)): Promise<Link> {
+    const { queue } = this.channel;
+    this.signal?.throwIfAborted();
     this.closeSignal.throwIfAborted();
-    if (this.#mustWait(link)) return this.#waitForRoom();
+    if (this.#mustWait(found)) return this.#waitForRoom(found);
+    const isDialing = found === undefined && this.options.address === undefined;
+    let link: Link;
+    if (isDialing) queue.dialingCalls += 1;
+    try {
+      link = await this.connect(found);
+    } finally {
+      if (isDialing) queue.dialingCalls -= 1;
+    }
+    this.closeSignal.throwIfAborted();
+    // A call that has dialed is older than those that joined the queue meanwhile, so it goes first.
+    const mustWait = isDialing ? !link.client.hasRoom(this.#payload.length) : this.#mustWait(link);
+    if (mustWait) return this.#waitForRoom(link);
     link.client.reserve(this.#payload.length);
     return link;
   }
 
-  #waitForRoom(): Promise<Link> {
+  #waitForRoom(link: Link | undefined): Promise<Link> {
     return this.channel.queue.wait({
       bytes: this.#payload.length,
       remainingMs: this.getRemainingMs(),
+      isConnected: link !== undefined,
       signal: this.signal,
       mayRetry: this.options.retry !== false,
     });

@@ -43,6 +43,17 @@ describe("a call that finds its connection full", () => {
     expect(channel.stats().callsRejected).toBe(0);
   });
 
+  it("waits for a connection until its deadline, behind the calls that dial", async () => {
+    const { world, channel, dialErrors, settle } = await startServers(single);
+    dialErrors.set("a:1", new Error("ECONNREFUSED"));
+    const calls = numbers(200).map(() => channel.call(ask, ""));
+    const short = orError(channel.call(ask, "", { timeoutMs: 1_000 }));
+    await world.runFor(7_000);
+    expect(String(await short)).toMatch(/waited behind earlier ones: .*ECONNREFUSED/);
+    dialErrors.clear();
+    expect(await settle(Promise.all(calls))).toEqual(Array(200).fill("a"));
+  });
+
   it("keeps its room while it probes an idle connection", async () => {
     const servers = await startServers({ maxOutboundCalls: 4 }, { getProbe: () => "probe" });
     const { world, channel, settle } = servers;
