@@ -47,13 +47,13 @@ async function startServers(): Promise<void> {
   const lane = createShippingLane();
   lane.onOffer = onOffer;
   await createTransport().listen({ address: laneAddress, onConnection: (one) => lane.serve(one) });
-  const stateMachine = { apply: () => small, query: () => large };
   const nodes = members.map(({ id }) => {
     const own = {
       directory: join(directory, `node-${id}`),
       credentials: settings.credentials[id - 1] as TlsCredentials,
     };
     const options = { cluster, id, members, transport, ...own };
+    const stateMachine = { apply: () => small, query: () => large };
     return createNode(options, { stateMachine, onOffer, allowLaneClients: true });
   });
   await Promise.all(nodes.map((node) => node.start()));
