@@ -1,5 +1,5 @@
 import type { ClientRole } from "@octopii/interfaces";
-import type { Interceptor, ServiceOptions } from "@octopii/rpc";
+import type { Interceptor, RpcOptions } from "@octopii/rpc";
 
 /** Options of `Node.serve`. */
 export interface NodeServiceOptions {
@@ -13,5 +13,5 @@ export interface NodeServiceOptions {
   /** Run for permitted callers. The first is the outermost. Default: none. */
   readonly interceptors?: readonly Interceptor[];
   /** `maxItems` and `maxDepth` of the service's messages. Default: those of `rpcDefaults`. */
-  readonly limits?: ServiceOptions["limits"];
+  readonly limits?: Pick<RpcOptions, "maxItems" | "maxDepth">;
 }

@@ -5,10 +5,10 @@ import {
   defineService,
   type RpcOptions,
   registerService,
-  type ServiceOptions,
   serverStream,
   unary,
 } from "../../src/index.js";
+import type { ServiceOptions } from "../../src/service/register-service.js";
 import { createHarness } from "../support/harness.js";
 import { read } from "../support/streaming.js";
 
