@@ -7,7 +7,6 @@ import type {
   Transport,
 } from "@octopii/interfaces";
 import type {
-  Interceptor,
   Method,
   NotifyOptions,
   OneWayMethod,
@@ -160,7 +159,7 @@ export interface Node extends ClusterAdmin {
   service<Definition extends Service>(
     service: Definition,
     member: NodeId,
-    options?: { readonly interceptors?: readonly Interceptor[] },
+    options?: Pick<NodeServiceOptions, "interceptors" | "limits">,
   ): ServiceClient<Definition>;
   /**
    * Handles the one-way messages that members send with {@link Node.notify}. Messages of other

@@ -104,3 +104,13 @@ it("sends bytes and metadata as they were at the call, and closes unsent request
   await expect(upload).rejects.toMatchObject({ outcome: "failed" });
   expect(requests.destroyed).toBe(true);
 });
+
+it("applies the limits of a service to both nodes", async () => {
+  const { one, two } = await start();
+  const trees = defineService("trees", { echo: unary<unknown, unknown>() });
+  const limits = { maxDepth: 100 };
+  const tree: unknown = JSON.parse("[".repeat(80) + "]".repeat(80));
+  two.serve(trees, { echo: (value) => value }, { limits });
+  expect(await one.service(trees, 2, { limits }).echo(tree)).toEqual(tree);
+  await expect(one.service(trees, 2).echo(tree)).rejects.toThrow("maxDepth");
+});
