@@ -85,7 +85,7 @@ export class CallQueue {
     });
   }
 
-  /** Whether a request of this size must wait instead of using `link`, or of dialing without one. */
+  /** Whether a request of this size must wait instead of using `link`, or instead of dialing. */
   blocks(link: Link | undefined, bytes: number): boolean {
     if (this.#entries.size > 0) return true;
     if (link === undefined) return this.dialingCalls >= this.#maxDialingCalls;
@@ -202,16 +202,21 @@ export class CallQueue {
     if (this.#outage !== null && clock.now() < this.#outage.at + minBackoffMs) return;
     this.#stopDial();
     const stop = this.#pool.connect(undefined, maxTimeoutMs)(
-      (link) => {
-        this.#dial = null;
-        // During a backoff, the pool returns a closed connection. One call fails on it, and thereby
-        // moves the others to the next server.
-        if (link.close === null) this.#scheduleAdvance();
-        else this.#startFirst(link);
-      },
+      (link) => this.#onDialed(link, address),
       (error) => this.#onUnreachable(error),
     );
     this.#dial = { address, stop };
+  }
+
+  #onDialed(link: Link, preferred: string): void {
+    this.#dial = null;
+    // During a backoff, the pool returns a closed connection. One call fails on it, and thereby
+    // moves the others to the next server.
+    if (link.close !== null) return this.#startFirst(link);
+    if (link.client.hasRoom(this.#getFirst().call.bytes)) return this.#scheduleAdvance();
+    // If a dial is slow, the pool returns to the open connection of the server that it has left. A
+    // full one gets no new call that could detect its silence again, so keep dialing.
+    if (this.#pool.addresses.includes(preferred)) this.#pool.preferred = preferred;
   }
 
   #onUnreachable(error: unknown): void {

@@ -129,6 +129,18 @@ describe("a call that finds its connection full", () => {
     expect(await settle(Promise.all([pinned, first]))).toMatchObject(["pinned", { value: "x" }]);
   });
 
+  it("does not return to a frozen server while the next one is slow to accept", async () => {
+    const { world, channel, settle } = await startServers({ maxOutboundCalls: 1 });
+    await settle(channel.call(ask, ""));
+    world.process("a").pause();
+    world.process("b").pause();
+    void orError(channel.call(ask, ""));
+    const waiting = orError(channel.call(ask, ""));
+    await world.runFor(2_600);
+    world.process("b").resume();
+    expect(await settle(waiting)).toBe("b");
+  });
+
   it("uses another server of a round robin", async () => {
     const servers = await startServers({ loadBalancing: "round-robin", maxOutboundCalls: 2 });
     const { world, channel, settle } = servers;
