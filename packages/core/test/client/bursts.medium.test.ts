@@ -8,7 +8,7 @@ const createMachine = () => ({
   apply: () => request,
   query: () => request,
   snapshot: () => [request],
-  restore: () => undefined,
+  restore: async () => undefined,
 });
 
 it("completes more proposals and queries at once than a connection carries", async () => {
