@@ -1,10 +1,19 @@
-import type { NetworkFault } from "@octopii/testing";
+import type { LinkOptions, NetworkFault } from "@octopii/testing";
 import { getClientHost } from "../cluster/clients.js";
 import type { networkFaults as kinds, protocolFaults } from "../plan/kinds.js";
 import type { FaultAction, FaultContext, Injection } from "./fault.js";
 
 /** Packet size limits of `mtuBlackhole`. Heartbeats, votes and single small entries still fit. */
 const mtuBytes = [700, 1_500] as const;
+/** The links of `slowLink`: narrow, distant or both. Elections time out after about 200 ms. */
+const slowLinks = [
+  { bytesPerSecond: 16_000, minDelayMs: 5 },
+  { bytesPerSecond: 125_000, minDelayMs: 20 },
+  { bytesPerSecond: 125_000, minDelayMs: 70 },
+  { bytesPerSecond: 0, minDelayMs: 350 },
+] as const;
+/** The simulated network's defaults, which no plan changes. */
+const fastLink = { bytesPerSecond: 0, minDelayMs: 0.1 };
 /** Enough time to elect a new leader, if that is possible. */
 const maxLateLeaderMs = 1_000;
 /** RPC's reset code for an oversized frame. It becomes `TOO_LARGE`, which counts as a bug. */
@@ -83,6 +92,7 @@ export const networkFaults: Readonly<Record<Kind, FaultAction>> = {
     if (random.chance(1, 2)) context.impose(network.refuse(member.host, host), durationMs);
     return true;
   },
+  slowLink,
   blockTcp: (context, { member, random, durationMs }) => {
     const others = context.fleet.members.filter((other) => other !== member);
     const { network } = context.world;
@@ -153,6 +163,23 @@ function lateLeader(context: FaultContext, { random, onHit }: Injection): boolea
   );
   onHit(leader);
   return true;
+}
+
+/**
+ * Puts a member behind a link with little bandwidth or a long round trip. Packets wait in the
+ * link's queue, and those that are queued when the fault ends still arrive late.
+ */
+function slowLink(context: FaultContext, { member, random, durationMs }: Injection): boolean {
+  const others = context.fleet.members.filter((other) => other !== member);
+  const configure = (options: LinkOptions): void => {
+    for (const { host } of others) {
+      context.world.network.configureLink(member.host, host, options);
+      context.world.network.configureLink(host, member.host, options);
+    }
+  };
+  configure(random.pick(slowLinks));
+  context.undo(durationMs, () => configure(fastLink));
+  return others.length > 0;
 }
 
 /** Clogs a random set of machines and unclogs them in random order. Source: FoundationDB. */

@@ -30,6 +30,7 @@ export const networkFaults = [
   "resetStream",
   "halfOpen",
   "refuseDials",
+  "slowLink",
 ] as const;
 
 /** Faults of one protocol. In a run that has them, members send bulk traffic over TCP. */

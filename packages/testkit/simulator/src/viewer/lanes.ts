@@ -218,7 +218,7 @@ function matchArrivals(records: readonly RunRecord[]): Map<RunRecord, number> {
 type Period = [number, number, string];
 
 /** Faults that end after their duration. */
-const timed = /^inject:(latency|mtuBlackhole|diskFull|tooManyFiles)$/;
+const timed = /^inject:(latency|mtuBlackhole|slowLink|diskFull|tooManyFiles)$/;
 /** Faults that last until the next one of the same kind. */
 const untilNext = /^inject:(loss|duplication)$/;
 

@@ -20,6 +20,8 @@ export const tcpSuffix = ".tcp";
 
 /** Carries packets between endpoints. */
 export interface Wire {
+  /** Returns the size above which a packet must be split between its frames. Default: none. */
+  getSplitBytes?(from: Endpoint, toHost: string): number;
   /** Whether dials from `from` to `toHost` are refused. */
   refuses(from: Endpoint, toHost: string): boolean;
   /**

@@ -75,7 +75,7 @@ export class MemoryConnection implements Connection {
     this.#backlog = new StreamBacklog(endpoint.scheduler, (callback) => this.#call(callback));
     const owner = MemoryConnection.#createStreamsOwner(this);
     this.#multiplexer = createMultiplexer(owner, options.initiator, limits, (packet, bytes) =>
-      this.#transmit(packet, bytes, () => this.#isClosed),
+      this.#sendPacket(packet, bytes),
     );
     const onTimeout = (): void =>
       this.#finish({ by: "timeout", code: 0, reason: "The idle timeout expired." }, true);
@@ -134,10 +134,12 @@ export class MemoryConnection implements Connection {
   }
 
   stats(): ConnectionStats {
+    // Only the initiator pings at the start, but both ends of a real connection have an estimate.
+    const remoteRoundTripMs = this.#remote === null ? null : this.#remote.#roundTripMs;
     return {
       bytesSent: this.#multiplexer.sender.bytesSent,
       bytesReceived: this.#received,
-      roundTripMs: this.#roundTripMs,
+      roundTripMs: this.#roundTripMs ?? remoteRoundTripMs,
       openStreams: this.#multiplexer.streams.openCount,
     };
   }
@@ -339,6 +341,17 @@ export class MemoryConnection implements Connection {
     const { table, streams, sender } = this.#multiplexer;
     if (table.hasChanged) streams.openWaiting();
     sender.flush();
+  }
+
+  #sendPacket(packet: readonly Frame[], bytes: number): void {
+    const { wire, endpoint, peerHost } = this.#options;
+    const abandoned = (): boolean => this.#isClosed;
+    const splitBytes = wire.getSplitBytes?.(endpoint, peerHost) ?? bytes;
+    if (bytes <= splitBytes) return this.#transmit(packet, bytes, abandoned);
+    for (const frame of packet) {
+      const dataBytes = frame.kind === "data" ? frame.bytes.length : 0;
+      this.#transmit([frame], frame.length + dataBytes, abandoned);
+    }
   }
 
   #transmit(packet: readonly Frame[], bytes: number, abandoned: () => boolean): void {

@@ -10,6 +10,8 @@ import type { SimulatedNetwork } from "./simulated-network.js";
  */
 const minRetryMs = 10;
 const maxRetryMs = 2_000;
+/** How long a packet of several frames may occupy a link. */
+const maxPacketMs = 100;
 
 /** The transport endpoint of one process incarnation. */
 export interface SimulatedEndpoint extends Endpoint {
@@ -45,6 +47,16 @@ export class SimulatedWire implements Wire {
   refuses(from: Endpoint, toHost: string): boolean {
     const links = this.#getLinks(from, toHost);
     return links.some((link) => link.refusals > 0) && links.every((link) => link.cuts === 0);
+  }
+
+  /**
+   * A packet arrives as a whole. On a narrow link, a large one would look like a long silence,
+   * whereas a real receiver sees steady progress.
+   */
+  getSplitBytes(from: Endpoint, toHost: string): number {
+    const [link] = this.#getLinks(from, toHost);
+    const { bytesPerSecond } = link.config;
+    return bytesPerSecond === 0 ? Number.POSITIVE_INFINITY : (bytesPerSecond * maxPacketMs) / 1_000;
   }
 
   send(
