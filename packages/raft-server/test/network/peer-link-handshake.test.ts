@@ -70,6 +70,22 @@ const hello = (incarnation: number, helloCount: number): Handshake => ({
 });
 
 describe("the PeerLink handshake", () => {
+  it("waits for a refresh while bytes arrive, and closes the connection once they stop", () => {
+    const { time, link, inbound } = createHarness(1, null);
+    const connection = inbound();
+    const stats = connection.stats();
+    connection.stats = () => stats;
+    link.acceptHello(connection, hello(9, 1));
+    link.refresh();
+    for (let second = 0; second < 20; second++) {
+      stats.bytesReceived += 100;
+      time.advance(1_000);
+    }
+    expect(connection.closes).toEqual([]);
+    time.advance(5_000);
+    expect(connection.closes).toMatchObject([{ code: noResponse }]);
+  });
+
   it("does not use a dialed connection until the peer accepts it", async () => {
     const { link, dialed } = createHarness(1, null);
     link.dial();
