@@ -64,7 +64,6 @@ jobs:
           - tutorial
           - large-map
           - slow-migrations
-          - slow-links
           - without-quic
           - frameworks
           - upgrade
@@ -101,6 +100,7 @@ jobs:
           - containers
           - kubernetes
           - migrations
+          - slow-links
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
