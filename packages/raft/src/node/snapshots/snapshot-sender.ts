@@ -40,6 +40,20 @@ interface RetryState {
 
 /** The bounds of the exponential backoff after a failed delivery. */
 const retryAfterMs = { min: 100, max: 10_000 };
+const maxChunkBytes = 64 * 1024;
+
+/**
+ * The watchdog sees progress only when the network takes the next chunk. On a slow link, a large
+ * chunk would therefore look like a stall.
+ */
+async function* splitChunks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of source) {
+    if (chunk.length <= maxChunkBytes) yield chunk;
+    else
+      for (let at = 0; at < chunk.length; at += maxChunkBytes)
+        yield chunk.subarray(at, at + maxChunkBytes);
+  }
+}
 
 /** Sends snapshots to followers, one at a time per follower. */
 export class SnapshotSender {
@@ -231,7 +245,7 @@ export class SnapshotSender {
     const watchdog = this.#context.watchdog();
     try {
       const chunks = untilAborted(
-        watchdog.watch(this.#context.throttle().limit(source, watchdog.signal)),
+        watchdog.watch(this.#context.throttle().limit(splitChunks(source), watchdog.signal)),
         cancellation,
       );
       const sent = this.#context.dependencies.network.sendSnapshot(
