@@ -1,5 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import type { AppendEntries, GroupId, Heartbeat, Message } from "@octopii/raft";
+import type { GroupId, Message } from "@octopii/raft";
 
 /** The default interval of heartbeats. */
 const intervalMs = 100;
@@ -15,7 +15,7 @@ const intervalMs = 100;
  */
 export class HeartbeatRepeater {
   readonly #clock: Clock;
-  readonly #latest = new Map<GroupId, Heartbeat | AppendEntries>();
+  readonly #latest = new Map<GroupId, Message>();
   #deliveredAt = 0;
 
   constructor(clock: Clock) {
@@ -40,7 +40,7 @@ export class HeartbeatRepeater {
   }
 
   /** A new leader may send a long append before any heartbeat, so an empty append stands in. */
-  #recordAppend(append: AppendEntries): void {
+  #recordAppend(append: Extract<Message, { type: "AppendEntries" }>): void {
     const latestTerm = this.#latest.get(append.group)?.term ?? 0;
     if (append.term > latestTerm) this.#latest.set(append.group, { ...append, entries: [] });
   }

@@ -28,14 +28,17 @@ async function startBehind(link: LinkOptions) {
         sizes.set(id, (await buffer(chunks)).length);
       },
     };
-    const options = { logSegmentBytes: 8 * 1024 * 1024, electionDelayTicks: id === 1 ? 0 : 30 };
+    const options = { logSegmentBytes: 8 * 1024 * 1024 };
     return cluster.start(id, {}, options, machine);
   };
   for (const host of ["n1", "n2"]) {
     world.network.configureLink(host, "n3", link);
     world.network.configureLink("n3", host, link);
   }
-  for (const id of [1, 2, 3]) await start(id);
+  for (const id of [1, 2, 3]) {
+    await start(id);
+    getServer(id).node.setElectionEnabled(id === 1);
+  }
   await world.runUntil(() => getServer(3).node.leaderId === 1);
   const leader = getServer(1).node;
   const propose = (bytes: number) => world.runUntilSettled(leader.propose(new Uint8Array(bytes)));
@@ -46,6 +49,7 @@ async function startBehind(link: LinkOptions) {
     return world.now() - startedAt;
   };
   await propose(1);
+  getServer(3).node.setElectionEnabled(true);
   await catchUp();
   cluster.warnings.length = 0;
   return { ...cluster, leader, start, propose, catchUp };
@@ -54,7 +58,7 @@ async function startBehind(link: LinkOptions) {
 describe.for([
   // The limits leave no time to send anything twice over a narrow link.
   ["1 Mbit/s", narrow, 4_600],
-  ["256 kbit/s", { ...narrow, bytesPerSecond: 32_000 }, 18_000],
+  ["160 kbit/s", { ...narrow, bytesPerSecond: 20_000 }, 29_000],
   ["a round trip of 700 ms", distant, 4_600],
 ] as const)("a member behind a link with %s", ([, link, entryMs]) => {
   it("receives a long entry once, and keeps its leader meanwhile", async () => {
@@ -83,8 +87,8 @@ describe.for([
     const { world, leader, crash, start, propose, catchUp, warnings } = await startBehind(link);
     const { currentTerm } = leader.status();
     crash(3);
-    // Until the leader has noticed the crash, it would send a snapshot to the dead process.
-    await world.runFor(3_000);
+    // Until its connection times out, the leader would fill the link for the dead process.
+    await world.runFor(15_000);
     for (let count = 0; count < 2; count++) await propose(entryBytes);
     if (source === "snapshot") await world.runUntilSettled(leader.snapshot({ compact: "all" }));
     await start(3);
@@ -108,7 +112,7 @@ it("times out a leader that is cut off in the middle of a long entry", async () 
   await world.runFor(2_500);
   expect(getServer(3).node.leaderId).toBe(1);
   world.network.partition(["n1", "n2"], ["n3"]);
-  // The longest election timeout of node 3, with its `electionDelayTicks`.
-  await world.runFor(5_000);
+  // The longest election timeout.
+  await world.runFor(2_000);
   expect(getServer(3).node.leaderId).toBe(0);
 });

@@ -17,6 +17,7 @@ export interface MemberSettings {
     readonly cluster: string;
     readonly id: number;
     readonly directory: string;
+    readonly trailingEntries: number;
     readonly members: readonly { readonly id: number; readonly address: string }[];
   };
 }
@@ -76,7 +77,7 @@ const operations = {
     await getMember(id).node.propose(new Uint8Array(bytes), { timeoutMs: 60_000 });
   },
   async compact(id: number) {
-    await getMember(id).node.snapshot({ compact: "all" });
+    await getMember(id).node.snapshot();
   },
   /** Returns how many snapshots the member has restored since its start. */
   async waitForBytes(id: number, bytes: number) {

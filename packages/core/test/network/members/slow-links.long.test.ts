@@ -29,8 +29,8 @@ function startSite(end: LinkEnd) {
   };
 }
 
-describe.for(Object.entries(slowLinks))("a member behind a link of %s", ([linkName, shape]) => {
-  const options = { timeout: 420_000, concurrent: true };
+describe.concurrent.for(Object.entries(slowLinks))("a link of %s", ([linkName, shape]) => {
+  const options = { timeout: 420_000 };
   it.for(setups)("catches up and commits: %s", options, async (setup, context) => {
     const [setupName, host, transport] = setup;
     const { expect } = context;
@@ -46,7 +46,8 @@ describe.for(Object.entries(slowLinks))("a member behind a link of %s", ([linkNa
     const start = async (id: number): Promise<void> => {
       const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` });
       const credentials = { ...issued, authorities: authority.certificate };
-      const own = { cluster, id, members, directory: join(root, String(id)) };
+      // Without trailing entries, a member that is behind a snapshot needs it.
+      const own = { cluster, id, members, directory: join(root, String(id)), trailingEntries: 0 };
       await (id === 3 ? far : near)("start", { host, transport, credentials, options: own });
     };
     let total = 0;
@@ -63,7 +64,9 @@ describe.for(Object.entries(slowLinks))("a member behind a link of %s", ([linkNa
       const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
       console.log(`${linkName}, ${setupName}, ${step}: ${seconds} s, ${sent} bytes for ${bytes}`);
       // The margin is for headers, handshakes and the packets that the link's queue drops.
-      expect.soft(sent, step).toBeLessThan(1.4 * bytes + 150_000);
+      // With `auto`, an append that has started on QUIC is sent again once TCP is ready.
+      const marginBytes = transport === "auto" ? 2 * entryBytes : 150_000;
+      expect.soft(sent, step).toBeLessThan(1.4 * bytes + marginBytes);
       return restores;
     };
 
@@ -74,11 +77,11 @@ describe.for(Object.entries(slowLinks))("a member behind a link of %s", ([linkNa
     await measure("proposal", entryBytes, () => propose(entryBytes));
 
     await far("close", 3);
-    for (let count = 0; count < 4; count++) await propose(entryBytes);
-    expect(await measure("log", 4 * entryBytes, () => start(3))).toBe(0);
+    for (let count = 0; count < 2; count++) await propose(entryBytes);
+    expect(await measure("log", 2 * entryBytes, () => start(3))).toBe(0);
 
     await far("close", 3);
-    await propose(entryBytes);
+    await propose(1);
     await near("compact", 1);
     expect(await measure("snapshot", total, () => start(3))).toBe(1);
 
