@@ -89,8 +89,13 @@ const operations = {
 
 export type Operations = typeof operations;
 
-process.on("message", async ([name, ...args]: [keyof Operations, ...unknown[]]) => {
+type Request = [keyof Operations, ...unknown[]];
+
+async function respond([name, ...args]: Request): Promise<void> {
   const result: unknown = await Reflect.apply(operations[name], null, args);
   process.send?.(result ?? null);
-});
+}
+
+// A failure ends the process as an unhandled rejection, which fails the test.
+process.on("message", (request: Request) => void respond(request));
 process.on("disconnect", () => process.exit());
