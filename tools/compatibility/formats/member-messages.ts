@@ -51,7 +51,9 @@ function getMethod<Methods extends Service["methods"], Key extends keyof Methods
   service: Service<Methods>,
   key: Key,
 ) {
-  const method = compileService("getMethod()", service).find((one) => one.key === key);
+  const method = compileService("getMethod()", service, {}, undefined).find(
+    (one) => one.key === key,
+  );
   return { name: method?.name, ...method?.codecs } as { name: string } & Required<Methods[Key]>;
 }
 
