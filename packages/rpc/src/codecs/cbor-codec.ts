@@ -10,8 +10,8 @@ import {
   describeCause,
   integer,
   markAllocating,
-  type Rule,
 } from "@octopii/common";
+import type { Rule } from "@octopii/interfaces";
 import { clearSource } from "cbor-x/decode";
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";

@@ -6,7 +6,6 @@ import {
   checkOptions,
   closeMessages,
   describeCause,
-  type Messages,
   maxTimerMs,
   takeMessages,
 } from "@octopii/common";
@@ -278,7 +277,7 @@ export class ConnectionClient implements RpcClient {
    */
   streamTaken<Request, Response>(
     method: StreamMethod<Request, Response>,
-    requests: Messages<Request>,
+    requests: Iterable<Request> | AsyncIterable<Request>,
     options: CallOptions,
     onUnsent: () => void,
   ): AsyncIterableIterator<Response> {

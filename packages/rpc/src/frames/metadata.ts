@@ -1,4 +1,5 @@
-import { createArgumentError, isObject, isThenable, type Rule, rule } from "@octopii/common";
+import { createArgumentError, isObject, isThenable, rule } from "@octopii/common";
+import type { Rule } from "@octopii/interfaces";
 import { noBytes, readUint16 } from "./frame-format.js";
 
 /** Key-value pairs sent with a call, such as a trace ID. A key is 1 to 255 bytes of UTF-8. */

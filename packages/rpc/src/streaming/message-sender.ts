@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { describeCause, iterateMessages, type Messages, writeU32 } from "@octopii/common";
+import { describeCause, iterateMessages, writeU32 } from "@octopii/common";
 import { type Codec, toOwnedBytes } from "../codecs/codec.js";
 import { type FrameState, type OutgoingFrame, PlainFrame } from "../frames/frame-encoder.js";
 import {
@@ -104,7 +104,7 @@ export class MessageSender<Message> {
    * Sends all messages of `source`. After {@link stop}, settles when the source's `return()` does.
    * @throws the error of the source, the codec or the link.
    */
-  run(source: Messages<Message>): Promise<void> {
+  run(source: Iterable<Message> | AsyncIterable<Message>): Promise<void> {
     return new Promise((resolve, reject) => {
       const isAsync = Symbol.asyncIterator in source;
       const iterator = iterateMessages(source);
