@@ -96,13 +96,12 @@ function packViews(
 ): [ArrayBufferView, ArrayBufferView][] {
   // A detached buffer has no bytes. It is left for the clone, which reports it.
   if (buffer.byteLength === 0) return [];
-  const alignment = views.reduce((most, view) => Math.max(most, getElementBytes(view)), 1);
+  const alignment = views.reduce((most, view) => Math.max(most, getAlignment(view)), 1);
   const placements: { view: ArrayBufferView; offset: number; copyFrom: number }[] = [];
   let skippedBytes = 0;
   let end = 0;
   for (const view of views.toSorted((a, b) => a.byteOffset - b.byteOffset)) {
     const gapBytes = Math.max(0, view.byteOffset - end);
-    // The offset of a typed array must remain a multiple of its element size.
     skippedBytes += gapBytes - (gapBytes % alignment);
     const copyFrom = Math.max(end, view.byteOffset);
     placements.push({ view, offset: view.byteOffset - skippedBytes, copyFrom });
@@ -117,6 +116,14 @@ function packViews(
     const View = getBuiltInClass(view);
     return [view, new View(packed.buffer, offset, view.byteLength / getElementBytes(view))];
   });
+}
+
+/**
+ * Returns the largest element size that the view's offset allows. A copy must keep it, because a
+ * worker may read bytes as `new Float64Array(bytes.buffer, bytes.byteOffset, length)`.
+ */
+function getAlignment({ byteOffset }: ArrayBufferView): number {
+  return [8, 4, 2].find((bytes) => byteOffset % bytes === 0) ?? 1;
 }
 
 function getElementBytes(view: ArrayBufferView): number {

@@ -48,9 +48,16 @@ describe("trimViews", () => {
     const copy = clone(input);
     expect(copy).toEqual(input);
     expect(copy.far.buffer).toBe(copy.words.buffer);
-    expect(copy.far.buffer.byteLength).toBeLessThan(24);
+    expect(copy.far.buffer.byteLength).toBe(24);
     copy.words.fill(0);
     expect([...copy.bytes]).toEqual([101, 102, 103, 0, 0]);
+  });
+
+  it("keeps bytes aligned, so that a worker can read them as larger elements", () => {
+    const file = createFile();
+    const { samples } = clone({ name: file.subarray(8, 11), samples: file.subarray(16, 32) });
+    const numbers = new Float64Array(samples.buffer, samples.byteOffset, 2);
+    expect(numbers).toEqual(new Float64Array(file.buffer, 16, 2));
   });
 
   it("leaves a buffer whole if it is shared, transferred or a part of the input", () => {
