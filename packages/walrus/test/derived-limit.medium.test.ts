@@ -37,9 +37,9 @@ async function fill(log: Walrus, payload: Uint8Array = entry): Promise<unknown> 
 }
 
 /** Checkpoints each entry, and returns how many there were. */
-async function drain(log: Walrus): Promise<number> {
-  const cursor = log.cursor("a", "worker");
-  const last = log.bounds("a").next - 1;
+async function drain(log: Walrus, topic = "a"): Promise<number> {
+  const cursor = log.cursor(topic, "worker");
+  const last = log.bounds(topic).next - 1;
   let count = 0;
   for await (const { index } of cursor.tail()) {
     await cursor.checkpoint(index);
@@ -102,6 +102,20 @@ describe("a queue without maxDiskBytes", () => {
     const stored = log.count("a");
     expect(await run(drain(log))).toBe(stored);
     expect(await run(log.append("a", entry))).toBe(stored + 1);
+  });
+
+  it("drains a segment whose remaining entries exceed the free space", async () => {
+    const { open, resize, run } = createVolume(8192 * kib);
+    const producer = await open({ preallocateBytes: 0 });
+    for (let count = 0; count < 50; count += 1)
+      for (const topic of ["a", "b"]) await run(producer.append(topic, entry));
+    await run(producer.close());
+    // Another program has taken most of the volume.
+    resize(260 * kib);
+    const log = await open();
+    expect(await run(drain(log, "a"))).toBe(50);
+    expect(await run(drain(log, "b"))).toBe(50);
+    expect(await run(log.append("a", entry))).toBe(51);
   });
 
   it("evicts nothing because of the free space", async () => {

@@ -18,7 +18,7 @@ test("removes a segment that became dead while there was nothing to rewrite", as
       maxDiskBytes: null,
       whenFull: "wait",
     },
-    limits: { segmentBytes: 1_000, maxBytes: null },
+    limits: { segmentBytes: 1_000, maxBytes: null, hasRoomForRewrite: true },
     state: { segments },
     budget: { lackingBytes: 0, admitWaiters: () => undefined },
     logFiles: { run: async () => undefined },

@@ -158,7 +158,7 @@ export class Reclaimer {
     const { segmentBytes, maxBytes } = limits;
     const { bytes } = state.segments;
     if (state.segments.first <= this.#forcedTo) return true;
-    if (deadBytes < segmentBytes) return false;
+    if (deadBytes < segmentBytes || !limits.hasRoomForRewrite) return false;
     const { lackingBytes } = budget;
     // Without a rewrite, a waiting append may wait indefinitely. But dead bytes between the entries
     // of a queue are soon freed with those entries at no cost.
@@ -192,7 +192,8 @@ export class Reclaimer {
    */
   #isOldestWanted(): boolean {
     const { budget, limits, state } = this.#context;
-    return budget.lackingBytes > 0 && isOldestWorthMoving(state.segments, limits.segmentBytes);
+    if (budget.lackingBytes === 0 || !limits.hasRoomForRewrite) return false;
+    return isOldestWorthMoving(state.segments, limits.segmentBytes);
   }
 
   /** Returns the error that stopped it, or null. */

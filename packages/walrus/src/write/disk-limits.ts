@@ -20,6 +20,8 @@ export class DiskLimits {
   readonly #state: LogState;
   #maxBytes: number | null;
   #segmentBytes: number;
+  /** The size at which the log would fill its volume. Infinite unless the limits are derived. */
+  #capacityBytes = Number.POSITIVE_INFINITY;
   /** The size of the log when the last measurement started. */
   #measuredLogBytes = 0;
 
@@ -51,6 +53,18 @@ export class DiskLimits {
     return changedBytes >= Math.min(measureEveryBytes, this.#segmentBytes / 2);
   }
 
+  /**
+   * Whether the volume has room for a copy of the oldest segment's live entries. That segment may
+   * date from a time with more free space. A copy that filled the volume would keep the consumers
+   * from storing their positions, so it may take half of the free space.
+   */
+  get hasRoomForRewrite(): boolean {
+    const { segments } = this.#state;
+    const liveBytes = segments.get(segments.first)?.liveBytes ?? 0;
+    const freeBytes = Math.max(0, this.#capacityBytes - segments.bytes);
+    return liveBytes <= freeBytes / 2;
+  }
+
   /** Updates derived limits. They stay as they are if the file system reports no free space. */
   async measure(): Promise<void> {
     if (!this.isDerived) return;
@@ -67,6 +81,7 @@ export class DiskLimits {
     const preallocatedBytes = Math.min(this.#config.preallocateBytes, segmentBytes);
     // The most that a log can exceed its limit by; see `WalrusOptions.maxDiskBytes`.
     const marginBytes = sixteenth + 3 * segmentBytes + preallocatedBytes;
+    this.#capacityBytes = capacity;
     this.#segmentBytes = segmentBytes;
     this.#maxBytes = Math.max(0, capacity - marginBytes);
   }
