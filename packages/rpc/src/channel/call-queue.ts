@@ -12,7 +12,8 @@ const maxWaitingCalls = 131_072;
 const maxWaitingBytes = 256 * 1024 * 1024;
 /**
  * How many calls dial on their own. Each runs its own timers and retries, and thousands would keep
- * the process too busy to complete the handshake that they wait for.
+ * the process too busy to complete the handshake that they wait for. A call that waits for a
+ * `ConnectionCheck` counts too, because it dials if the check fails.
  */
 const maxDialingCalls = 64;
 /** How often the queue checks for a failover. A connection reports its own room at once. */
@@ -22,7 +23,7 @@ const pollMs = 10;
 export interface WaitingCall {
   readonly bytes: number;
   readonly remainingMs: number;
-  /** Whether the call found a connection. Otherwise it first waits for one, until its deadline. */
+  /** Whether the call found a ready connection. Otherwise it waits for one until its deadline. */
   readonly isConnected: boolean;
   readonly signal: AbortSignal | undefined;
   /** Whether the call keeps waiting after a round of dials has failed. */
@@ -35,6 +36,11 @@ interface Entry extends DeadlineEntry {
   readonly stopListening: () => void;
   readonly resolve: (link: Link) => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** Whether there is a connection, and it is not being checked. */
+export function isReady(link: Link | undefined): boolean {
+  return link !== undefined && link.check.running === null;
 }
 
 /**
@@ -88,8 +94,8 @@ export class CallQueue {
   /** Whether a request of this size must wait instead of using `link`, or instead of dialing. */
   blocks(link: Link | undefined, bytes: number): boolean {
     if (this.#entries.size > 0) return true;
-    if (link === undefined) return this.dialingCalls >= this.#maxDialingCalls;
-    return !link.client.hasRoom(bytes);
+    if (!isReady(link) && this.dialingCalls >= this.#maxDialingCalls) return true;
+    return link !== undefined && !link.client.hasRoom(bytes);
   }
 
   /** Resolves with a connection on which room is reserved. The caller must release that room. */
@@ -151,7 +157,7 @@ export class CallQueue {
     while (this.#entries.size > 0 && fullLinks < this.#pool.addresses.length) {
       const link = this.#pool.find(undefined);
       if (link === undefined) return this.#connect();
-      this.#onConnected();
+      if (isReady(link)) this.#onConnected();
       if (link.client.hasRoom(this.#getFirst().call.bytes) && this.#isChecked(link)) {
         fullLinks = 0;
         this.#startFirst(link);

@@ -6,6 +6,7 @@ import { isRpcError, RpcError } from "../errors.js";
 import { noBytes } from "../frames/frame-format.js";
 import type { Method } from "../method.js";
 import { Attempts, type ChannelState } from "./attempts.js";
+import { isReady } from "./call-queue.js";
 import type { Link } from "./connection-pool.js";
 import type { ChannelCallOptions } from "./types.js";
 
@@ -132,11 +133,12 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
 
   /** Returns a connection on which no other call can take this one's room before it is sent. */
   async #reserveRoom(found = this.channel.pool.find(this.options.address)): Promise<Link> {
-    const { queue } = this.channel;
+    const { queue, clock } = this.channel;
     this.signal?.throwIfAborted();
     this.closeSignal.throwIfAborted();
     if (this.#mustWait(found)) return this.#waitForRoom(found);
-    const isDialing = found === undefined && this.options.address === undefined;
+    const mayDial = found === undefined || this.needsCheck(found, clock.now());
+    const isDialing = mayDial && this.options.address === undefined;
     let link: Link;
     if (isDialing) queue.dialingCalls += 1;
     try {
@@ -156,7 +158,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     return this.channel.queue.wait({
       bytes: this.#payload.length,
       remainingMs: this.getRemainingMs(),
-      isConnected: link !== undefined,
+      isConnected: isReady(link),
       signal: this.signal,
       mayRetry: this.options.retry !== false,
     });

@@ -129,6 +129,26 @@ describe("a channel whose connection may have been dropped", () => {
     },
   );
 
+  it("queues a large burst during the check, instead of dialing for each call", async () => {
+    const { channel, settle, client, pause, received } = await start();
+    await pause();
+    const setTimer = vi.spyOn(client.scheduler, "setTimer");
+    const requests = Array.from({ length: 1_000 }, (_, at) => String(at));
+    await settle(Promise.all(requests.map((request) => channel.call(ask, request))));
+    expect(received).toEqual(requests);
+    expect(setTimer.mock.calls.length).toBeLessThan(requests.length);
+  });
+
+  it("lets a large burst wait for a blocked server until its deadline", async () => {
+    const { world, channel, settle } = await start();
+    await world.runFor(6_000);
+    world.process("a").pause();
+    const calls = Promise.all(Array.from({ length: 100 }, () => channel.call(ask, "")));
+    await world.runFor(7_000);
+    world.process("a").resume();
+    expect(await settle(calls)).toEqual(Array(100).fill("a"));
+  });
+
   it("completes the calls that waited for room during a pause", async () => {
     const { world, channel, settle, client, loseConnection, received } = await start({
       ...single,
