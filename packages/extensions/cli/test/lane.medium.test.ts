@@ -207,7 +207,7 @@ describe("octopii send and octopii receive", () => {
     expect(tooLarge.stderr).toContain(path("large.bin"));
     expect(tooLarge).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining("its size of 3000000 bytes exceeds the limit of 1000."),
+      stderr: expect.stringContaining("its size of 3000000 bytes exceeds the limit of 1000; raise"),
     });
     expect((await send(path("small.txt"), "--to", receiver.address, "--name", "b")).code).toBe(0);
     expect(await receiver.ended).toBe(0);
