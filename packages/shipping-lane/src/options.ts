@@ -57,7 +57,7 @@ const table: OptionTable<ShippingLaneConfig> = {
   // Three times the transports' idle timeout, so that a brief stall is tolerated and the transport
   // detects a dead link first.
   noProgressTimeoutMs: [30_000, integer(1, maxTimerMs)],
-  // Working code cannot be told from code that hangs, and a slow import must not fail.
+  // Slow code looks like code that hangs, and a slow import must not fail.
   handlerTimeoutMs: [600_000, integer(1, maxTimerMs)],
   // Transfers already yield to other traffic on their connection.
   maxBytesPerSecond: [0, integer(0)],
