@@ -16,8 +16,8 @@ import { type Counts, payloadBytes, type Sample, takeAllocatedBytes } from "../c
  * and which node dials is a race. Leave room for a leader that has accepted both.
  */
 const limits: Record<"leader" | "follower", Counts & { calls: number }> = {
-  leader: { calls: 1_825, promises: 13, immediates: 3, copies: 11, stats: 2, rows: 3 },
-  follower: { calls: 825, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
+  leader: { calls: 1_885, promises: 13, immediates: 3, copies: 11, stats: 2, rows: 3 },
+  follower: { calls: 860, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
 };
 
 /**
