@@ -105,23 +105,28 @@ describe("QUIC over a lossy network", () => {
   it.concurrent.each([6, 7])("delivers every reset and stop, seed %i", async (seed) => {
     const pair = await badPair(seed, { maxIncomingStreams: 16 });
     const codes: (number | undefined)[] = [];
+    let arrivals = 0;
     pair.acceptor.onStream = (stream) => {
+      arrivals++;
       stream.onReadable = () => {
         while (stream.read() !== null);
       };
       stream.onClose = ({ error }) => codes.push(error?.code);
     };
-    const streams = Array.from({ length: 100 }, (_, i) => {
-      const stream = pair.dialer.openStream("p");
-      stream.write(new Uint8Array(5_000));
+    const streams = Array.from({ length: 100 }, () => pair.dialer.openStream("p"));
+    for (const stream of streams) stream.write(new Uint8Array(5_000));
+    // A reset ends the retransmissions, so a stream whose start was lost never arrives. The resets
+    // therefore wait until the acceptor has a stream to which it must deliver one.
+    await until(() => arrivals > 0);
+    const closes = streams.map((stream, i) => {
       setTimeout(() => {
         stream.stop(i);
         stream.reset(i);
       }, i);
       return waitForClose(stream);
     });
-    await Promise.all(streams);
-    await until(() => pair.acceptor.stats().openStreams === 0);
+    await Promise.all(closes);
+    await until(() => pair.acceptor.stats().openStreams === 0 && codes.length === arrivals);
     expect(codes.length).toBeGreaterThan(0);
     for (const code of codes) expect(code).toBeTypeOf("number");
     await pair.close();
