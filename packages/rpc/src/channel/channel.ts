@@ -102,8 +102,12 @@ export function createClosedError(): RpcError {
   });
 }
 
+/** The options of most unary calls. They need neither validation nor a copy. */
+const noOptions: ChannelCallOptions = Object.freeze({});
+
 /** The caller may change its options while the call connects, or before a retry. */
 function copyOptions(options: ChannelCallOptions): ChannelCallOptions {
+  if (options === noOptions) return options;
   const { signal, timeoutMs, idempotent, retry, address } = options;
   const metadata = options.metadata && { ...options.metadata };
   return { signal, timeoutMs, metadata, idempotent, retry, address } as ChannelCallOptions;
@@ -183,11 +187,11 @@ class FailoverChannel implements Channel {
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options: ChannelCallOptions = {},
+    options: ChannelCallOptions = noOptions,
   ): Promise<Response> {
     try {
       checkArgument("call()", "method", method, aUnaryMethod);
-      checkOptions("call()", options, callRules);
+      if (options !== noOptions) checkOptions("call()", options, callRules);
       const timeoutMs = this.#getTimeoutMs(options);
       // Encode now, so that a later change to `request` cannot alter a retry.
       const payload = encodeArgument(method.request, request, method.name);
