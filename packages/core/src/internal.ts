@@ -29,8 +29,13 @@ export type {
   RunningBackup,
 } from "./types/backup-extension.js";
 export { type CoreError, configurationError } from "./types/errors.js";
+export {
+  type ExecutorHooks,
+  type ExecutorHost,
+  executorKey,
+  getExecutorHooks,
+} from "./types/executor-hooks.js";
 export type { NodeTuning, TransportOptions } from "./types/node-options.js";
-export { getScreenHooks, type ScreenHooks, type ScreenHost, screenKey } from "./types/screened.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";
 export type {
   Instrumentation,

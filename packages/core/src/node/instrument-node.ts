@@ -5,7 +5,7 @@ import type { RpcStats } from "@octopii/rpc";
 import type { WalrusStatus } from "@octopii/walrus";
 import { parseAuthorities } from "../network/certificates/credentials.js";
 import type { Alarm } from "../types/events.js";
-import { getScreenHooks } from "../types/screened.js";
+import { getExecutorHooks } from "../types/executor-hooks.js";
 import type { Instrumentation, MetricSample, NodeStatus } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
@@ -63,7 +63,7 @@ export function instrumentNode(
       ...sampleStatus(status),
       ...samplePeers(status, running),
       ...(walrus === null ? [] : sampleWal(walrus.status())),
-      ...(getScreenHooks(dependencies.stateMachine)?.sampleHandlers() ?? []),
+      ...(getExecutorHooks(dependencies.stateMachine)?.sampleHandlers() ?? []),
       ...sampleRpc(rpc.stats()),
       ...(config.backup === null ? [] : sampleBackups(status)),
       ...(managedTransport === null ? [] : sampleCertificates(managedTransport.credentials)),

@@ -1,5 +1,5 @@
 import { listMembers, type RaftStatus } from "@octopii/raft";
-import { getScreenHooks } from "../types/screened.js";
+import { getExecutorHooks } from "../types/executor-hooks.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 
@@ -28,7 +28,7 @@ export function getStatus(
   const group = running?.group;
   const raft = group?.raft.status();
   const halted = group?.stateMachine.halt ?? null;
-  const typed = getScreenHooks(dependencies.stateMachine);
+  const typed = getExecutorHooks(dependencies.stateMachine);
   return {
     id,
     cluster,

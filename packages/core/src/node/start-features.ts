@@ -45,7 +45,7 @@ export function startFeatures(
   );
   const leaderPause = new LeaderPause(context, parts);
   const releaseLeader =
-    group.screen && new ReleaseLeader(context, { ...parts, leaderPause }, group.screen);
+    group.executor && new ReleaseLeader(context, { ...parts, leaderPause }, group.executor);
   const busyLeader = new BusyLeaderRelief(context, { ...parts, releaseLeader });
   const reports = exchangeReports(context.config, parts, {
     timekeeper,

@@ -38,8 +38,8 @@ import type { BackupExtension } from "../types/backup-extension.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
 import { configurationError } from "../types/errors.js";
 import type { Alarm, NodeEvent } from "../types/events.js";
+import type { RunContained } from "../types/executor-hooks.js";
 import type { Authorize } from "../types/operation.js";
-import type { RunContained } from "../types/screened.js";
 import {
   type EmbeddedStateMachine,
   isStateMachineName,
@@ -88,7 +88,7 @@ export interface NodeDependencies {
   /** Called up to once a second, for the alarm `memoryLow`. Default: measures this process. */
   readonly measureMemory?: () => MemoryUsage;
   /**
-   * Runs a migration or a guarded handler, and throws if it exits or `timeoutMs` passes. A
+   * Runs a migration or a resent call, and throws if it exits or `timeoutMs` passes. A
    * simulator replaces it. Default: `node:vm`'s timeout, in real time. Outside production, there is
    * no limit while a debugger can attach.
    */

@@ -1,3 +1,4 @@
+import { failInvariant } from "../types/assert.js";
 import type { CallOptions } from "../types/call-options.js";
 import { isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
@@ -68,6 +69,7 @@ export class SessionCall extends RetryState {
   }
 
   begin(commands: PendingCommands): void {
+    if (this.mayHaveRun) failInvariant("a command that may have run got a new sequence");
     this.commands = commands;
     this.sequence = commands.begin(this.commandBytes);
   }

@@ -6,14 +6,14 @@ import { damagedError } from "./damage.js";
 import type { CachedResult, SessionError } from "./session-table.js";
 
 /**
- * The outcome of one command: a result, a rejection, a session error, the refusal of an orphan (see
- * `CommandScreen`), or a state machine that has halted or is damaged. In the last two cases, the
+ * The outcome of one command: a result, a rejection, a session error, an entry out of order (see
+ * `Executor`), or a state machine that has halted or is damaged. In the last two cases, the
  * entry is committed and may be applied elsewhere or later, so the caller's outcome is `unknown`.
  */
 export type ApplyResult =
   | CachedResult
   | { readonly sessionError: SessionError }
-  | { readonly isOrphan: true }
+  | { readonly isOutOfOrder: true }
   | { readonly halted: Halt }
   | { readonly damage: string };
 
@@ -23,7 +23,7 @@ export function unwrapResult(outcome: ApplyResult): Uint8Array {
   if ("rejection" in outcome) throw decodeRejection(outcome);
   if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
   if ("damage" in outcome) throw damagedError(outcome.damage, "unknown");
-  if ("isOrphan" in outcome) {
+  if ("isOutOfOrder" in outcome) {
     const message = "The leader ran this command after one that was dropped. Retry it.";
     throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
   }

@@ -2,7 +2,7 @@ import { andThen, copyBytes, findBytesError, isThenable, plainView } from "@octo
 import type { Entry, Index } from "@octopii/raft";
 import { encodeRejection } from "../protocol/encode-rejection.js";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
-import { getScreenHooks, type ScreenHooks } from "../types/screened.js";
+import { type ExecutorHooks, getExecutorHooks } from "../types/executor-hooks.js";
 import { type Halt, isRejection, type StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
 import { BackupNonces } from "./backup-nonces.js";
@@ -54,7 +54,7 @@ export class CommandApplier {
   /** Stays true if the transaction fails to begin or end, which stops the node. */
   isInTransaction = false;
   readonly #machine: StateMachine;
-  readonly #hooks: ScreenHooks | undefined;
+  readonly #hooks: ExecutorHooks | undefined;
   readonly #damage: Damage;
   readonly #onHalt: (halt: Halt, error: unknown) => void;
   /**
@@ -65,7 +65,7 @@ export class CommandApplier {
 
   constructor(machine: StateMachine, damage: Damage, onHalt: (halt: Halt, error: unknown) => void) {
     this.#machine = machine;
-    this.#hooks = getScreenHooks(machine);
+    this.#hooks = getExecutorHooks(machine);
     this.sessions = new SessionTable(this.#hooks?.isFailure);
     this.#damage = damage;
     this.#onHalt = onHalt;
@@ -165,15 +165,15 @@ export class CommandApplier {
   }
 
   #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult | Promise<ApplyResult> {
-    // Refuse a command that the leader screened after one that was dropped (see `CommandScreen`).
+    // Refuse a command that the leader executed after one that was dropped (see `Executor`).
     // Do so before the session table sees it. The client retries with the same sequence, and would
     // receive a recorded refusal every time.
     if (
       this.#hooks !== undefined &&
       "command" in envelope &&
-      this.#hooks.isOrphan(envelope.command)
+      this.#hooks.isOutOfOrder(envelope.command)
     )
-      return { isOrphan: true };
+      return { isOutOfOrder: true };
     switch (envelope.kind) {
       case "plain":
         return this.#applyCommand(entry, envelope.command);

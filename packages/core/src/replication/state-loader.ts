@@ -2,7 +2,7 @@ import type { Entry, Index, ResumePoint, SnapshotStorage, StoredLog } from "@oct
 import { RaftServerError } from "@octopii/raft-server";
 import { type LogOutline, memberGroup } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
-import type { ScreenHooks } from "../types/screened.js";
+import type { ExecutorHooks } from "../types/executor-hooks.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
 import type { ReplicatedStateMachine } from "./replicated-state-machine.js";
 
@@ -45,10 +45,14 @@ export class StateLoader {
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
   readonly #checkpointer: Checkpointer | null;
-  readonly #hooks: ScreenHooks | undefined;
+  readonly #hooks: ExecutorHooks | undefined;
   #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(snapshots: SnapshotStorage, checkpointer: Checkpointer | null, hooks?: ScreenHooks) {
+  constructor(
+    snapshots: SnapshotStorage,
+    checkpointer: Checkpointer | null,
+    hooks?: ExecutorHooks,
+  ) {
     this.#hooks = hooks;
     this.#checkpointer = checkpointer;
     this.#snapshots = snapshots;

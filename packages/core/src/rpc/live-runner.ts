@@ -6,13 +6,13 @@ import type { LiveRead } from "../protocol/open-live-query.js";
 import { fingerprint } from "../protocol/query-metadata.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError } from "../types/errors.js";
-import { capture, type Settled, unwrap } from "./query-guard.js";
 import {
   expectRecovered,
   forwardRefusedQuery,
   type Parts,
   type QueryRunner,
 } from "./query-runner.js";
+import { capture, type Settled, unwrap } from "./query-watchdog.js";
 
 const sliceMs = 2;
 /** After a slice, other work gets this many times as long. */
@@ -143,7 +143,7 @@ export class LiveRunner {
 
   /** Calls the functions at the head of the queue. The returned queries agree in `isResent`. */
   #findDue(): Query[] {
-    const maxRuns = maxSliceRuns[this.#node.group.screen ? "typed" : "handWritten"];
+    const maxRuns = maxSliceRuns[this.#node.group.executor ? "typed" : "handWritten"];
     const due: Query[] = [];
     for (const job of this.#queue) {
       if (typeof job === "function") {
@@ -161,7 +161,7 @@ export class LiveRunner {
 
   #runSlice(due: readonly Query[]): Promise<unknown> {
     const { clock } = this.#context.dependencies;
-    const { guard, screen } = this.#node.group;
+    const { watchdog, executor } = this.#node.group;
     const endsAt = clock.now() + sliceMs;
     const runs: Settled<Uint8Array | Promise<Uint8Array>>[] = [];
     const work = (): void => {
@@ -171,8 +171,8 @@ export class LiveRunner {
       }
     };
     // Typed queries share a watchdog, because each one starts a thread.
-    if (screen !== undefined && due[0]?.isResent) {
-      const error = guard(work);
+    if (executor !== undefined && due[0]?.isResent) {
+      const error = watchdog(work);
       if (error !== null && runs.length < due.length) runs.push({ error });
     } else withPromiseHook(work);
     return Promise.all(runs.map((run, at) => this.#deliver(due[at] as Query, run)));
@@ -185,7 +185,7 @@ export class LiveRunner {
     expectRecovered(this.#node);
     group.expectConsistentLog();
     // A typed state is immutable, so a query needs no lock, which a termination would leave held.
-    if (group.screen !== undefined) return group.stateMachine.query(request);
+    if (group.executor !== undefined) return group.stateMachine.query(request);
     const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
     return this.#runner.query(this.#node, copyBytes(request), { limits }, undefined, isResent);
   }

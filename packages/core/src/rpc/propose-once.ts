@@ -43,7 +43,7 @@ export function proposeOnce(
       group.propose(
         isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data,
         left,
-        group.screen &&
+        group.executor &&
           ((command, access) => authorizeCommand(settings, { context, access, command })),
       ),
     onForwarded: (response, left) => waitUntilApplied(settings, parts, response, left),

@@ -15,7 +15,7 @@ import {
   recoverCluster,
   type StateMachine,
 } from "../../src/index.js";
-import { createGuardSpy } from "../support/guard-spy.js";
+import { createWatchdogSpy } from "../support/watchdog-spy.js";
 
 const request = new Uint8Array(1);
 let onQuery = (): void => undefined;
@@ -232,14 +232,14 @@ describe("a client's live query", () => {
 describe.each(["query", "live"])("%s() on a member that goes silent", (method) => {
   /** The first run silences the leader. Later ones call `repeat`. */
   async function read(create: () => StateMachine, repeat = (): void => undefined) {
-    const guards: boolean[] = [];
-    const { guard, isGuarded } = createGuardSpy();
-    const cluster = await start(create, { dependencies: { runContained: guard } });
+    const watched: boolean[] = [];
+    const { watchdog, isWatched } = createWatchdogSpy();
+    const cluster = await start(create, { dependencies: { runContained: watchdog } });
     const { client, world, run } = cluster;
     onQuery = () => {
-      guards.push(isGuarded());
-      if (guards.length === 1) cluster.isolateLeader();
-      else if (isGuarded()) repeat();
+      watched.push(isWatched());
+      if (watched.length === 1) cluster.isolateLeader();
+      else if (isWatched()) repeat();
     };
     const call = async (): Promise<unknown> => {
       const isTyped = create === counter.create;
@@ -250,10 +250,10 @@ describe.each(["query", "live"])("%s() on a member that goes silent", (method) =
     const startedAt = world.now();
     const result = await run(call().catch((error) => error.code));
     expect(world.now() - startedAt).toBeLessThan(1_500);
-    return { result, repeats: guards.slice(1) };
+    return { result, repeats: watched.slice(1) };
   }
 
-  it("repeats a typed query under the guard", async () => {
+  it("repeats a typed query under the watchdog", async () => {
     expect(await read(counter.create)).toEqual({ result: 0, repeats: [true] });
   });
 
@@ -264,7 +264,7 @@ describe.each(["query", "live"])("%s() on a member that goes silent", (method) =
     expect(outcome).toEqual({ result: "OCTOPII_HANDLER_FAILED", repeats: [true] });
   });
 
-  it("repeats a hand-written query only if it is live, under the guard", async () => {
+  it("repeats a hand-written query only if it is live, under the watchdog", async () => {
     expect(await read(createHandWritten)).toEqual(
       method === "live"
         ? { result: new Uint8Array(), repeats: [true] }
@@ -273,24 +273,24 @@ describe.each(["query", "live"])("%s() on a member that goes silent", (method) =
   });
 });
 
-it("guards a query that a member forwards to the leader, but not an ordinary one", async () => {
-  let guards = 0;
-  const guard = (work: () => unknown) => {
-    guards++;
+it("uses the watchdog for a query that a member forwards to the leader, but not an ordinary one", async () => {
+  let watched = 0;
+  const watchdog = (work: () => unknown) => {
+    watched++;
     return work();
   };
   const newer = define(2);
-  const cluster = await start(newer.create, { dependencies: { runContained: guard } });
+  const cluster = await start(newer.create, { dependencies: { runContained: watchdog } });
   const { id } = await cluster.restart(cluster.follower().id, counter.create);
   await cluster.agreeOnLeader();
   const host = cluster.world.process("pinned");
   const client = createClient({ addresses: [`n${id}:7000`] }, getSystem(host));
-  guards = 0;
-  expect([await cluster.run(counter.client(client).release()), guards]).toEqual([1, 0]);
-  expect([await cluster.run(newer.client(client).release()), guards]).toEqual([2, 1]);
+  watched = 0;
+  expect([await cluster.run(counter.client(client).release()), watched]).toEqual([1, 0]);
+  expect([await cluster.run(newer.client(client).release()), watched]).toEqual([2, 1]);
 });
 
-it("guards only the first run after a member was lost, for three election timeouts", async () => {
+it("uses the watchdog for only the first run after a member was lost, for three election timeouts", async () => {
   const limits: number[] = [];
   const runContained = (work: () => unknown, limitMs: number) => {
     limits.push(limitMs);

@@ -27,7 +27,7 @@ describe.each(["tcp", "quic"] as const)("a client on %s", { timeout: 180_000 }, 
         { ...options, transport, requestTimeoutMs },
         {
           stateMachine: register.create(),
-          // The guard's limit is in wall time, which a busy machine can exceed.
+          // The watchdog's limit is in wall time, which a busy machine can exceed.
           runContained: (run) => run(),
           allowLaneClients: true,
           onOffer: (offer) => offer.saveTo(locate(options.id, offer.name)),

@@ -29,7 +29,7 @@ it("shows exactly the applied part of a batch, also after an interrupted read", 
   const tablePrototype = Object.getPrototypeOf(applyDelta(absent, describeInitial(state.counts)));
   const entries: Uint8Array[] = [];
   for (let key = 0; key < 80; key++)
-    entries.push(await leader.screen(({ counts, log }) => void counts.set(key, log.unshift(key))));
+    entries.push(await leader.execute(({ counts, log }) => void counts.set(key, log.unshift(key))));
   for (const count of [5, 1, 40, 20]) {
     for (const entry of entries.splice(0, count))
       for (const replica of [leader, follower]) await replica.apply(entry);
@@ -46,12 +46,12 @@ it("finds each key of a large map whose pending version has it at another positi
   const map = new Map(Array.from({ length: 2_000 }, (_, at) => [`k${at}`, at]));
   const replica = new ScriptedReplica(map);
   const lookUp = (view: typeof map) => ["k1999", "k0", "new"].map((key) => view.get(key));
-  for (const key of ["k1999", "k0"]) await replica.screen((view) => view.delete(key));
-  await replica.screen((view) => void view.set("new", -1).set("k0", -2));
+  for (const key of ["k1999", "k0"]) await replica.execute((view) => view.delete(key));
+  await replica.execute((view) => void view.set("new", -1).set("k0", -2));
   for (let round = 0; round < 2; round++) {
     expect(await replica.read(lookUp)).toEqual([1_999, 0, undefined]);
     const pending = vi.fn(lookUp);
-    await replica.screen(pending);
+    await replica.execute(pending);
     expect(pending).toHaveReturnedWith([undefined, -2, -1]);
   }
 });

@@ -67,7 +67,7 @@ it.each([0, 5, 64, 65, 200, 1_500])(
         const pages = run(model, listByFiltering, seed, 0);
         expect(run(model, listKeys, seed, 0)).toEqual(pages);
         // A command that is never committed must leave the stored keys as they are.
-        await replica.screen((state) => run(state, listKeys, `${seed}/lost`, 4));
+        await replica.execute((state) => run(state, listKeys, `${seed}/lost`, 4));
         replica.dropPending();
         expect(await replica.read((state) => run(state, listKeys, seed, 0))).toEqual(pages);
         const changed = await replica.write((state) => run(state, listKeys, seed, 4));

@@ -4,7 +4,7 @@ import { decodeResult, encodeCall } from "../../src/machines/typed/call-codec.js
 import { PendingEntries } from "../../src/machines/typed/pending-entries.js";
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { RaftGroup } from "../../src/replication/raft-group.js";
-import { defineSpiedList } from "../support/guard-spy.js";
+import { defineSpiedList } from "../support/watchdog-spy.js";
 
 const failed = "OCTOPII_HANDLER_FAILED";
 const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
@@ -13,13 +13,16 @@ function hang(): never {
   for (;;);
 }
 
-/** The item "bad" calls `misbehave` under the guard. Without the guard, it cuts the leader off. */
+/**
+ * The item "bad" calls `misbehave` under the watchdog. Without the watchdog, it cuts the leader
+ * off.
+ */
 async function start(misbehave: () => void) {
-  const { list, runs, guard } = defineSpiedList((isGuarded): void => {
-    if (isGuarded) misbehave();
+  const { list, runs, watchdog } = defineSpiedList((isWatched): void => {
+    if (isWatched) misbehave();
     else cluster.isolateLeader();
   });
-  const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
+  const cluster = await startCluster(list.create, { dependencies: { runContained: watchdog } });
   const follower = cluster.follower();
   const propose = vi.spyOn(RaftGroup.prototype, "propose");
   const session = await cluster.run(follower.openSession());
@@ -32,7 +35,7 @@ async function start(misbehave: () => void) {
     const result = group.propose(encodeSessionCommand(fields, true), { timeoutMs: 5_000 });
     return settle(result.then(decodeResult));
   };
-  return { ...cluster, client: list.client(session), runs, guard, resend };
+  return { ...cluster, client: list.client(session), runs, watchdog, resend };
 }
 
 it.each([
@@ -46,15 +49,15 @@ it.each([
     message: expect.stringContaining(cause),
   });
   expect(await run(client.push("a"))).toBe(1);
-  expect(runs).toEqual(["bad", "guarded bad", "a"]);
+  expect(runs).toEqual(["bad", "watched bad", "a"]);
 });
 
-it("guards a command that is resent much later with `again`", async () => {
+it("uses the watchdog for a command that is resent much later with `again`", async () => {
   const { run, client, runs, world } = await start(() => process.exit(1));
   const again = await run(client.push("bad", { timeoutMs: 100 }).catch((error) => error));
   await world.runFor(30_000);
   expect(await run(settle(client.push("bad", { again })))).toBe(failed);
-  expect(runs).toEqual(["bad", "guarded bad"]);
+  expect(runs).toEqual(["bad", "watched bad"]);
 });
 
 function polluteAndHang(): void {
@@ -73,13 +76,13 @@ function hangAfterHandler(): void {
 
 it.each([polluteAndHang, hangAfterHandler])("spares the rest of a batch: %o", async (misbehave) => {
   onTestFinished(() => void Reflect.deleteProperty(Object.prototype, "polluted"));
-  const { run, client, runs, guard, resend } = await start(misbehave);
+  const { run, client, runs, watchdog, resend } = await start(misbehave);
   const items = ["a", "b", "bad", "c", "d"];
   const results = await run(Promise.all(items.map((item, at) => resend(item, at + 1))));
   expect(results).toEqual([1, 2, failed, 3, 4]);
-  expect(guard).toHaveBeenCalledTimes(2);
+  expect(watchdog).toHaveBeenCalledTimes(2);
   expect(await run(resend("bad", 3))).toBe(failed);
-  expect(runs).toEqual(items.map((item) => `guarded ${item}`));
+  expect(runs).toEqual(items.map((item) => `watched ${item}`));
   expect(await run(client.all())).toEqual(["a", "b", "c", "d"]);
   expect("polluted" in {}).toBe(false);
 });
@@ -94,5 +97,5 @@ it("does not run a terminated command again if its failure was not committed", a
   await run((await agreeOnLeader()).transferLeadership(id));
   await world.runFor(500);
   expect(await run(resend("bad", 1))).toBe(failed);
-  expect(runs).toEqual(["guarded bad"]);
+  expect(runs).toEqual(["watched bad"]);
 });

@@ -47,7 +47,7 @@ async function start(options = {}, getCostMs = (_position: number) => 10) {
 
 const positions = Array.from({ length: 250 }, (_, at) => at);
 
-it("yields while it screens a burst, and keeps the order", async () => {
+it("yields while it executes a burst, and keeps the order", async () => {
   const { run, thread, client, restart } = await start({ snapshotThreshold: 0 });
   expect(await run(Promise.all(positions.map(() => client.next())))).toEqual(positions);
   expect(await run((await restart()).get())).toBe(250);
@@ -65,7 +65,7 @@ it("does not split a batch because of the time spent in earlier turns", async ()
   expect(turns.size).toBe(5);
 });
 
-it("counts the leader's screening toward the next snapshot", async () => {
+it("counts the leader's execution toward the next snapshot", async () => {
   const { run, thread, client, restart, node } = await start();
   for (const _ of positions) await run(client.next());
   expect(node(1).status().snapshotIndex).toBeGreaterThan(140);

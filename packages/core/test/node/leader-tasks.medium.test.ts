@@ -7,7 +7,7 @@ import {
 import { describe, expect, it, vi } from "vitest";
 import type { Node } from "../../src/index.js";
 import { type Counter, counter, counterClient } from "../support/counter.js";
-import { defineSpiedList } from "../support/guard-spy.js";
+import { defineSpiedList } from "../support/watchdog-spy.js";
 
 const listAlarms = (node: Node) => node.status().alarms.map(({ type }) => type);
 const listTaskLogs = ({ logs }: TestCluster) => logs.filter((line) => line.includes("Leader task"));
@@ -112,13 +112,13 @@ describe.each(["node", "session"])("the calls of a task, through a %s", (kind) =
     expect(listTaskLogs(cluster)).toEqual([]);
   });
 
-  it("run without the guard's time limit", async () => {
-    const { list, runs, guard } = defineSpiedList(() => undefined);
-    const cluster = await startCluster(list.create, { dependencies: { runContained: guard } });
+  it("run without the watchdog's time limit", async () => {
+    const { list, runs, watchdog } = defineSpiedList(() => undefined);
+    const cluster = await startCluster(list.create, { dependencies: { runContained: watchdog } });
     const node = cluster.leader();
     const client = list.client(kind === "node" ? node : await cluster.run(node.openSession()));
     const results: unknown[] = [];
-    node.whileLeader(async () => results.push(await client.push("a"), await client.isGuarded()));
+    node.whileLeader(async () => results.push(await client.push("a"), await client.isWatched()));
     await cluster.world.runFor(500);
     expect(results).toEqual([1, false]);
     expect(runs).toEqual(["a"]);

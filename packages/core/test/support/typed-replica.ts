@@ -1,7 +1,11 @@
 import { Readable } from "node:stream";
 import { defaultMaxEntryBytes, noopLogger } from "@octopii/common";
 import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
-import { getScreenHooks, type ScreenHooks, type ScreenHost } from "../../src/types/screened.js";
+import {
+  type ExecutorHooks,
+  type ExecutorHost,
+  getExecutorHooks,
+} from "../../src/types/executor-hooks.js";
 import type { Restorable, SnapshotView } from "../../src/types/state-machine.js";
 
 export const readChunks = (machine: Restorable): Iterable<Uint8Array> =>
@@ -13,14 +17,14 @@ export const copySnapshot = async (source: Restorable, target: Restorable): Prom
 /** One replica of a typed machine, which runs any function as a command or a query. */
 export class ScriptedReplica<State extends object> {
   readonly machine: Restorable;
-  readonly hooks: ScreenHooks;
+  readonly hooks: ExecutorHooks;
   /** The entry of the last command. */
   entry: Uint8Array = new Uint8Array();
   readonly #calls: Record<"write" | "read", (input?: unknown) => Promise<unknown>>;
   #handler: (state: State) => unknown = () => undefined;
   #onEntry: () => Uint8Array | Promise<Uint8Array> = () => this.entry;
 
-  constructor(state: State, host: Partial<ScreenHost> = {}) {
+  constructor(state: State, host: Partial<ExecutorHost> = {}) {
     const run = (view: object, _input?: unknown) => this.#handler(view as State);
     const definition = defineStateMachine({
       name: "scripted",
@@ -29,13 +33,13 @@ export class ScriptedReplica<State extends object> {
       queries: { read: run },
     });
     this.machine = definition.create();
-    this.hooks = getScreenHooks(this.machine) as ScreenHooks;
+    this.hooks = getExecutorHooks(this.machine) as ExecutorHooks;
     const clock = { now: () => 0 };
     this.hooks.attach({ maxEntryBytes: defaultMaxEntryBytes, clock, logger: noopLogger, ...host });
-    void this.apply(this.hooks.screenMigration(true));
+    void this.apply(this.hooks.executeMigration(true));
     this.#calls = definition.client({
       propose: async (call) => {
-        this.entry = this.hooks.screen(call, false);
+        this.entry = this.hooks.execute(call, false);
         return this.#onEntry();
       },
       query: async (call) => this.machine.query(call),
@@ -58,7 +62,7 @@ export class ScriptedReplica<State extends object> {
   }
 
   /** Runs a command after the pending ones, and returns its entry without applying it. */
-  async screen(handler: (state: State) => unknown): Promise<Uint8Array> {
+  async execute(handler: (state: State) => unknown): Promise<Uint8Array> {
     this.#handler = handler;
     this.#onEntry = () => Uint8Array.of(0);
     await this.#calls.write();
@@ -68,7 +72,7 @@ export class ScriptedReplica<State extends object> {
   /** Forgets the pending entries, as a deposed leader does before its next command. */
   dropPending(): void {
     try {
-      this.hooks.screen(new Uint8Array(), true);
+      this.hooks.execute(new Uint8Array(), true);
     } catch {
       // The empty call is refused, so it adds no entry.
     }

@@ -8,7 +8,7 @@ import {
 } from "@octopii/common";
 import type { Access, StandardSchema } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import type { CheckAccess } from "../../types/screened.js";
+import type { CheckAccess } from "../../types/executor-hooks.js";
 import { allowPatches } from "./protect-built-ins.js";
 import type { Handler } from "./run-handler.js";
 

@@ -1,5 +1,5 @@
 import { CallCounter, objectOrEmpty, sampleHandler } from "@octopii/common";
-import type { ScreenHost } from "../../types/screened.js";
+import type { ExecutorHost } from "../../types/executor-hooks.js";
 import { isRejection } from "../../types/state-machine.js";
 import type { MetricSample } from "../../types/status.js";
 import { allowPatches } from "./protect-built-ins.js";
@@ -11,12 +11,12 @@ const slowHandlerMs = 100;
 
 /** Counts calls, and logs failed or slow ones at a limited rate, so no caller floods the log. */
 export class HandlerLog {
-  readonly #host: ScreenHost;
+  readonly #host: ExecutorHost;
   readonly #errors = new Map<string, { readonly at: number; suppressed: number }>();
   readonly #warnedAt = new Map<string, number>();
   readonly #counters = new Map<string, CallCounter>();
 
-  constructor(host: ScreenHost, { commands, queries }: Record<"commands" | "queries", string[]>) {
+  constructor(host: ExecutorHost, { commands, queries }: Record<"commands" | "queries", string[]>) {
     this.#host = host;
     for (const name of commands) this.#counters.set(name, new CallCounter("command", name));
     for (const name of queries) this.#counters.set(name, new CallCounter("query", name));

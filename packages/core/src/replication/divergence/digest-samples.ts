@@ -1,6 +1,6 @@
 import { describeCause, findBytesError, hashBytes, hashText } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import { getScreenHooks, type ScreenHooks } from "../../types/screened.js";
+import { type ExecutorHooks, getExecutorHooks } from "../../types/executor-hooks.js";
 import type { StateMachine } from "../../types/state-machine.js";
 import type { Checkpoint } from "./result-hashes.js";
 
@@ -21,7 +21,7 @@ export class DigestSamples {
   /** Why the last call to `digest()` failed; null if it succeeded. */
   failure: string | null = null;
   readonly #machine: StateMachine;
-  readonly #hooks: ScreenHooks | undefined;
+  readonly #hooks: ExecutorHooks | undefined;
   #samples: Checkpoint[] = [];
   #captured: [count: number, index: Index, getHash: () => number][] = [];
   #stride = 1;
@@ -29,7 +29,7 @@ export class DigestSamples {
 
   constructor(machine: StateMachine) {
     this.#machine = machine;
-    this.#hooks = getScreenHooks(machine);
+    this.#hooks = getExecutorHooks(machine);
   }
 
   /** Returns the samples, oldest first. */
@@ -88,7 +88,7 @@ export class DigestSamples {
 
 /** Whether the replicas of a state machine compare their states, and not only their results. */
 export const hasDigest = (machine: StateMachine): boolean =>
-  machine.digest !== undefined || getScreenHooks(machine) !== undefined;
+  machine.digest !== undefined || getExecutorHooks(machine) !== undefined;
 
 function hashDigest(digest: Uint8Array | string): number {
   if (typeof digest === "string") return hashText(0, digest);

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { defaultMaxEntryBytes, isIterable } from "@octopii/common";
 import { isRejection, type Rejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getScreenHooks } from "@octopii/core/internal";
+import { getExecutorHooks } from "@octopii/core/internal";
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { withEnvironment } from "../io/handler-environment.js";
 import { splitChunks } from "../service/guarded-machine.js";
@@ -63,7 +63,7 @@ export class TestReplica {
     const checkpoint = await this.machine.persistence?.open(`${this.directory}/state`);
     if (checkpoint?.length) this.index = Number(new TextDecoder().decode(checkpoint));
     else await this.machine.reset?.();
-    const hooks = getScreenHooks(this.machine);
+    const hooks = getExecutorHooks(this.machine);
     if (hooks === undefined) return;
     const logger = createFailureLogger((_handler, error) => this.failures.push(error));
     // A query gets native data while a collection is small, and a view later. The replica that
@@ -71,14 +71,14 @@ export class TestReplica {
     const alwaysUsesViews = this.#recording.states.length === 0;
     const clock = { now: () => 0 };
     hooks.attach({ maxEntryBytes: defaultMaxEntryBytes, clock, logger, alwaysUsesViews });
-    await this.machine.apply(hooks.screenMigration(true), { index: 0, term: 1 });
+    await this.machine.apply(hooks.executeMigration(true), { index: 0, term: 1 });
   }
 
   /** Returns what a leader logs for `command`. For a typed machine, that is its changes. */
   createEntry(command: Uint8Array): Uint8Array {
-    const hooks = getScreenHooks(this.machine);
+    const hooks = getExecutorHooks(this.machine);
     return new Uint8Array(
-      this.#runHandler(() => hooks?.screen(command, true) ?? command, this.index),
+      this.#runHandler(() => hooks?.execute(command, true) ?? command, this.index),
     );
   }
 
@@ -87,7 +87,7 @@ export class TestReplica {
    * advance the time, because `read()` must return the same before and after it.
    */
   #runHandler<T>(work: () => T, stream = -1): T {
-    if (getScreenHooks(this.machine) === undefined) return work();
+    if (getExecutorHooks(this.machine) === undefined) return work();
     const random = createRandom(`${this.#options.seed ?? 1}/${stream}`);
     const outcomes = this.#recording.outcomes.slice(0, this.index);
     const accepted = outcomes.filter((outcome) => outcome instanceof Uint8Array).length;

@@ -5,7 +5,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from "@octopii/core";
-import { type EmbeddedStateMachine, getScreenHooks, screenKey } from "@octopii/core/internal";
+import { type EmbeddedStateMachine, executorKey, getExecutorHooks } from "@octopii/core/internal";
 import { quoteBytes } from "../oracles/command-ledger.js";
 
 /** Observes the calls to one state machine. */
@@ -44,7 +44,7 @@ function wrapMethods(
   });
   return {
     name: machine.name,
-    [screenKey]: getScreenHooks(machine),
+    [executorKey]: getExecutorHooks(machine),
     ...Object.fromEntries(entries),
   };
 }

@@ -1,6 +1,6 @@
 import { objectOrEmpty } from "@octopii/common";
 import { isCoreError, isRejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getScreenHooks } from "@octopii/core/internal";
+import { getExecutorHooks } from "@octopii/core/internal";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
 import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
@@ -39,7 +39,7 @@ export class ServiceGuard {
       this.#record(
         new OracleViolation("state machine", `${method} failed on node ${id}: ${getStack(error)}`),
       );
-    const hooks = getScreenHooks(machine);
+    const hooks = getExecutorHooks(machine);
     // A query gets native data while a collection is small, and a view later. Both must work.
     const host = { logger: createFailureLogger(fail), alwaysUsesViews: id % 2 === 1 };
     const typed = hooks && this.typed.wrap(machine, hooks, getEnvironment, host);

@@ -1,40 +1,42 @@
 import { addAbortListener, type DeadlineEntry, removeAbortListener } from "@octopii/common";
-import type { AttemptLimits } from "../protocol/retry.js";
-import { CoreError } from "../types/errors.js";
-import type { CheckAccess } from "../types/screened.js";
-import { type ApplyResult, unwrapResult } from "./apply-result.js";
+import { decodeEnvelope, formatCommandId } from "../../protocol/envelope.js";
+import type { AttemptLimits } from "../../protocol/retry.js";
+import { CoreError } from "../../types/errors.js";
+import type { CheckAccess } from "../../types/executor-hooks.js";
+import { type ApplyResult, unwrapResult } from "../apply-result.js";
 
 /**
- * One caller's wait for a proposal in `CommandScreen`. Its deadline and its signal end the wait,
- * but do not withdraw a command that has been screened.
+ * One caller's wait for a proposal in `Executor`. Its deadline and its signal end the wait,
+ * but do not withdraw a command that has been executed.
  */
-export class ScreenedCall implements DeadlineEntry {
+export class QueuedCall implements DeadlineEntry {
   /** The encoded envelope. */
   readonly data: Uint8Array;
-  /** True for a resent command, which may have stopped a leader. */
-  readonly isGuarded: boolean;
+  /** The formatted ID of a resent command, which may have stopped a leader. Otherwise null. */
+  readonly resentId: string | null;
   readonly checkAccess: CheckAccess | undefined;
   readonly result: Promise<Uint8Array>;
   readonly deadline: number;
   heapIndex = -1;
-  /** True until the call is screened. */
+  /** True until the call is executed. */
   isWaiting = true;
   readonly #limits: AttemptLimits;
-  readonly #onSettled: (call: ScreenedCall) => void;
+  readonly #onSettled: (call: QueuedCall) => void;
   #resolve!: (result: Uint8Array) => void;
   #reject!: (error: unknown) => void;
 
   /** @param onSettled - Runs a second time if the outcome arrives after a timeout or an abort. */
   constructor(
     data: Uint8Array,
-    isGuarded: boolean,
+    isResent: boolean,
     checkAccess: CheckAccess | undefined,
     limits: AttemptLimits,
     now: number,
-    onSettled: (call: ScreenedCall) => void,
+    onSettled: (call: QueuedCall) => void,
   ) {
     this.data = data;
-    this.isGuarded = isGuarded;
+    const envelope = isResent ? decodeEnvelope(data) : null;
+    this.resentId = envelope?.kind === "command" ? formatCommandId(envelope) : null;
     this.checkAccess = checkAccess;
     this.deadline = now + limits.timeoutMs;
     this.#limits = limits;

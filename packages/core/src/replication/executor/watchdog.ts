@@ -1,6 +1,6 @@
 import { runDetached, withPromiseHook } from "@octopii/common";
-import { CoreError } from "../types/errors.js";
-import type { RunContained, ScreenHooks } from "../types/screened.js";
+import { CoreError } from "../../types/errors.js";
+import type { ExecutorHooks, RunContained } from "../../types/executor-hooks.js";
 
 /**
  * Runs `work`, whose handlers may have stopped another node, under one watchdog. A handler that
@@ -9,16 +9,16 @@ import type { RunContained, ScreenHooks } from "../types/screened.js";
  * @param work - Must not throw.
  * @returns The error for the running handler if `work` was terminated, otherwise null.
  */
-export type Guard = (work: () => void) => Error | null;
+export type Watchdog = (work: () => void) => Error | null;
 
 /** A correct handler that has cost its node one election must still be able to finish. */
 const maxElectionTimeouts = 3;
 
-export function createGuard(
+export function createWatchdog(
   runContained: RunContained,
   electionTimeoutMs: number,
-  hooks: ScreenHooks | undefined,
-): Guard {
+  hooks: ExecutorHooks | undefined,
+): Watchdog {
   const limitMs = maxElectionTimeouts * electionTimeoutMs;
   return (work) => {
     try {

@@ -1,4 +1,4 @@
-import type { Guard } from "../replication/guard.js";
+import type { Watchdog } from "../replication/executor/watchdog.js";
 
 export type Settled<Result> = { readonly result: Result } | { readonly error: unknown };
 
@@ -10,10 +10,10 @@ export function capture<Result>(run: () => Result): Settled<Result> {
   }
 }
 
-/** @throws {CoreError} `HANDLER_FAILED` if the guard stops the query. */
-export function runGuarded<Result>(guard: Guard, query: () => Result): Result {
+/** @throws {CoreError} `HANDLER_FAILED` if the watchdog stops the query. */
+export function runUnderWatchdog<Result>(watchdog: Watchdog, query: () => Result): Result {
   let outcome!: Settled<Result>;
-  const failure = guard(() => {
+  const failure = watchdog(() => {
     outcome = capture(query);
   });
   if (failure !== null) throw failure;

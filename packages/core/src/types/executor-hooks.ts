@@ -3,7 +3,7 @@ import type { StateMachine } from "./state-machine.js";
 import type { MetricSample } from "./status.js";
 
 /** Registered, because a definition and its node may come from different copies of the package. */
-export const screenKey: unique symbol = Symbol.for("octopii.screen");
+export const executorKey: unique symbol = Symbol.for("octopii.executor");
 
 /** Runs synchronous code, and throws if it calls `process.exit()` or exceeds `timeoutMs`. */
 export type RunContained = (run: () => unknown, timeoutMs: number) => unknown;
@@ -12,7 +12,7 @@ export type RunContained = (run: () => unknown, timeoutMs: number) => unknown;
 export type CheckAccess = (command: string, access: Access) => void;
 
 /** What a typed replica needs from the node that runs it. */
-export interface ScreenHost {
+export interface ExecutorHost {
   readonly maxEntryBytes: number;
   readonly clock: Pick<Clock, "now">;
   readonly logger: Logger;
@@ -30,9 +30,9 @@ export interface ScreenHost {
 /**
  * The internal hooks of the state machines that `defineStateMachine` creates.
  *
- * `CommandScreen` explains how a command reaches the log, and `ReleaseLeader` which node leads.
+ * `Executor` explains how a command reaches the log, and `ReleaseLeader` which node leads.
  */
-export interface ScreenHooks {
+export interface ExecutorHooks {
   /** The `version` and the `release` of the definition. */
   readonly release: { readonly version: number; readonly number: number };
   /** The `version` of the applied state. */
@@ -40,10 +40,10 @@ export interface ScreenHooks {
   /** The total time spent encoding snapshots. */
   readonly snapshotMs: number;
   /**
-   * Call it once, before {@link screen}.
+   * Call it once, before {@link execute}.
    * @throws {CoreError} `CONFIGURATION_INVALID` if the initial state does not fit in an entry.
    */
-  attach(host: ScreenHost): void;
+  attach(host: ExecutorHost): void;
   /**
    * Runs a command without changing the applied state. The leader calls it for each new command, in
    * log order.
@@ -53,28 +53,33 @@ export interface ScreenHooks {
    * @returns The entry to log: the changes and the result, or the rejection.
    * @throws {CoreError} if this code must not run the call. Nothing is logged then.
    */
-  screen(call: Uint8Array, isIdle: boolean, failure?: Error, checkAccess?: CheckAccess): Uint8Array;
+  execute(
+    call: Uint8Array,
+    isIdle: boolean,
+    failure?: Error,
+    checkAccess?: CheckAccess,
+  ): Uint8Array;
   /** Returns the metrics of the commands and queries that this replica has run. */
   sampleHandlers(): MetricSample[];
-  /** Speeds up a loop that calls {@link screen}, and no other code of the application. */
+  /** Speeds up a loop that calls {@link execute}, and no other code of the application. */
   runBatch<Result>(work: () => Result): Result;
   /** Undoes the changes that a terminated handler has made to built-in objects. */
   restoreBuiltIns(): void;
-  /** Returns a function that undoes later calls of {@link screen}. Apply no entry in between. */
+  /** Returns a function that undoes later calls of {@link execute}. Apply no entry in between. */
   createSavepoint(): () => void;
   /**
-   * Like {@link screen}, but returns the entry that migrates the state to this code's version.
+   * Like {@link execute}, but returns the entry that migrates the state to this code's version.
    * @param limitMs - A watchdog terminates the migration after this time. Default: no limit.
    * @throws {CoreError} `HANDLER_FAILED` if a migration is missing or throws. If it is too slow or
    *   changes too much, `details.exceedsLimit` is true, and the message quotes no data.
    */
-  screenMigration(isIdle: boolean, limitMs?: number): Uint8Array;
-  /** Migrates a copy of the applied state, and throws as {@link screenMigration} would. */
+  executeMigration(isIdle: boolean, limitMs?: number): Uint8Array;
+  /** Migrates a copy of the applied state, and throws as {@link executeMigration} would. */
   tryMigration(limitMs: number): void;
   /** Whether `result` is the error of a command that changed nothing. */
   readonly isFailure: (result: Uint8Array) => boolean;
   /** Whether the leader made `entry` after one that was not applied. Replicas then refuse it. */
-  isOrphan(entry: Uint8Array): boolean;
+  isOutOfOrder(entry: Uint8Array): boolean;
   /** @throws {CoreError} `STATE_MACHINE_MISMATCH` if `entry` has another format. */
   checkFormat(entry: Uint8Array): void;
   /** Returns a function that hashes the state as it is now, however late it is called. */
@@ -82,5 +87,5 @@ export interface ScreenHooks {
 }
 
 /** Returns the hooks of a typed machine, or undefined for a hand-written one. */
-export const getScreenHooks = (machine: StateMachine): ScreenHooks | undefined =>
-  (machine as { readonly [screenKey]?: ScreenHooks })[screenKey];
+export const getExecutorHooks = (machine: StateMachine): ExecutorHooks | undefined =>
+  (machine as { readonly [executorKey]?: ExecutorHooks })[executorKey];

@@ -20,18 +20,18 @@ const stack = defineStateMachine({
 
 const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
 
-it("screens a command that follows an aborted one", async () => {
+it("executes a command that follows an aborted one", async () => {
   const { run, leader } = await startCluster(stack.create);
   const client = stack.client(await run(leader().openSession()));
   const controller = new AbortController();
   const calls = [client.push("a", { signal: controller.signal }), client.pop()];
-  // Both commands are screened in a microtask, and Raft takes them in the next turn.
+  // Both commands are executed in a microtask, and Raft takes them in the next turn.
   queueMicrotask(() => controller.abort({ code: "aborted" }));
   expect(await run(Promise.all(calls.map(settle)))).toEqual(["aborted", "a"]);
   expect(await run(client.all())).toEqual([]);
 });
 
-it("does not run a command that is aborted before it is screened", async () => {
+it("does not run a command that is aborted before it is executed", async () => {
   const { run, leader } = await startCluster(stack.create);
   const client = stack.client(await run(leader().openSession()));
   const controller = new AbortController();
@@ -40,7 +40,7 @@ it("does not run a command that is aborted before it is screened", async () => {
   expect(await run(Promise.all(calls.map(settle)))).toEqual(["aborted", 1]);
 });
 
-it("gives each of the calls that are screened together its own deadline", async () => {
+it("gives each of the calls that are executed together its own deadline", async () => {
   const { run, leader, world, isolateLeader } = await startCluster(stack.create);
   const client = stack.client(await run(leader().openSession()));
   isolateLeader();
@@ -76,7 +76,7 @@ it("shares one promise hook among concurrent calls, but no failure or async cont
   expect(onInit).toHaveBeenCalledOnce();
 });
 
-it("screens the retry of a command that timed out but is in the log", async () => {
+it("executes the retry of a command that timed out but is in the log", async () => {
   const { run, leader, world, isolateLeader } = await startCluster(stack.create);
   const client = stack.client(leader());
   await run(client.push("a"));

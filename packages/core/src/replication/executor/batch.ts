@@ -1,0 +1,111 @@
+import type { Clock } from "@octopii/interfaces";
+import type { RaftNode, RaftStatus } from "@octopii/raft";
+import type { PendingProposals } from "./pending-proposals.js";
+import type { Proposal, ProposalBuilder } from "./proposal-builder.js";
+import type { QueuedCall } from "./queued-call.js";
+import type { Watchdog } from "./watchdog.js";
+
+export interface BatchParts {
+  readonly raft: Pick<RaftNode<unknown>, "status" | "stoppedBy">;
+  readonly builder: ProposalBuilder;
+  readonly pending: PendingProposals;
+  readonly watchdog: Watchdog;
+  readonly clock: Clock;
+}
+
+/**
+ * One synchronous loop over the head of a queue of calls. It only collects their proposals and
+ * refusals, because a watchdog must not interrupt Raft or a change of the calls' deadlines.
+ */
+export class Batch {
+  /** Each was computed from the changes of the earlier ones, so submit all of them, in order. */
+  readonly proposals: Proposal[] = [];
+  readonly refusals: { readonly call: QueuedCall; readonly error: unknown }[] = [];
+  /** The time from the start until the last call that has run. */
+  elapsedMs = 0;
+  readonly #parts: BatchParts;
+  readonly #queue: Set<QueuedCall>;
+  readonly #status: RaftStatus;
+  readonly #startedAt: number;
+  readonly #maxMs: number;
+
+  /**
+   * @param queue - Loses the calls that the batch takes.
+   * @param maxMs - No further call starts after this time.
+   */
+  constructor(parts: BatchParts, queue: Set<QueuedCall>, maxMs: number) {
+    this.#parts = parts;
+    this.#queue = queue;
+    this.#startedAt = parts.clock.now();
+    this.#status = parts.raft.status();
+    this.#maxMs = maxMs;
+  }
+
+  run(): void {
+    for (const call of this.#queue) {
+      if (call.resentId === null) this.#add(call);
+      else this.#addUnderWatchdog(call);
+      this.elapsedMs = this.#parts.clock.now() - this.#startedAt;
+      if (this.elapsedMs >= this.#maxMs) return;
+    }
+  }
+
+  /**
+   * Adds the resent calls at the head of the queue. They share a watchdog, because each one starts
+   * a thread. No call starts after `maxMs`, so the last one to start has used nearly all the time
+   * if the watchdog fires. Only that call is undone, and it then fails.
+   */
+  #addUnderWatchdog(first: QueuedCall): void {
+    const { watchdog, builder, clock } = this.#parts;
+    let last = { call: first, undo: this.#createSavepoint() };
+    const failure = watchdog(() => {
+      for (const call of this.#queue) {
+        if (call.resentId === null) return;
+        last = { call, undo: this.#createSavepoint() };
+        this.#add(call);
+        if (clock.now() - this.#startedAt >= this.#maxMs) return;
+      }
+    });
+    if (failure === null) return;
+    last.undo();
+    builder.recordFailure(last.call.resentId as string, failure);
+    this.#add(last.call);
+  }
+
+  /** Returns a function that undoes the next `#add`, wherever that was terminated. */
+  #createSavepoint(): () => void {
+    const undoBuild = this.#parts.builder.createSavepoint();
+    const undoPending = this.#parts.pending.createSavepoint();
+    const proposalCount = this.proposals.length;
+    const refusalCount = this.refusals.length;
+    return () => {
+      undoBuild();
+      undoPending(this.proposals[proposalCount]?.id ?? null);
+      this.proposals.length = proposalCount;
+      this.refusals.length = refusalCount;
+    };
+  }
+
+  #add(call: QueuedCall): void {
+    this.#queue.delete(call);
+    call.isWaiting = false;
+    try {
+      const proposal = this.#build(call);
+      this.proposals.push(proposal);
+      this.#parts.pending.add(proposal.id);
+    } catch (error) {
+      this.refusals.push({ call, error });
+    }
+  }
+
+  #build(call: QueuedCall): Proposal {
+    const { raft, builder } = this.#parts;
+    const { role } = this.#status;
+    // Raft rejects a proposal in these states, so pass the raw call on to get that error. A
+    // candidate is not included: it may lead by the time that Raft takes the proposal, and would
+    // then log the raw call.
+    if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
+      return { call, entry: call.data, id: null, isHeaderOnly: false };
+    return builder.build(call, this.#status);
+  }
+}

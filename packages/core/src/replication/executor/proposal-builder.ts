@@ -1,0 +1,93 @@
+import { plainView, Slab } from "@octopii/common";
+import type { RaftStatus } from "@octopii/raft";
+import { type CommandId, decodeEnvelope, formatCommandId } from "../../protocol/envelope.js";
+import { isCoreError } from "../../types/errors.js";
+import type { ExecutorHooks } from "../../types/executor-hooks.js";
+import type { SessionTable } from "../session-table.js";
+import type { PendingProposals } from "./pending-proposals.js";
+import type { QueuedCall } from "./queued-call.js";
+
+const slabBytes = 16 * 1024;
+const maxFailures = 1_024;
+
+/** What the leader logs in place of a call. */
+export interface Proposal {
+  readonly call: QueuedCall;
+  readonly entry: Uint8Array;
+  /** Null unless the entry is a command in a session. */
+  readonly id: CommandId | null;
+  /** True if the session table responds to the command, so that no handler has run. */
+  readonly isHeaderOnly: boolean;
+}
+
+/** Turns a call into a proposal. It runs the handler, unless the command is a duplicate. */
+export class ProposalBuilder {
+  /** Set when a command is refused because it needs other code, or a migration. */
+  hasRefusedCaller = false;
+  readonly #hooks: ExecutorHooks;
+  readonly #sessions: SessionTable;
+  readonly #pending: PendingProposals;
+  /** The errors of the commands that must not run again, by formatted ID, oldest first. */
+  readonly #failures = new Map<string, Error>();
+  #slab = new Slab(slabBytes);
+
+  constructor(hooks: ExecutorHooks, sessions: SessionTable, pending: PendingProposals) {
+    this.#hooks = hooks;
+    this.#sessions = sessions;
+    this.#pending = pending;
+  }
+
+  /** @throws {CoreError} if this node must not run the call now. */
+  build(call: QueuedCall, status: RaftStatus): Proposal {
+    const { data } = call;
+    const envelope = decodeEnvelope(data);
+    const id = envelope.kind === "command" ? envelope : null;
+    this.#pending.expectReady(status, id);
+    if (!("command" in envelope)) return { call, entry: data, id, isHeaderOnly: false };
+    const header = data.subarray(0, data.length - envelope.command.length);
+    // Replicas do not apply a duplicate, or a command without an open session, so its handler must
+    // not change the pending state. A pending entry may still open that session, however, and the
+    // replicas would then apply the raw call. Log only its header, which is all that the session
+    // table needs to respond.
+    if (id !== null && !this.#sessions.isNew(id))
+      return { call, entry: header, id, isHeaderOnly: true };
+    const changes = this.#execute(call, plainView(envelope.command), this.#findFailure(id));
+    const entry = this.#slab.allocate(header.length + changes.length);
+    entry.set(header);
+    entry.set(changes, header.length);
+    return { call, entry, id, isHeaderOnly: false };
+  }
+
+  /**
+   * Makes each attempt of a command fail with `error`, without running its handler. One attempt is
+   * not enough, because the entry with the failure may not be committed.
+   */
+  recordFailure(formattedId: string, error: Error): void {
+    if (!this.#failures.has(formattedId)) this.#failures.set(formattedId, error);
+    const [oldest] = this.#failures.keys();
+    if (this.#failures.size > maxFailures) this.#failures.delete(oldest as string);
+  }
+
+  /** Returns a function that undoes the next {@link build}, even if that was terminated midway. */
+  createSavepoint(): () => void {
+    const undoExecution = this.#hooks.createSavepoint();
+    return () => {
+      undoExecution();
+      this.#slab = new Slab(slabBytes);
+    };
+  }
+
+  #findFailure(id: CommandId | null): Error | undefined {
+    if (id === null || this.#failures.size === 0) return undefined;
+    return this.#failures.get(formatCommandId(id));
+  }
+
+  #execute(call: QueuedCall, command: Uint8Array, failure: Error | undefined): Uint8Array {
+    try {
+      return this.#hooks.execute(command, this.#pending.isEmpty, failure, call.checkAccess);
+    } catch (error) {
+      if (isCoreError(error, "OCTOPII_UNAVAILABLE")) this.hasRefusedCaller = true;
+      throw error;
+    }
+  }
+}
