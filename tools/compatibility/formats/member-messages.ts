@@ -193,7 +193,10 @@ export const memberMessages: Format = defineSamples({
   [barrierMethod.name]: createSample(Uint8Array.of(0), barrierMethod.request),
   [idleMethod.name]: createSample(true, idleMethod.response),
   [handoverMethod.name]: createSample(true, handoverMethod.response),
-  [pauseMethod.name]: createSample({ term: 2, durationMs: 9_000 }, pauseMethod.request),
+  [pauseMethod.name]: createSample(
+    { term: 2, sequence: 1, durationMs: 6_000, commandIds: ["7:3"] },
+    pauseMethod.request,
+  ),
   [releaseMethod.name]: createSample(
     { ...release, id: 1, migratesFrom: 1, hasFailed: true },
     releaseMethod.response,

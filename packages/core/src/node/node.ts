@@ -341,7 +341,7 @@ export interface EmbeddedNode extends Node {
   readonly migrationLimits: { readonly trialMs: number; readonly runMs: number };
   /**
    * Runs `work`, which may block this leader and then propose, while the voters start no election.
-   * The pause lasts at most three times `expectedMs`. Calls must not overlap.
+   * The pause lasts at most three times `expectedMs`. Overlapping calls take turns.
    * @throws {CoreError} `UNAVAILABLE`, without running `work`, unless a majority accepts the pause.
    */
   runWithPause<Result>(expectedMs: number, work: () => Promise<Result>): Promise<Result>;

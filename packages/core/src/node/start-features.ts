@@ -44,6 +44,7 @@ export function startFeatures(
     reports.send(member, time),
   );
   const leaderPause = new LeaderPause(context, parts);
+  if (group.executor !== undefined) group.executor.runInPause = leaderPause.runResent;
   const releaseLeader =
     group.executor && new ReleaseLeader(context, { ...parts, leaderPause }, group.executor);
   const busyLeader = new BusyLeaderRelief(context, { ...parts, releaseLeader });

@@ -73,6 +73,7 @@ export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from ".
 export { forbidPromises, withPromiseHook } from "./io/forbid-promises.js";
 export { isDebugging } from "./io/is-debugging.js";
 export { runContained } from "./io/run-contained.js";
+export { watchAsyncContext } from "./io/watch-async-context.js";
 export { isObject, objectOrEmpty } from "./is-object.js";
 export { JsonScanner } from "./json-scanner.js";
 export { keepWrite, type WriteKeeper } from "./keep-write.js";

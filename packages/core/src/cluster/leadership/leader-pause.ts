@@ -2,25 +2,37 @@ import { maxTimerMs, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type Rpc } from "@octopii/rpc";
 import { statusMethod } from "../../protocol/methods.js";
+import type { RunInPause } from "../../replication/executor/resend-queue.js";
 import { CoreError } from "../../types/errors.js";
 import type { HandoverParts, HandoverSettings } from "./handover.js";
 import { hasMajority } from "./has-majority.js";
+import { PauseHistory, type PauseRecord } from "./pause-history.js";
 
-interface Announcement {
-  readonly term: number;
+interface Announcement extends PauseRecord {
   /** 0 ends the pause. */
   readonly durationMs: number;
 }
 
-/** Announces a pause, and returns whether the sender is the receiver's current leader. */
-export const pauseMethod: Method<Announcement, boolean> = defineMethod("octopii.pause", {
-  request: cborCodec<Announcement>(),
-  response: cborCodec<boolean>(),
-});
+/**
+ * Announces a pause. Returns what the receiver knows of the listed commands from earlier terms, or
+ * null unless the sender is its current leader.
+ */
+export const pauseMethod: Method<Announcement, PauseRecord[] | null> = defineMethod(
+  "octopii.pause",
+  {
+    request: cborCodec<Announcement>(),
+    response: cborCodec<PauseRecord[] | null>(),
+  },
+);
 
 /** A pause covers the work, the followers' time to apply its entry, and a margin. */
 const pauseFactor = 3;
 const appliedPollMs = 20;
+/** With the election before it, a resent command of this length fits in the default deadline. */
+const resendElectionTimeouts = 6;
+
+const createRefusal = (): CoreError =>
+  new CoreError("OCTOPII_UNAVAILABLE", "No majority accepted the leader's pause.");
 
 /**
  * Returns for how long a migration may block a starting node's trial, and the leader. The leader
@@ -35,56 +47,120 @@ export function getMigrationLimits(requestTimeoutMs: number): { trialMs: number;
  * Lets the leader block its event loop for longer than the election timeout. It would otherwise be
  * deposed before it can log the result of its work, and the next leader would start again.
  *
- * The leader announces the pause, and the voters stop their election timers. Nothing is stored, and
- * a lost or late announcement only changes when an election starts.
+ * The leader announces the pause, and the voters stop their election timers. Nothing is stored. A
+ * lost or late announcement can delay an election or fail a resent command (see `PauseHistory`),
+ * but cannot change what is committed.
  */
 export class LeaderPause {
   readonly #context: HandoverSettings;
   readonly #parts: HandoverParts;
   readonly #maxDurationMs: number;
+  readonly #resendMs: number;
+  readonly #history = new PauseHistory();
+  #sequence = 0;
+  #lastPause: Promise<unknown> = Promise.resolve();
 
   constructor(context: HandoverSettings, parts: HandoverParts & { readonly rpc: Rpc }) {
     this.#context = context;
     this.#parts = parts;
     this.#maxDurationMs = pauseFactor * getMigrationLimits(context.config.requestTimeoutMs).trialMs;
+    this.#resendMs = resendElectionTimeouts * context.config.electionTimeoutMs;
     parts.rpc.router.handle(pauseMethod, (pause, { peer }) => this.#accept(peer.nodeId, pause));
   }
 
   /**
-   * Runs `work` during a pause. Calls must not overlap.
+   * Runs `work` during a pause.
    * @param expectedMs - For how long `work` is expected to block.
    * @param work - Settles once its entry is committed or abandoned.
    * @throws {CoreError} `UNAVAILABLE`, without running `work`, unless a majority accepts the pause.
    */
-  async run<Result>(expectedMs: number, work: () => Promise<Result>): Promise<Result> {
-    const term = this.#parts.group.raft.status().currentTerm;
+  run<Result>(expectedMs: number, work: () => Promise<Result>): Promise<Result> {
     const durationMs = Math.min(pauseFactor * expectedMs, this.#maxDurationMs);
-    const endsAt = this.#context.dependencies.clock.now() + durationMs;
+    return this.#takeTurn(() => {
+      const endsAt = this.#context.dependencies.clock.now() + durationMs;
+      return this.#runPause(durationMs, [], async () => {
+        const result = await work();
+        await this.#waitUntilApplied(endsAt);
+        return result;
+      });
+    });
+  }
+
+  /** Like {@link run}, for the commands of a `ResendQueue`. */
+  readonly runResent: RunInPause = (commandIds, work) =>
+    this.#takeTurn(async () => {
+      const { config, dependencies } = this.#context;
+      const { scheduler } = dependencies;
+      // Each announcement postpones this node's quorum check. A leader that is cut off would never
+      // step down while calls are resent to it, so it must first confirm its leadership.
+      await this.#parts.group.raft.readIndex({ timeoutMs: config.electionTimeoutMs });
+      await this.#runPause(this.#resendMs, commandIds, async (suspectIds) => {
+        work({ limitMs: this.#resendMs, suspectIds });
+        // A handler can also crash the process from a callback, before Raft has sent its entry in
+        // the next turn. The pause outlasts that turn, so that the voters then keep the list.
+        await new Promise<void>((resolve) => scheduler.nextTurn(() => scheduler.nextTurn(resolve)));
+      });
+    });
+
+  /** An announcement replaces the one before it, so pauses must not overlap. */
+  #takeTurn<Result>(pause: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastPause.then(pause);
+    this.#lastPause = result.catch(() => undefined);
+    return result;
+  }
+
+  async #runPause<Result>(
+    durationMs: number,
+    commandIds: readonly string[],
+    work: (suspectIds: string[]) => Promise<Result>,
+  ): Promise<Result> {
+    const { raft } = this.#parts.group;
+    const { role, currentTerm: term } = raft.status();
+    // The end of a pause is accepted from any member, so a follower would clear its leader's list.
+    if (role !== "leader") throw createRefusal();
     try {
-      if (!(await this.#announce({ term, durationMs })))
-        throw new CoreError("OCTOPII_UNAVAILABLE", "No majority accepted the leader's pause.");
-      const result = await work();
-      await this.#waitUntilApplied(endsAt);
-      return result;
+      const suspectIds = await this.#announce(term, durationMs, commandIds);
+      if (suspectIds === null || raft.status().currentTerm !== term) throw createRefusal();
+      return await work(suspectIds);
     } finally {
-      await this.#announce({ term, durationMs: 0 });
+      await this.#announce(term, 0, []);
     }
   }
 
-  #announce(pause: Announcement): Promise<boolean> {
+  /** Returns the listed commands that are suspects, or null unless a majority accepts the pause. */
+  async #announce(
+    term: number,
+    durationMs: number,
+    commandIds: readonly string[],
+  ): Promise<string[] | null> {
     const { group, memberCalls } = this.#parts;
     const { id, electionTimeoutMs: timeoutMs } = this.#context.config;
-    return hasMajority(group.raft.status().configuration.voters, async (voter) =>
-      voter === id
-        ? this.#accept(id, pause)
-        : memberCalls.callNow(voter, pauseMethod, pause, { timeoutMs }),
+    this.#sequence++;
+    const pause = { term, sequence: this.#sequence, durationMs, commandIds };
+    const merged = new PauseHistory();
+    const isAccepted = await hasMajority(
+      group.raft.status().configuration.voters,
+      async (voter) => {
+        const records =
+          voter === id
+            ? this.#accept(id, pause)
+            : await memberCalls.callNow(voter, pauseMethod, pause, { timeoutMs });
+        for (const record of records ?? []) merged.add(record);
+        return records !== null;
+      },
     );
+    return isAccepted ? merged.listEarlier(pause).flatMap((record) => record.commandIds) : null;
   }
 
-  #accept(leaderId: NodeId | null, pause: Announcement): boolean {
-    if (leaderId === null) return false;
-    const durationMs = Math.min(pause.durationMs, this.#maxDurationMs);
-    return this.#parts.group.raft.expectLeaderPause({ leaderId, term: pause.term, durationMs });
+  #accept(leaderId: NodeId | null, pause: Announcement): PauseRecord[] | null {
+    if (leaderId === null) return null;
+    const { term, commandIds } = pause;
+    const maxMs = commandIds.length > 0 ? this.#resendMs : this.#maxDurationMs;
+    const durationMs = Math.min(pause.durationMs, maxMs);
+    const isLeader = this.#parts.group.raft.expectLeaderPause({ leaderId, term, durationMs });
+    // A deposed leader also ends its pause, which shows that it has survived the commands.
+    if (isLeader || durationMs === 0) this.#history.add(pause);
+    return isLeader ? this.#history.listEarlier(pause) : null;
   }
 
   /**

@@ -1,3 +1,4 @@
+import { runDetached, watchAsyncContext } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { RaftNode, RaftStatus } from "@octopii/raft";
 import type { PendingProposals } from "./pending-proposals.js";
@@ -12,6 +13,13 @@ export interface BatchParts {
   readonly watchdog: Watchdog;
   readonly clock: Clock;
 }
+
+/**
+ * Whether Raft is certain to reject a proposal, so that a raw call cannot reach the log. A
+ * candidate may lead by the time that Raft takes the proposal.
+ */
+export const rejectsProposals = (raft: BatchParts["raft"], { role }: RaftStatus): boolean =>
+  role === "follower" || role === "preCandidate" || raft.stoppedBy !== null;
 
 /**
  * One synchronous loop over the head of a queue of calls. It only collects their proposals and
@@ -41,35 +49,49 @@ export class Batch {
     this.#maxMs = maxMs;
   }
 
+  /** Runs each call in an async context of its own. */
   run(): void {
     for (const call of this.#queue) {
-      if (call.resentId === null) this.#add(call);
-      else this.#addUnderWatchdog(call);
-      this.elapsedMs = this.#parts.clock.now() - this.#startedAt;
-      if (this.elapsedMs >= this.#maxMs) return;
+      runDetached(this.#add, call);
+      if (!this.#hasTimeLeft()) return;
     }
   }
 
+  /** Runs resent calls, and fails one that calls `process.exit()` or exceeds `limitMs`. */
+  runUnderWatchdog(limitMs: number): void {
+    for (const call of this.#queue) {
+      this.#addUnderWatchdog(call, limitMs);
+      if (!this.#hasTimeLeft()) return;
+    }
+  }
+
+  #hasTimeLeft(): boolean {
+    this.elapsedMs = this.#parts.clock.now() - this.#startedAt;
+    return this.elapsedMs < this.#maxMs;
+  }
+
   /**
-   * Adds the resent calls at the head of the queue. They share a watchdog, because each one starts
-   * a thread. No call starts after `maxMs`, so the last one to start has used nearly all the time
-   * if the watchdog fires. Only that call is undone, and it then fails.
+   * Adds the calls from `first` on. They share a watchdog, because each one starts a thread. No
+   * call starts after `maxMs`, so the last one to start has used nearly all the time if the
+   * watchdog fires. Only that call is undone, and it then fails.
    */
-  #addUnderWatchdog(first: QueuedCall): void {
-    const { watchdog, builder, clock } = this.#parts;
+  #addUnderWatchdog(first: QueuedCall, limitMs: number): void {
+    const { watchdog, builder } = this.#parts;
     let last = { call: first, undo: this.#createSavepoint() };
     const failure = watchdog(() => {
+      // Node.js aborts if a watchdog terminates code that has entered another async context. The
+      // calls therefore share the watchdog's context, until a handler changes it.
+      const hasContextChanged = watchAsyncContext();
       for (const call of this.#queue) {
-        if (call.resentId === null) return;
         last = { call, undo: this.#createSavepoint() };
         this.#add(call);
-        if (clock.now() - this.#startedAt >= this.#maxMs) return;
+        if (!this.#hasTimeLeft() || hasContextChanged()) return;
       }
-    });
+    }, limitMs);
     if (failure === null) return;
     last.undo();
     builder.recordFailure(last.call.resentId as string, failure);
-    this.#add(last.call);
+    runDetached(this.#add, last.call);
   }
 
   /** Returns a function that undoes the next `#add`, wherever that was terminated. */
@@ -86,7 +108,7 @@ export class Batch {
     };
   }
 
-  #add(call: QueuedCall): void {
+  readonly #add = (call: QueuedCall): void => {
     this.#queue.delete(call);
     call.isWaiting = false;
     try {
@@ -96,15 +118,12 @@ export class Batch {
     } catch (error) {
       this.refusals.push({ call, error });
     }
-  }
+  };
 
   #build(call: QueuedCall): Proposal {
     const { raft, builder } = this.#parts;
-    const { role } = this.#status;
-    // Raft rejects a proposal in these states, so pass the raw call on to get that error. A
-    // candidate is not included: it may lead by the time that Raft takes the proposal, and would
-    // then log the raw call.
-    if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
+    // The caller needs Raft's error, which names the leader.
+    if (rejectsProposals(raft, this.#status))
       return { call, entry: call.data, id: null, isHeaderOnly: false };
     return builder.build(call, this.#status);
   }

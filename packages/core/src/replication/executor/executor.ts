@@ -1,15 +1,17 @@
-import { DeadlineQueue, runDetached, withPromiseHook } from "@octopii/common";
+import { DeadlineQueue, withPromiseHook } from "@octopii/common";
 import type { RaftNode } from "@octopii/raft";
 import { type AttemptLimits, maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
+import { CoreError, startingNodeError } from "../../types/errors.js";
 import type { CheckAccess, ExecutorHooks } from "../../types/executor-hooks.js";
-import type { ApplyResult } from "../apply-result.js";
+import { type ApplyResult, unwrapResult } from "../apply-result.js";
 import type { SessionTable } from "../session-table.js";
-import { Batch, type BatchParts } from "./batch.js";
+import { Batch, type BatchParts, rejectsProposals } from "./batch.js";
 import { PendingProposals } from "./pending-proposals.js";
 import { type Proposal, ProposalBuilder } from "./proposal-builder.js";
 import { QueuedCall } from "./queued-call.js";
-import { TimeSlice } from "./time-slice.js";
+import { type GrantedPause, ResendQueue, type RunInPause } from "./resend-queue.js";
+import { sliceMs, TimeSlice } from "./time-slice.js";
 import type { Watchdog } from "./watchdog.js";
 
 /**
@@ -25,10 +27,17 @@ interface ExecutedMachine {
 
 const isApplied = (outcome: ApplyResult): boolean => "result" in outcome || "rejection" in outcome;
 
+function createSuspectError(): CoreError {
+  const message =
+    "The call was not applied, because a leader was lost while it ran resent commands. This one, or one that was resent with it, may have crashed that leader. Check that node's log before you send the call again.";
+  return new CoreError("OCTOPII_HANDLER_FAILED", message, { details: { isSuspect: true } });
+}
+
 /**
  * Runs the commands of a typed machine on the leader, and logs the changes and the result of each
  * in place of the call. Calls that arrive together form a `Batch`, which runs in a microtask. Those
- * that do not fit in the turn's `TimeSlice` wait for the next turn, in order.
+ * that do not fit in the turn's `TimeSlice` wait for the next turn, in order. A resent command
+ * waits in the `ResendQueue` instead, and runs only in an announced pause, under a watchdog.
  *
  * Invariants, which `PendingProposals` checks:
  * - A handler runs only on the leader, while the pending proposals are all that is left to apply.
@@ -42,12 +51,15 @@ export class Executor {
   readonly hooks: ExecutorHooks;
   /** Called when a command is refused because it needs other code, or a migration. */
   onCallerWaits: (() => void) | undefined;
+  /** Set once the node can call its members. */
+  runInPause: RunInPause = () => Promise.reject(startingNodeError());
   readonly #raft: RaftNode<ApplyResult>;
   readonly #machine: ExecutedMachine;
   readonly #parts: BatchParts;
   readonly #deadlines: DeadlineQueue;
   readonly #slice: TimeSlice;
-  /** The calls that have not run yet, oldest first. */
+  readonly #resendQueue: ResendQueue;
+  /** The other calls that have not run yet, oldest first. */
   #queue = new Set<QueuedCall>();
   #isScheduled = false;
 
@@ -65,6 +77,7 @@ export class Executor {
     this.#parts = { raft, builder, pending, watchdog, clock };
     this.#deadlines = new DeadlineQueue(clock, scheduler);
     this.#slice = new TimeSlice(scheduler, this.#runQueued);
+    this.#resendQueue = new ResendQueue((ids, work) => this.runInPause(ids, work), this.#runResent);
   }
 
   /**
@@ -78,12 +91,14 @@ export class Executor {
     checkAccess?: CheckAccess,
   ): Promise<Uint8Array> {
     limits.signal?.throwIfAborted();
+    // A follower cannot announce a pause, and the caller needs Raft's error to find the leader.
+    if (isResent && rejectsProposals(this.#raft, this.#raft.status()))
+      return this.#raft.propose(data, proposeOptions).then(unwrapResult);
     const now = this.#parts.clock.now();
     const call = new QueuedCall(data, isResent, checkAccess, limits, now, this.#forget);
-    this.#queue.add(call);
     this.#deadlines.add(call);
-    if (!this.#isScheduled) queueMicrotask(this.#runQueued);
-    this.#isScheduled = true;
+    if (call.resentId === null) this.#enqueue(call);
+    else this.#resendQueue.add(call);
     return call.result;
   }
 
@@ -109,20 +124,36 @@ export class Executor {
     }
   }
 
+  #enqueue(call: QueuedCall): void {
+    this.#queue.add(call);
+    if (!this.#isScheduled) queueMicrotask(this.#runQueued);
+    this.#isScheduled = true;
+  }
+
   readonly #forget = (call: QueuedCall): void => {
-    if (call.isWaiting) this.#queue.delete(call);
+    if (call.resentId !== null) this.#resendQueue.delete(call);
+    else if (call.isWaiting) this.#queue.delete(call);
     this.#deadlines.remove(call);
     this.#deadlines.release();
   };
 
   readonly #runQueued = (): void => {
     const batch = new Batch(this.#parts, this.#queue, this.#slice.remainingMs);
-    withPromiseHook(() => runDetached(() => this.hooks.runBatch(() => batch.run())));
+    withPromiseHook(() => this.hooks.runBatch(() => batch.run()));
     // In V8, the discarded tables of a long-lived Set keep its deleted items alive, so renew it.
     if (this.#queue.size === 0) this.#queue = new Set();
     this.#finish(batch);
+    this.#slice.spend(batch.elapsedMs);
     // A slice that is used up runs the queue again in the next turn.
     this.#isScheduled = this.#slice.isUsedUp;
+  };
+
+  /** Each pause waits for several turns, so its batch gets a whole slice. */
+  readonly #runResent = (calls: Set<QueuedCall>, { limitMs, suspectIds }: GrantedPause): void => {
+    for (const id of suspectIds) this.#parts.builder.recordFailure(id, createSuspectError());
+    const batch = new Batch(this.#parts, calls, sliceMs);
+    withPromiseHook(() => this.hooks.runBatch(() => batch.runUnderWatchdog(limitMs)));
+    this.#finish(batch);
   };
 
   #finish({ proposals, refusals, elapsedMs }: Batch): void {
@@ -130,7 +161,6 @@ export class Executor {
     for (const { call, error } of refusals) call.reject(error);
     for (const proposal of proposals) this.#submit(proposal);
     this.#machine.executionMs += elapsedMs;
-    this.#slice.spend(elapsedMs);
     // The listener may propose a migration, which must follow the entries of this batch.
     if (builder.hasRefusedCaller) this.onCallerWaits?.();
     builder.hasRefusedCaller = false;

@@ -1,7 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 
 /** How long handlers may block the event loop: half of the default heartbeat interval. */
-const sliceMs = 50;
+export const sliceMs = 50;
 
 /**
  * The time that handlers may use in one event loop turn. Without a limit, a burst of slow commands

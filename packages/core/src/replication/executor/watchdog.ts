@@ -7,9 +7,10 @@ import type { ExecutorHooks, RunContained } from "../../types/executor-hooks.js"
  * calls `process.exit()` gets an exception. The watchdog terminates `work` at any statement and
  * skips its `finally` blocks, which can damage the process. Use it only for resent calls.
  * @param work - Must not throw.
+ * @param limitMs - Default: three election timeouts, for queries, which get no announced pause.
  * @returns The error for the running handler if `work` was terminated, otherwise null.
  */
-export type Watchdog = (work: () => void) => Error | null;
+export type Watchdog = (work: () => void, limitMs?: number) => Error | null;
 
 /** A correct handler that has cost its node one election must still be able to finish. */
 const maxElectionTimeouts = 3;
@@ -19,14 +20,13 @@ export function createWatchdog(
   electionTimeoutMs: number,
   hooks: ExecutorHooks | undefined,
 ): Watchdog {
-  const limitMs = maxElectionTimeouts * electionTimeoutMs;
-  return (work) => {
+  return (work, limitMs = maxElectionTimeouts * electionTimeoutMs) => {
     try {
       withPromiseHook(() => runDetached(runContained, work, limitMs));
       return null;
     } catch (cause) {
       hooks?.restoreBuiltIns();
-      const message = `The handler did not return within ${limitMs} ms, the limit for a call that is resent after its node was lost, or forwarded during a deploy. Look for an endless loop, or work in batches.`;
+      const message = `The handler did not return within ${limitMs} ms, the limit for a call that is resent after its node was lost, or forwarded during a deploy. Look for an endless loop, or use paging: handle one page of rows in each call.`;
       return new CoreError("OCTOPII_HANDLER_FAILED", message, { cause });
     }
   };

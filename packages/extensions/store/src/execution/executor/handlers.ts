@@ -7,6 +7,7 @@ import {
   runDetached,
   shorten,
   type WriteKeeper,
+  watchAsyncContext,
   withPromiseHook,
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
@@ -27,7 +28,6 @@ import type { HandlerTotals } from "../../definition/operations.js";
 import { isRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, validate } from "../../definition/validate.js";
-import { watchAsyncContext } from "./io/watch-async-context.js";
 import { addKeptWrite } from "./kept-writes.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
