@@ -111,6 +111,7 @@ function listLongModeParts(directory: string): Part[] {
     createPart("raft-fuzz", "packages/raft/test/fuzz"),
     createPart("large-map", "tools/docs/test/convert-large-map.slow.test.ts"),
     createPart("slow-migrations", "packages/core/test/machines/slow-migration/real-processes"),
+    createPart("resends", "packages/core/test/machines/resends/real-processes"),
     createPart("raft-property", "packages/raft/test/property"),
     createPart(
       "wal",

@@ -88,14 +88,36 @@ it.each([polluteAndHang, hangAfterHandler])("spares the rest of a batch: %o", as
 });
 
 it("does not run a terminated command again if its failure was not committed", async () => {
-  const { run, runs, resend, world, leader, isolateLeader, agreeOnLeader } = await start(hang);
+  const { run, runs, resend, world, leader, isolateLeader, agreeOnLeader } = await start(
+    (): void => {
+      isolateLeader();
+      hang();
+    },
+  );
   const { id } = leader();
-  isolateLeader();
   expect(await run(resend("bad", 1))).not.toBe(failed);
+  expect(runs).toEqual(["watched bad"]);
   await world.runFor(2_000);
   world.network.heal();
   await run((await agreeOnLeader()).transferLeadership(id));
   await world.runFor(500);
   expect(await run(resend("bad", 1))).toBe(failed);
   expect(runs).toEqual(["watched bad"]);
+});
+
+it("steps down while commands are resent to it, if it is cut off", async () => {
+  const { runs, resend, world, leader, isolateLeader } = await start(hang);
+  const lost = leader();
+  isolateLeader();
+  for (let sequence = 1; sequence <= 25; sequence++) {
+    void resend("a", sequence);
+    await world.runFor(100);
+  }
+  expect([lost.isLeader, runs]).toEqual([false, []]);
+});
+
+it("runs more resent commands than one announcement lists, in order", async () => {
+  const { run, resend } = await start(hang);
+  const sequences = Array.from({ length: 1_100 }, (_, at) => at + 1);
+  expect(await run(Promise.all(sequences.map((one) => resend("a", one))))).toEqual(sequences);
 });
