@@ -101,6 +101,7 @@ jobs:
           - kubernetes
           - migrations
           - slow-links
+          - resends
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
