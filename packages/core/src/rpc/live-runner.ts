@@ -1,4 +1,11 @@
-import { copyBytes, onAbort, orAborted, runDetached, withPromiseHook } from "@octopii/common";
+import {
+  copyBytes,
+  onAbort,
+  orAborted,
+  runDetached,
+  watchAsyncContext,
+  withPromiseHook,
+} from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { Settings } from "../options/settings.js";
 import { toCallerError } from "../protocol/error-mapping.js";
@@ -164,17 +171,26 @@ export class LiveRunner {
     const { watchdog, executor } = this.#node.group;
     const endsAt = clock.now() + sliceMs;
     const runs: Settled<Uint8Array | Promise<Uint8Array>>[] = [];
-    const work = (): void => {
+    const runSeparately = (): void => {
+      for (const query of due) {
+        runs.push(runDetached(() => capture(() => this.#run(query))));
+        if (clock.now() >= endsAt) return;
+      }
+    };
+    // Node.js aborts if a watchdog terminates code that has entered another async context. These
+    // queries therefore share the watchdog's context, until a handler changes it.
+    const runTogether = (): void => {
+      const hasContextChanged = watchAsyncContext();
       for (const query of due) {
         runs.push(capture(() => this.#run(query)));
-        if (clock.now() >= endsAt) return;
+        if (clock.now() >= endsAt || hasContextChanged()) return;
       }
     };
     // Typed queries share a watchdog, because each one starts a thread.
     if (executor !== undefined && due[0]?.isResent) {
-      const error = watchdog(work);
+      const error = watchdog(runTogether);
       if (error !== null && runs.length < due.length) runs.push({ error });
-    } else withPromiseHook(work);
+    } else withPromiseHook(runSeparately);
     return Promise.all(runs.map((run, at) => this.#deliver(due[at] as Query, run)));
   }
 

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { describeCause, type LiveBudget, RangeIndex } from "@octopii/common";
+import { describeCause, type LiveBudget, RangeIndex, watchAsyncContext } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
@@ -323,7 +323,9 @@ export class LiveQueryRunner {
       runs.set(query, null);
       runs.set(query, this.#execute(query));
     };
-    const isTurnOver = (): boolean => runs.size > 0 && isOver();
+    // Queries under one watchdog share an async context, so a query that changes it ends the turn.
+    let hasContextChanged: () => boolean;
+    const isTurnOver = (): boolean => runs.size > 0 && (isOver() || hasContextChanged());
     const callers: Caller[] = [];
     const groups: LiveGroup[] = [];
     const runGroups = (caller: Caller): void => {
@@ -338,6 +340,7 @@ export class LiveQueryRunner {
     try {
       // One write reruns a query on several nodes, so a handler that loops would stop them all.
       this.#dependencies.handlers.guardQueries(() => {
+        hasContextChanged = watchAsyncContext();
         for (const due of this.#due) {
           if ("waiting" in due) runGroups(due);
           else if (!isBuiltIn(due)) runOnce(due);
