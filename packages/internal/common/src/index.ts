@@ -52,6 +52,7 @@ export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
 export { claimStateMachine } from "./claim-state-machine.js";
 export { closeAll } from "./close-all.js";
 export { minFlightBytes, TransferWindow, transferWindowBytes } from "./congestion-window.js";
+export { containsInheritedName } from "./contains-inherited-name.js";
 export { dateClassNames } from "./date-class-names.js";
 export { type DeadlineEntry, DeadlineQueue } from "./deadline-queue.js";
 export {
@@ -72,6 +73,15 @@ export { HappyEyeballs } from "./happy-eyeballs.js";
 export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from "./hash.js";
 export { forbidPromises, withPromiseHook } from "./io/forbid-promises.js";
 export { isDebugging } from "./io/is-debugging.js";
+export { NativeDate } from "./io/native-date.js";
+export {
+  allowPatches,
+  chooseProtection,
+  type Protection,
+  protectBuiltIns,
+  restoreBuiltIns,
+  runBatch,
+} from "./io/protect-built-ins.js";
 export { runContained } from "./io/run-contained.js";
 export { watchAsyncContext } from "./io/watch-async-context.js";
 export { isObject, objectOrEmpty } from "./is-object.js";

@@ -1,4 +1,5 @@
 import {
+  allowPatches,
   checkArgument,
   createArgumentError,
   findHandlerProblem,
@@ -9,7 +10,6 @@ import {
 import type { Access, StandardSchema } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { CheckAccess } from "../../types/executor-hooks.js";
-import { allowPatches } from "./protect-built-ins.js";
 import type { Handler } from "./run-handler.js";
 
 export interface DefinedHandler {

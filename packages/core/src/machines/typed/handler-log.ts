@@ -1,8 +1,7 @@
-import { CallCounter, objectOrEmpty, sampleHandler } from "@octopii/common";
+import { allowPatches, CallCounter, objectOrEmpty, sampleHandler } from "@octopii/common";
 import type { ExecutorHost } from "../../types/executor-hooks.js";
 import { isRejection } from "../../types/state-machine.js";
 import type { MetricSample } from "../../types/status.js";
-import { allowPatches } from "./protect-built-ins.js";
 
 const errorIntervalMs = 1_000;
 const warningIntervalMs = 60_000;

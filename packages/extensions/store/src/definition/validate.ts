@@ -1,4 +1,12 @@
-import { describeIssues, type Issue, isThenable, toIssue, validateInput } from "@octopii/common";
+import {
+  containsInheritedName,
+  describeIssues,
+  type Issue,
+  isThenable,
+  protectBuiltIns,
+  toIssue,
+  validateInput,
+} from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { createAsyncError } from "./define-store.js";
 import { StoreError } from "./errors.js";
@@ -25,7 +33,8 @@ export function runSchema(
 }
 
 /**
- * Returns the output of a schema.
+ * Returns the output of a schema. A transform may follow the input's keys as a handler does, so it
+ * gets the same protection of built-in objects.
  * @throws {StoreError} `INVALID_INPUT` if the schema rejects the input or would strip a field.
  */
 export function validate(
@@ -33,7 +42,9 @@ export function validate(
   schema: StandardSchema | undefined,
   input: unknown,
 ): unknown {
-  return schema === undefined ? input : validateInput(subject, schema, input, StoreError);
+  if (schema === undefined) return input;
+  const run = () => validateInput(subject, schema, input, StoreError);
+  return containsInheritedName(input) ? protectBuiltIns(`${subject}'s schema`, "all", run) : run();
 }
 
 export function createValueError(

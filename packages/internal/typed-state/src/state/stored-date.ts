@@ -1,15 +1,6 @@
 import { types } from "node:util";
-import { dateClassNames } from "@octopii/common";
+import { dateClassNames, NativeDate } from "@octopii/common";
 import { refuseChange } from "./refuse-change.js";
-
-/** Skips the subclass with which fake timers may have replaced `Date`. */
-const findNativeClass = (prototype: object): DateConstructor =>
-  Object.hasOwn(prototype, "getTime")
-    ? (prototype.constructor as DateConstructor)
-    : findNativeClass(Object.getPrototypeOf(prototype));
-
-// oxlint-disable-next-line no-restricted-globals -- Copying a Date does not read the clock.
-export const NativeDate: DateConstructor = findNativeClass(Date.prototype);
 
 export const copyDate = (date: Date): Date => new NativeDate(date.getTime());
 

@@ -1,11 +1,16 @@
 import {
   CallCounter,
+  containsInheritedName,
   describeCause,
   forbidPromises,
+  isObject,
   keepWrite,
   maxTimerMs,
+  protectBuiltIns,
+  restoreBuiltIns,
   runDetached,
   shorten,
+  validateInput,
   type WriteKeeper,
   watchAsyncContext,
   withPromiseHook,
@@ -44,6 +49,8 @@ export interface BuiltIns {
   readonly queries: Readonly<Record<string, (view: ReadTransaction, input: never) => unknown>>;
 }
 
+type RunContained = (run: () => unknown, timeoutMs: number) => unknown;
+
 /** What {@link Handlers} needs to guard and to trace a handler. */
 export interface GuardDependencies {
   readonly clock: Clock;
@@ -51,7 +58,7 @@ export interface GuardDependencies {
    * Runs synchronous code, and throws instead of letting it end or block the process. If false,
    * handlers have no time limit.
    */
-  readonly runContained: ((run: () => unknown, timeoutMs: number) => unknown) | false;
+  readonly runContained: RunContained | false;
   readonly runHandler?: ((run: () => unknown) => unknown) | undefined;
   readonly tracing?: Tracing | undefined;
 }
@@ -102,7 +109,11 @@ export class Handlers {
     maxReadRows: number,
   ) {
     this.#maxReadRows = maxReadRows;
-    this.#dependencies = dependencies;
+    const { runContained } = dependencies;
+    this.#dependencies = {
+      ...dependencies,
+      runContained: runContained && restoreAfterTimeout(runContained),
+    };
     this.#commands = addCounters("command", definition.commands);
     this.#queries = addCounters("query", definition.queries);
     this.#features = features;
@@ -256,7 +267,7 @@ export class Handlers {
   ): unknown {
     const { growthBytes } = tx;
     const result = this.#features.withCommand(tx, (features) =>
-      this.#call(tx, subject, handler, features, input),
+      this.#call("command", tx, subject, handler, features, input),
     );
     if (typeof handler === "object" && handler.ignoresQuota)
       tx.exemptBytes += tx.growthBytes - growthBytes;
@@ -281,7 +292,7 @@ export class Handlers {
     ]);
     const db = new (defineDatabase(tables))(tx);
     return this.#features.withCommand(tx, (features) =>
-      this.#call(tx, subject, step, { ...features, db } as typeof features, cursor),
+      this.#call("command", tx, subject, step, { ...features, db } as typeof features, cursor),
     );
   }
 
@@ -297,7 +308,15 @@ export class Handlers {
     const query = this.#queries.get(name);
     if (query === undefined) throw createUnknownError("query", name);
     return this.#count(query.counter, () =>
-      this.#call(tx, query.subject, query.handler, this.#features.forQuery(tx), input, onVolatile),
+      this.#call(
+        "query",
+        tx,
+        query.subject,
+        query.handler,
+        this.#features.forQuery(tx),
+        input,
+        onVolatile,
+      ),
     );
   }
 
@@ -327,6 +346,7 @@ export class Handlers {
   }
 
   #call<Context extends BaseContext>(
+    kind: HandlerTotals["kind"],
     tx: ReadTransaction,
     subject: string,
     handler: Handler<Context>,
@@ -347,19 +367,27 @@ export class Handlers {
     const base = { db: new this.#database(tx, ignoresQuota), now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
     if (onVolatile !== undefined) observeReads(base, ["now", "revision"], onVolatile);
-    const invoke = (): unknown =>
-      typeof handler === "function"
-        ? handler(context, input as never)
-        : handler.run(context, validate(subject, handler.input, input) as never);
+    const invoke = (): unknown => {
+      if (typeof handler === "function") return handler(context, input as never);
+      const valid = handler.input
+        ? validateInput(subject, handler.input, input, StoreError)
+        : input;
+      return handler.run(context, valid as never);
+    };
+    // Checking the built-in objects costs more than a typical handler, and fails one that loads a
+    // polyfill. They are therefore checked only if the input has a key that leads to them.
+    const protect = containsInheritedName(input)
+      ? () => protectBuiltIns(subject, "all", invoke)
+      : invoke;
     const { runHandler } = this.#dependencies;
-    const run = runHandler ? () => runHandler(invoke) : invoke;
+    const run = runHandler ? () => runHandler(protect) : protect;
     const limitMs = this.#limitMs;
     const contained = limitMs === null ? run : () => this.#contain(tx, run, limitMs);
     limitReads(tx, this.#maxReadRows);
     tx.waitError = undefined;
-    // Only a command's context has `enqueue`. A command may copy a row with fields that another
-    // release wrote and this one's schema lacks. `ForeignFields` tracks those, to allow the write.
-    if (this.#hasSchemas && "enqueue" in features) tx.foreignFields = new ForeignFields();
+    // A command may copy a row with fields that another release wrote and this one's schema lacks.
+    // `ForeignFields` tracks those, to allow the write.
+    if (this.#hasSchemas && kind === "command") tx.foreignFields = new ForeignFields();
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
@@ -419,6 +447,17 @@ export class Handlers {
       this.#isInHandler = wasInHandler;
     }
   }
+}
+
+/** A timeout skips the `finally` block that undoes a handler's changes to built-in objects. */
+function restoreAfterTimeout(runContained: RunContained): RunContained {
+  return (run, timeoutMs) => {
+    try {
+      return runContained(run, timeoutMs);
+    } finally {
+      restoreBuiltIns();
+    }
+  };
 }
 
 const runInPlace: typeof runDetached = (run, ...args) => run(...args);
@@ -481,6 +520,7 @@ function call(subject: string, run: () => unknown, options?: { isBuiltIn: boolea
     new StoreError("OCTOPII_HANDLER_FAILED", `${subject} ${problem}`, { cause });
   try {
     const result = options?.isBuiltIn ? run() : forbidPromises(run, createError);
+    if (!isObject(result)) return result;
     if (isRejection(result)) throw result;
     return expectSynchronous(subject, result);
   } catch (cause) {

@@ -5,10 +5,13 @@
 //
 // This code runs while built-ins may be damaged. It therefore uses only syntax, functions that it
 // has saved, and `Reflect`, which no chain of keys reaches.
-import { isObject } from "@octopii/common";
-import { NativeDate } from "@octopii/typed-state";
+//
+// Each package bundles its own copy of this module's state. The package that protects a handler
+// must therefore also be the one that calls `restoreBuiltIns`.
+import { isObject } from "../is-object.js";
+import { NativeDate } from "./native-date.js";
 
-const { keys: listEnumerableKeys } = Object;
+const listEnumerableKeys = Object.keys;
 
 /** The own properties and the prototype that a built-in object had at one time. */
 class Baseline {
@@ -67,7 +70,7 @@ function findReachable(roots: readonly object[], depth: number): Baseline[] {
   return Array.from(found, (target) => new Baseline(target));
 }
 
-const dataClasses = [
+const listDataClasses = () => [
   Object,
   Function,
   Array,
@@ -85,7 +88,7 @@ export type Protection = "common" | "all";
 
 const listProtected = {
   common: () => [...findReachable([Object.prototype], 1), new Baseline(Function.prototype)],
-  all: () => findReachable(dataClasses, 2),
+  all: () => findReachable(listDataClasses(), 2),
 };
 const baselines = new Map<Protection, Baseline[]>();
 /** The baselines of the handler that is running, or that was terminated. */
@@ -111,7 +114,7 @@ export function allowPatches(): void {
 }
 
 /** Each chain of keys from plain data to a shared prototype has one of these names. */
-const prototypeKeys = ["__proto__", "constructor"].map((key) => Buffer.from(key));
+const prototypeKeys = /* @__PURE__ */ ["__proto__", "constructor"].map((key) => Buffer.from(key));
 
 /** Chooses the costly protection only for an encoded call that may need it. */
 export function chooseProtection(call: Uint8Array): Protection {
@@ -123,15 +126,22 @@ export function chooseProtection(call: Uint8Array): Protection {
  * Runs a handler, and undoes its changes to the protected objects.
  * @throws {TypeError} if there were any, in place of the handler's own result or error.
  */
-export function protectBuiltIns(name: string, protection: Protection, run: () => unknown): unknown {
+export function protectBuiltIns(
+  subject: string,
+  protection: Protection,
+  run: () => unknown,
+): unknown {
   let expected = baselines.get(protection) ?? listProtected[protection]();
   if (expected !== checked) expected = expected.map(refresh);
   baselines.set(protection, expected);
-  unchecked = expected;
+  // A command that enqueues a job runs the job's schema, so calls can nest. After a timeout, only
+  // the outer baselines are from before the command's changes.
+  const outer = unchecked;
+  unchecked = outer ?? expected;
   try {
     return run();
   } finally {
-    undoChanges(name, expected);
+    undoChanges(subject, expected, outer);
   }
 }
 
@@ -141,17 +151,21 @@ export function restoreBuiltIns(): void {
   unchecked = null;
 }
 
-function undoChanges(name: string, expected: readonly Baseline[]): void {
+function undoChanges(
+  subject: string,
+  expected: readonly Baseline[],
+  outer: typeof unchecked,
+): void {
   let hasChanged = false;
   for (const baseline of expected) {
     if (baseline.isCurrent) continue;
     baseline.restore();
     hasChanged = true;
   }
-  unchecked = null;
+  unchecked = outer;
   if (isInBatch) checked = expected;
   if (hasChanged)
     throw new TypeError(
-      `${name}() changed a built-in object that the whole process shares, which has been undone. A key such as "__proto__" or "constructor" leads from a plain object to one. Use a Map for keys that callers choose.`,
+      `${subject} changed a built-in object that the whole process shares, which has been undone. A key such as "__proto__" or "constructor" leads from a plain object to one. Use a Map for keys that callers choose.`,
     );
 }
