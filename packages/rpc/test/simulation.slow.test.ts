@@ -117,8 +117,9 @@ async function runRandomCall(
       }
     expect(received).toEqual(sizes);
     tally.ends.add("done");
-  } catch (error) {
-    if (!isRpcError(error)) throw error;
+  } catch (thrown) {
+    const error = thrown instanceof DOMException ? thrown.cause : thrown;
+    if (!isRpcError(error)) throw thrown;
     expect(received).toEqual(sizes.slice(0, received.length));
     tally.ends.add(error.status);
   }

@@ -11,6 +11,7 @@ import {
   onAbort,
   Semaphore,
   TransferWindow,
+  toAbortError,
   withSource,
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
@@ -277,7 +278,7 @@ class Lane implements ShippingLane {
     options: SendOptions,
     run: (signal: AbortSignal) => Promise<TransferResult>,
   ): Promise<TransferResult> {
-    options.signal?.throwIfAborted();
+    if (options.signal?.aborted) throw toAbortError(options.signal.reason);
     if (this.#closed !== null) throw createClosedError();
     checkName(name);
     // Called only to validate, so that invalid metadata fails before the transfer waits for a slot.
@@ -302,12 +303,13 @@ class Lane implements ShippingLane {
     options: SendOptions,
     work: (signal: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    options.signal?.throwIfAborted();
+    if (options.signal?.aborted) throw toAbortError(options.signal.reason);
     if (this.#closed !== null) throw createClosedError();
     const controller = new AbortController();
-    const unsubscribes = [options.signal, this.#closing.signal].map((signal) =>
-      onAbort(signal, () => controller.abort(signal?.reason)),
-    );
+    const unsubscribes = [
+      onAbort(options.signal, (reason) => controller.abort(toAbortError(reason))),
+      onAbort(this.#closing.signal, (reason) => controller.abort(reason)),
+    ];
     try {
       return await work(controller.signal);
     } finally {

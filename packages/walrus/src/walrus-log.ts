@@ -4,6 +4,7 @@ import {
   checkArgument,
   checkOptions,
   describeCause,
+  toAbortError,
   toHex,
 } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
@@ -249,7 +250,7 @@ export class WalrusLog implements Walrus {
     this.#checkOpen();
     if (options === undefined) return this.#policy.syncsEveryCall;
     checkOptions(call, options, appendRules);
-    options.signal?.throwIfAborted();
+    if (options.signal?.aborted) throw toAbortError(options.signal.reason);
     return options.sync ?? this.#policy.syncsEveryCall;
   }
 

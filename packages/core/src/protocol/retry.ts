@@ -1,4 +1,11 @@
-import { anything, boolean, findOptionsError, formatValue, getErrorMessage } from "@octopii/common";
+import {
+  anything,
+  boolean,
+  findOptionsError,
+  formatValue,
+  getErrorMessage,
+  toAbortError,
+} from "@octopii/common";
 import type { Clock, Outcome } from "@octopii/interfaces";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
@@ -35,7 +42,7 @@ export function findCallOptionsError(options: CallOptions, kind: CallKind = "cal
 export function checkCallOptions(options: CallOptions, kind?: CallKind): void {
   const invalid = findCallOptionsError(options, kind);
   if (invalid !== null) throw invalid;
-  options.signal?.throwIfAborted();
+  if (options.signal?.aborted) throw toAbortError(options.signal.reason);
 }
 
 /**
@@ -119,7 +126,7 @@ export class RetryContext {
   /**
    * Runs `attempt` until it succeeds, fails permanently, or runs out of time.
    * @param pending - Counts the call until it settles.
-   * @throws the error of invalid options, the signal's reason, or the last attempt's error as
+   * @throws the error of invalid options or of an abort, or the last attempt's error as
    *   `toCallerError` converts it, with the outcome of the whole call.
    */
   async run<Value>(
@@ -137,6 +144,7 @@ export class RetryContext {
         try {
           return await attempt(this.limits);
         } catch (cause) {
+          if (isAbortReason(cause, signal)) throw cause;
           const error = toCallerError(cause);
           const previous = state.lastError;
           const delayMs = state.recordFailure(error);
@@ -154,6 +162,7 @@ export class RetryContext {
         }
       }
     } catch (error) {
+      if (isAbortReason(error, signal)) throw toAbortError(error);
       throw state.mayHaveRun ? withOutcome(error, "unknown") : error;
     } finally {
       pending?.end();
@@ -185,6 +194,9 @@ const networkCodes: readonly CoreErrorCode[] = [
   "OCTOPII_TIMEOUT",
   "OCTOPII_CORE_TRANSFER_FAILED",
 ];
+
+const isAbortReason = (error: unknown, signal: AbortSignal | undefined): boolean =>
+  signal?.aborted === true && error === signal.reason;
 
 const isDuration = (value: unknown): boolean =>
   typeof value === "number" && Number.isFinite(value) && value >= 0;

@@ -52,7 +52,7 @@ it("does not mistake the reason of an abort for a refusal of the command", async
   const aborted = settle(calls.push("aborted", { signal: controller.signal }));
   await world.runUntil(() => node.status().lastIndex === lastIndex + 2);
   controller.abort(new CoreError("OCTOPII_UNAVAILABLE", "Another call has failed."));
-  expect(await run(aborted)).toBe(controller.signal.reason);
+  expect(await run(aborted)).toMatchObject({ name: "AbortError", cause: controller.signal.reason });
   expect(await run(calls.push("next"))).toBe("next");
   expect(await run(calls.all())).toContain("next");
 });

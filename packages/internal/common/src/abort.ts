@@ -1,4 +1,5 @@
 import type { Scheduler } from "@octopii/interfaces";
+import { isObject } from "./is-object.js";
 
 /** An operation that an `AbortSignal` can cancel. */
 export interface AbortListener {
@@ -63,6 +64,19 @@ export function orAborted<Value>(work: Promise<Value>, signal: AbortSignal): Pro
     work.then(resolve, reject).finally(onAbort(signal, reject));
     if (signal.aborted) reject(signal.reason);
   });
+}
+
+/**
+ * Returns the error of a call whose signal has aborted with `reason`.
+ *
+ * Applications often cancel a group of calls with the first one's error. Its `outcome` describes
+ * that call only: a caller that read `failed` from it could repeat a write that was applied. A
+ * reason with an `outcome` therefore becomes the `cause` of an `AbortError`. Others pass through.
+ */
+export function toAbortError(reason: unknown): unknown {
+  if (!isObject(reason) || reason.outcome === undefined) return reason;
+  const error = new DOMException("The call was aborted, and may have taken effect.", "AbortError");
+  return Object.assign(error, { cause: reason });
 }
 
 /** Resolves after `delayMs`, or as soon as `signal` aborts. Never rejects. */

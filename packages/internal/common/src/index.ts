@@ -1,4 +1,11 @@
-export { addAbortListener, onAbort, orAborted, removeAbortListener, sleep } from "./abort.js";
+export {
+  addAbortListener,
+  onAbort,
+  orAborted,
+  removeAbortListener,
+  sleep,
+  toAbortError,
+} from "./abort.js";
 export { AdaptiveDialer } from "./adaptive-dialer.js";
 export {
   formatAddress,

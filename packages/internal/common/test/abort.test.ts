@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it, vi } from "vitest";
-import { onAbort, Semaphore } from "../src/index.js";
+import { onAbort, Semaphore, toAbortError } from "../src/index.js";
 
 describe("onAbort", () => {
   it("shares one event listener and removes it with the last callback", () => {
@@ -42,5 +42,15 @@ describe("Semaphore", () => {
     semaphore.release();
     expect(semaphore).toMatchObject({ active: 0, waiting: 0 });
     await expect(semaphore.acquire(cancelled.signal)).rejects.toBe("stop");
+  });
+});
+
+describe("toAbortError", () => {
+  it.each([AbortSignal.abort().reason, new Error("Stop."), "stop", null])("keeps %s", (reason) => {
+    expect(toAbortError(reason)).toBe(reason);
+  });
+
+  it.each([{ outcome: "failed" }, { outcome: "unknown" }])("wraps %o", (cause) => {
+    expect(toAbortError(cause)).toMatchObject({ name: "AbortError", cause });
   });
 });

@@ -1,3 +1,4 @@
+import { toAbortError } from "@octopii/common";
 import type { NodeId, Timer } from "@octopii/interfaces";
 import { listMembers } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
@@ -160,7 +161,7 @@ export class RaftNodeContext<Result> {
     const invalid = findCallOptionsError(options);
     if (invalid !== null) reject(invalid);
     else if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
-    else if (options.signal?.aborted === true) reject(options.signal.reason);
+    else if (options.signal?.aborted === true) reject(toAbortError(options.signal.reason));
     else return new Waiter<Value>(this.#getDeadline(options), options.signal, resolve, reject);
     return null;
   }

@@ -1,4 +1,10 @@
-import { type DeadlineQueue, getErrorMessage, onAbort, type Semaphore } from "@octopii/common";
+import {
+  type DeadlineQueue,
+  getErrorMessage,
+  onAbort,
+  type Semaphore,
+  toAbortError,
+} from "@octopii/common";
 import type { CodedError } from "@octopii/interfaces";
 import { isRpcError, RpcError } from "../errors.js";
 import type { CallQueue } from "./call-queue.js";
@@ -207,7 +213,8 @@ export class Attempts {
 
   /** Returns the error for the caller, which accounts for the earlier attempts. */
   protected toFinalError(last: unknown): unknown {
-    const error = last === this.options.signal?.reason ? last : this.#addHistory(last);
+    const error =
+      last === this.options.signal?.reason ? toAbortError(last) : this.#addHistory(last);
     return this.channel.policy.mapError?.(error, this.method) ?? error;
   }
 

@@ -1,4 +1,9 @@
-import { addAbortListener, callSucceeded, removeAbortListener } from "@octopii/common";
+import {
+  addAbortListener,
+  callSucceeded,
+  removeAbortListener,
+  toAbortError,
+} from "@octopii/common";
 import type { Outcome, Stream } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
 import { decodeErrorBody } from "../frames/error-body.js";
@@ -215,7 +220,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
   onAborted(call: OutboundCall): void {
     this.#cancel(call, cancelReasons.caller);
     this.#endpoint.counters.callsCancelled += 1;
-    call.reject(call.signal?.reason);
+    call.reject(toAbortError(call.signal?.reason));
     this.#owner.onProgress();
   }
 

@@ -8,6 +8,7 @@ import {
   describeCause,
   maxTimerMs,
   takeMessages,
+  toAbortError,
 } from "@octopii/common";
 import type { Connection, ConnectionClose, PeerIdentity, Rules } from "@octopii/interfaces";
 import { PlainFrame } from "../frames/frame-encoder.js";
@@ -375,7 +376,7 @@ export class ConnectionClient implements RpcClient {
     counters.callsStarted += 1;
     if (signal?.aborted) {
       counters.callsCancelled += 1;
-      throw signal.reason;
+      throw toAbortError(signal.reason);
     }
     try {
       if (!(timeoutMs <= config.maxTimeoutMs || isUnlimited)) {

@@ -1,4 +1,4 @@
-import { describeCause, type Messages } from "@octopii/common";
+import { describeCause, type Messages, toAbortError } from "@octopii/common";
 import { isRpcError, RpcError } from "../errors.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import { frameTypes, headerBytes } from "../frames/frame-format.js";
@@ -44,7 +44,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     const receiver = this.#duplex?.receiver;
     if (receiver === undefined) return Promise.resolve({ done: true, value: undefined });
     const { signal } = this.#fields;
-    if (signal?.aborted) receiver.discard({ error: signal.reason });
+    if (signal?.aborted) receiver.discard({ error: toAbortError(signal.reason) });
     return receiver.next();
   }
 

@@ -1,4 +1,4 @@
-import { getErrorMessage, onAbort } from "@octopii/common";
+import { getErrorMessage, onAbort, toAbortError } from "@octopii/common";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import { WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
@@ -173,7 +173,7 @@ export class DiskBudget {
         checkOpen();
         // The signal may have aborted although our listener has not run yet, because an earlier
         // listener has called into the log. Check it, so that no aborted call is written.
-        call.signal?.throwIfAborted();
+        if (call.signal?.aborted) throw toAbortError(call.signal.reason);
         if (call.bytes === 0 || this.#fits(call.bytes)) {
           // Admission would fail with `BUSY`. Keep waiting, since each completed write calls this
           // method.
@@ -214,7 +214,7 @@ export class DiskBudget {
   #abortWaiters(signal: AbortSignal): void {
     for (const call of this.#waiting) {
       if (call.signal !== signal) continue;
-      call.reject(signal.reason);
+      call.reject(toAbortError(signal.reason));
       this.#remove(call);
     }
     this.admitWaiters();

@@ -1,4 +1,4 @@
-import { getErrorCode, onAbort, sleep } from "@octopii/common";
+import { getErrorCode, onAbort, sleep, toAbortError } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { CoordinationError, isCoordinationError } from "../errors.js";
 import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
@@ -82,6 +82,8 @@ export async function acquire(
         if (!isCoordinationError(error) && !isLeaseNotFound(error)) throw error;
       }
     }
+  } catch (error) {
+    throw error === request.signal?.reason ? toAbortError(error) : error;
   } finally {
     timer?.cancel();
     unlink();

@@ -7,6 +7,7 @@ import {
   oneOf,
   type Rules,
   removeAbortListener,
+  toAbortError,
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { Index, Term } from "../../types.js";
@@ -125,7 +126,7 @@ export class Waiter<Value> {
   }
 
   onAbort(reason: unknown): void {
-    this.reject(reason);
+    this.reject(toAbortError(reason));
   }
 
   /**

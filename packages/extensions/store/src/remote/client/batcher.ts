@@ -4,6 +4,7 @@ import {
   onAbort,
   PendingWork,
   TurnShortcut,
+  toAbortError,
   toHex,
 } from "@octopii/common";
 import { RetryState } from "@octopii/core/internal";
@@ -215,7 +216,7 @@ export class Batcher {
     const isFull = this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes;
     const group = isFull ? this.#getExcess() : this.#reserve(getCallSize(call), timeoutMs);
     return new Promise((resolve, reject) => {
-      const stopListening = signal && onAbort(signal, reject);
+      const stopListening = signal && onAbort(signal, (reason) => reject(toAbortError(reason)));
       group.calls.push({ call, signal, onPosition, resolve, reject, stopListening });
     });
   }

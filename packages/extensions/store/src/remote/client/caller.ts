@@ -9,6 +9,7 @@ import {
   orAborted,
   type Rules,
   rule,
+  toAbortError,
   toHex,
 } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
@@ -176,7 +177,7 @@ export class Caller {
     session?: SessionPosition,
   ): Promise<unknown> {
     const add = (traceContext?: string): Promise<unknown> => {
-      options?.signal?.throwIfAborted();
+      if (options?.signal?.aborted) throw toAbortError(options.signal.reason);
       const packed = this.#pack(name, input);
       const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
       const batcher = this.#batchers[chooseQueue(call, options)];

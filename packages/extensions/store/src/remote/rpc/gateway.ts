@@ -177,10 +177,12 @@ export class Gateway {
     if (closed.aborted) throw createError("failed");
     const controller = new AbortController();
     const listeners = [closed, options.context?.signal].map((signal) =>
-      onAbort(signal, () => controller.abort(createError("unknown"))),
+      onAbort(signal, () => controller.abort()),
     );
     try {
       return await forward({ ...options, signal: controller.signal });
+    } catch (error) {
+      throw error === controller.signal.reason ? createError("unknown") : error;
     } finally {
       for (const stopListening of listeners) stopListening();
     }
