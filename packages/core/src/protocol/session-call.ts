@@ -1,9 +1,10 @@
+import type { Scheduler } from "@octopii/interfaces";
 import { failInvariant } from "../types/assert.js";
 import type { CallOptions } from "../types/call-options.js";
 import { isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 import { maxEnvelopeOverheadBytes } from "./envelope.js";
-import type { PendingCommands } from "./pending-commands.js";
+import { cannotRetryError, type PendingCommands } from "./pending-commands.js";
 import { type AttemptLimits, checkCallOptions, RetryState } from "./retry.js";
 
 /** Options of a typed command, or of any command in a session. */
@@ -30,7 +31,28 @@ export interface ProposeOptions extends SessionCallOptions {
 /** Throws if the options are invalid, their signal has aborted, or `again` is a final result. */
 export function checkProposeOptions(options: ProposeOptions): void {
   checkCallOptions(options, "session");
-  if (isRejection(options.again)) throw options.again;
+  checkAgain(options);
+}
+
+/** Throws if `again` is a final result, or the error of a command that no session can retry. */
+export function checkAgain(options: SessionCallOptions): void {
+  if (!isRetry(options)) return;
+  const { again } = options;
+  if (isRejection(again)) throw again;
+  if (!isCoreError(again) || again.details.sequence === undefined) throw cannotRetryError(again);
+}
+
+/**
+ * Rejects a call. One with `again` usually comes from a loop, and can fail without any I/O. It
+ * therefore rejects in a later turn, or that loop would block the event loop.
+ */
+export function rejectCall(
+  error: unknown,
+  options: SessionCallOptions | undefined,
+  scheduler: Scheduler,
+): Promise<never> {
+  if (options?.again === undefined) return Promise.reject(error);
+  return new Promise((_, reject) => scheduler.nextTurn(() => reject(error)));
 }
 
 /** Whether the call repeats a command that may have run. */

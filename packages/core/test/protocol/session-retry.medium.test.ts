@@ -72,7 +72,7 @@ async function openTestSession(table: SessionTable) {
   };
   const dependencies = {
     clock: { now: () => now } as never,
-    scheduler: { setTimer } as never,
+    scheduler: { setTimer, nextTurn: setImmediate } as never,
     retryTimers: new RetryTimers({ setTimer } as never),
     requestTimeoutMs: 1_000,
   };
