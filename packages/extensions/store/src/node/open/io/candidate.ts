@@ -412,6 +412,10 @@ function endSessionsWith(link: Link, ended: AbortSignal): Link["open"] {
     const listeners = [ended, signal].map((one) => onAbort(one, (why) => session.abort(why)));
     try {
       yield* link.open(commands, session.signal);
+    } catch (error) {
+      // RPC reports an `AbortError`, but the code of the reason decides whether a watch resumes.
+      ended.throwIfAborted();
+      throw error;
     } finally {
       for (const remove of listeners) remove();
     }
