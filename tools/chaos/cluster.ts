@@ -33,7 +33,13 @@ export class ChaosNode extends Member {
   readonly host: Host;
   readonly home: string;
   readonly data: string;
-  config: NodeConfig = { options: {}, usesLmdb: false, version: 1, clockErrorMs: 0 };
+  config: NodeConfig = {
+    options: {},
+    isTyped: false,
+    usesLmdb: false,
+    version: 1,
+    clockErrorMs: 0,
+  };
 
   constructor(host: Host, port: number, home: string) {
     const command = [...program, join(home, "config.json")];
@@ -68,7 +74,11 @@ export interface ChaosCluster {
 }
 
 /** Starts the nodes. If `isIsolated`, each gets its own network namespace and file system. */
-export async function startCluster(directory: string, isIsolated: boolean): Promise<ChaosCluster> {
+export async function startCluster(
+  directory: string,
+  isIsolated: boolean,
+  isTyped: boolean,
+): Promise<ChaosCluster> {
   const network = isIsolated ? await createNetwork(size) : null;
   const authority = await createAuthority({ cluster });
   const nodes: ChaosNode[] = [];
@@ -78,6 +88,7 @@ export async function startCluster(directory: string, isIsolated: boolean): Prom
     const node = new ChaosNode(host, await findFreePort(), join(directory, `host-${++lastId}`));
     if (isIsolated) execFileSync("mount", ["-t", "tmpfs", "-o", diskSize, cluster, node.data]);
     node.id = lastId;
+    node.update({ isTyped });
     nodes.push(node);
   }
   for (const node of nodes) {
@@ -128,7 +139,7 @@ async function configure(
     // Small segments make faults coincide with rotation and compaction.
     tuning: { logSegmentBytes: 64 * 1024 },
   };
-  node.update({ options, usesLmdb: id % 2 === 1 });
+  node.update({ options, usesLmdb: !node.config.isTyped && id % 2 === 1 });
 }
 
 /** Returns the leader if every node is a working voter that follows it, and otherwise why not. */

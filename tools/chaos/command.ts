@@ -3,10 +3,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkNamespaces, isolate } from "../../bench/src/failover/network.js";
 
-export interface ChaosOptions {
+/** Deliberate mistakes of the clients. Each must fail the run, which shows that a checker works. */
+export interface Controls {
+  readonly hasStaleReads: boolean;
+  /** Retries typed commands without `again`. */
+  readonly hasBlindRetries: boolean;
+}
+
+export interface ChaosOptions extends Controls {
   readonly minutes: number;
   readonly seed: string;
-  readonly hasStaleReads: boolean;
+  /** Runs a typed machine instead of a store. */
+  readonly isTyped: boolean;
   /** Receives the history, and each node's configuration, data and log. */
   readonly directory: string;
 }

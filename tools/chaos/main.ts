@@ -1,15 +1,18 @@
 /** One chaos run. Start it with `createChaosCommand`, which passes the options as JSON. */
 import { cpSync, lstatSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { connect } from "../../packages/core/src/index.js";
 import { createRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { findHealthyLeader, startCluster } from "./cluster.js";
 import type { RunOptions } from "./command.js";
 import { faults } from "./faults.js";
 import { describeError, History } from "./history.js";
 import { Nemesis, waitFor } from "./nemesis.js";
-import { Workload } from "./workload.js";
+import { StoreWorkload } from "./store-workload.js";
+import { TypedWorkload } from "./typed-workload.js";
+import { listClientOptions, type Workload } from "./workload.js";
 
-const { minutes, seed, hasStaleReads, directory, isolationProblem } = JSON.parse(
+const { minutes, seed, isTyped, directory, isolationProblem, ...controls } = JSON.parse(
   process.argv[2] ?? "",
 ) as RunOptions;
 // The exit handler kills the nodes. The first process of a PID namespace has no default handlers.
@@ -29,25 +32,14 @@ mkdirSync(directory, { recursive: true });
 const historyFile = join(directory, "history.jsonl");
 const history = new History(historyFile);
 const random = createRandom(seed);
-const cluster = await startCluster(directory, isolationProblem === null);
-const workload = new Workload(cluster, history, random.fork("workload"), hasStaleReads);
+const cluster = await startCluster(directory, isolationProblem === null, isTyped);
+const workload = await createWorkload();
 const nemesis = new Nemesis(cluster, workload, history);
-const { counts, locks, watches, application } = workload;
 try {
   await waitFor(history, () => findHealthyLeader(cluster));
   workload.start();
   await nemesis.run(available, minutes, random.fork("nemesis"));
-  await workload.stopCalls();
-  await waitFor(history, () => workload.findMissing());
-  const stored = await waitFor(history, async () => {
-    const { revision } = watches;
-    const entries = await workload.readAll();
-    const last = entries.flat().reduce((max, entry) => Math.max(max, entry.modRevision), revision);
-    // A write with an unknown outcome can still commit during the read.
-    const isQuiet = watches.deliveredRevision === last && last === revision;
-    return isQuiet ? entries : `a watcher has not reached revision ${last}`;
-  });
-  watches.finish(stored);
+  await workload.finish();
 } catch (error) {
   history.fail(describeError(error));
 }
@@ -57,17 +49,12 @@ history.close();
 
 const faultCounts = available.map(({ name }) => `${name} ${nemesis.counts.get(name) ?? 0}`);
 console.log(`Faults: ${faultCounts.join(", ")}
-Registers: ${counts.read} reads, ${counts.write} writes, ${counts.cas} compare-and-swaps, ${counts.fail} failed, ${counts.info} unknown
-Locks: ${locks.grants} grants
-Watches: ${watches.deliveries} changes delivered
-Jobs: ${[...application.committed.values()].reduce((sum, count) => sum + count, 0)} committed
-Topic: ${application.read.size} messages read
-Cron: ${application.runs} runs
+${workload.describeCounts()}
 Slowest recovery: ${(nemesis.slowestRecoveryMs / 1_000).toFixed(1)} s
 History: ${historyFile}`);
 const run = `${(history.elapsedMs / 60_000).toFixed(1)} minutes with seed ${seed}`;
 if (history.violation === null) {
-  console.log(`PASSED after ${run}: linearizable, locks exclusive, watches complete`);
+  console.log(`PASSED after ${run}: ${workload.properties}`);
 } else {
   const [summary, ...details] = history.violation.split("\n");
   console.log([...details, `FAILED after ${run}: ${summary}`].join("\n"));
@@ -76,4 +63,11 @@ if (history.violation === null) {
   const filter = (path: string) => !lstatSync(path).isSocket();
   if (isolationProblem === null)
     for (const { data } of cluster.nodes) cpSync(data, `${data}-copy`, { recursive: true, filter });
+}
+
+async function createWorkload(): Promise<Workload> {
+  const choices = random.fork("workload");
+  if (!isTyped) return new StoreWorkload(cluster, history, choices, controls.hasStaleReads);
+  const clients = await Promise.all(listClientOptions(cluster).map((options) => connect(options)));
+  return new TypedWorkload(clients, history, choices, controls);
 }

@@ -1,13 +1,16 @@
 /** One node of a chaos run. The argument is the path of its configuration. */
 import { readFileSync } from "node:fs";
+import { createNode, type NodeOptions } from "../../packages/core/src/index.js";
 import { type StartOptions, startNode } from "../../packages/extensions/store/src/index.js";
 import { lmdbEngine } from "../../packages/extensions/store-lmdb/src/index.js";
 import { formatLogLine } from "../../packages/internal/common/src/index.js";
 import { createLineLogger } from "../../packages/internal/system/src/index.js";
 import { defineApplication } from "./application.js";
+import { defineTypedMachine } from "./typed-machine.js";
 
 export interface NodeConfig {
-  readonly options: StartOptions;
+  readonly options: StartOptions & Partial<NodeOptions>;
+  readonly isTyped: boolean;
   readonly usesLmdb: boolean;
   readonly version: number;
   /** The error of the wall clock. The node reads it again on SIGUSR2. */
@@ -23,15 +26,25 @@ process.on("SIGUSR2", () => (config = readConfig()));
 const neverNotified = new Int32Array(new SharedArrayBuffer(4));
 setInterval(() => Atomics.wait(neverNotified, 0, 0, config.turnMs ?? 0), 20).unref();
 
-const node = await startNode(
-  defineApplication(config.version),
-  { ...config.options, ...(config.usesLmdb && { engine: lmdbEngine() }) },
-  {
-    logger: createLineLogger((line) => process.stderr.write(line), "info", formatLogLine),
-    clock: { now: () => performance.now(), wallTime: () => Date.now() + config.clockErrorMs },
-    onEvent(event) {
-      if (event.type === "stopped") process.exit(1);
-    },
+const dependencies = {
+  logger: createLineLogger((line) => process.stderr.write(line), "info", formatLogLine),
+  clock: { now: () => performance.now(), wallTime: () => Date.now() + config.clockErrorMs },
+  onEvent(event: { readonly type: string }) {
+    if (event.type === "stopped") process.exit(1);
   },
-);
+};
+
+function startStore() {
+  const options = { ...config.options, ...(config.usesLmdb && { engine: lmdbEngine() }) };
+  return startNode(defineApplication(config.version), options, dependencies);
+}
+
+async function startTypedMachine() {
+  const stateMachine = defineTypedMachine(config.version).create();
+  const typed = createNode(config.options, { ...dependencies, stateMachine });
+  await typed.start();
+  return typed;
+}
+
+const node = await (config.isTyped ? startTypedMachine() : startStore());
 process.once("SIGTERM", () => void node.close().finally(() => process.exit(0)));

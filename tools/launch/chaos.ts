@@ -9,23 +9,29 @@ import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js"
 import { repositoryRoot } from "../shared/root.js";
 
 const { values } = parseCommandLine(
-  `Usage: pnpm chaos [--minutes M] [--seed X] [--stale-reads] [--directory DIR]
+  `Usage: pnpm chaos [--typed] [--minutes M] [--seed X] [--stale-reads]
+                  [--blind-retries] [--directory DIR]
 
 Runs five node processes with concurrent clients under faults. Checks
 linearizability, locks, watches, store time, cron, migrations and recovery.
 Partitions, packet loss and full disks need Linux and root, and are skipped
 otherwise.
 
+  --typed           run a typed machine instead of a store, and check
+                    linearizability, exactly-once, migrations and recovery
   --minutes M       how long to inject faults; each occurs at least once
                     (default: 1)
   --seed X          selects the faults; the timing is not reproducible
   --stale-reads     read without consulting the leader, which must fail the run
+  --blind-retries   with --typed: retry without "again", which must fail the run
   --directory DIR   a new directory for history.jsonl and the nodes' logs
                     (default: in .cache/chaos)
 
 The last line is the verdict. The exit code is 0 if every check passed, 1 if one
 failed, and 2 for invalid arguments.`,
   {
+    typed: { type: "boolean" },
+    "blind-retries": { type: "boolean" },
     minutes: { type: "string" },
     seed: { type: "string" },
     "stale-reads": { type: "boolean" },
@@ -36,6 +42,9 @@ failed, and 2 for invalid arguments.`,
 const minutes = Number(values.minutes ?? 1);
 if (!Number.isFinite(minutes) || minutes <= 0)
   exitWithUsageError(`--minutes must be a positive number, but got "${values.minutes}".`);
+const isTyped = values.typed === true;
+const hasBlindRetries = values["blind-retries"] === true;
+if (hasBlindRetries && !isTyped) exitWithUsageError("--blind-retries needs --typed.");
 const directory =
   typeof values.directory === "string"
     ? resolve(process.env.INIT_CWD ?? ".", values.directory)
@@ -46,6 +55,8 @@ await buildJavaScript();
 const [program, args] = createChaosCommand({
   minutes,
   seed: String(values.seed ?? randomInt(2 ** 32)),
+  isTyped,
+  hasBlindRetries,
   hasStaleReads: values["stale-reads"] === true,
   directory,
 });

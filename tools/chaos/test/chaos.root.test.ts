@@ -9,12 +9,20 @@ import { type ChaosOptions, createChaosCommand } from "../command.js";
 import { faults } from "../faults.js";
 
 const timeoutMs = 600_000;
+/** A run with a control ends at the first violation, long before these minutes. */
+const defaults = {
+  minutes: 4,
+  seed: "1",
+  isTyped: false,
+  hasStaleReads: false,
+  hasBlindRetries: false,
+};
 
-async function runChaos(options: Omit<ChaosOptions, "directory">, context: TestContext) {
+async function runChaos(options: Partial<ChaosOptions>, context: TestContext) {
   context.skip(process.platform === "win32", "Windows has no SIGSTOP");
   checkBuild();
   const directory = mkdtempSync(join(tmpdir(), "octopii-chaos-"));
-  const [program, args] = createChaosCommand({ ...options, directory });
+  const [program, args] = createChaosCommand({ ...defaults, ...options, directory });
   const isIsolated = program === "unshare";
   // `unshare` ignores SIGTERM, but its death ends all processes in the namespace.
   const killSignal = isIsolated ? "SIGKILL" : "SIGTERM";
@@ -40,31 +48,47 @@ async function runChaos(options: Omit<ChaosOptions, "directory">, context: TestC
   return { code, output, message: `${verdict}\n${output}`, directory, isIsolated };
 }
 
-it("passes under each fault and exports the history", {
-  timeout: timeoutMs,
-}, async (context) => {
-  const options = { minutes: 0.4, seed: "1", hasStaleReads: false };
-  const { code, output, message, directory } = await runChaos(options, context);
-  expect(code, message).toBe(0);
-  expect(output).toMatch(/^PASSED after .* with seed 1: /m);
-  for (const line of output.match(/^Skipped .*/gm) ?? []) process.stderr.write(`${line}\n`);
-  const events = readFileSync(join(directory, "history.jsonl"), "utf8")
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line) as { kind: string; fault?: string });
-  const recorded = new Set(events.map(({ kind, fault }) => fault ?? kind));
-  const injected = faults
-    .map(({ name }) => name)
-    .filter((name) => !output.includes(`Skipped ${name}: `));
-  expect([...recorded]).toEqual(expect.arrayContaining(["register", "lock", "watch", ...injected]));
-});
+it.for([
+  { name: "a store", options: { minutes: 0.4 }, kinds: ["lock", "watch"] },
+  { name: "a typed machine", options: { minutes: 0.1, isTyped: true }, kinds: ["command"] },
+])(
+  "passes with $name under each fault and exports the history",
+  { timeout: timeoutMs },
+  async ({ options, kinds }, context) => {
+    const { code, output, message, directory } = await runChaos(options, context);
+    expect(code, message).toBe(0);
+    expect(output).toMatch(/^PASSED after .* with seed 1: /m);
+    for (const line of output.match(/^Skipped .*/gm) ?? []) process.stderr.write(`${line}\n`);
+    const events = readFileSync(join(directory, "history.jsonl"), "utf8")
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line) as { kind: string; fault?: string });
+    const recorded = new Set(events.map(({ kind, fault }) => fault ?? kind));
+    const injected = faults
+      .map(({ name }) => name)
+      .filter((name) => !output.includes(`Skipped ${name}: `));
+    expect([...recorded]).toEqual(expect.arrayContaining(["register", ...kinds, ...injected]));
+  },
+);
 
 it("fails with stale reads, and keeps the nodes' data", { timeout: timeoutMs }, async (context) => {
-  // The run ends at the first violation.
-  const options = { minutes: 4, seed: "1", hasStaleReads: true };
+  const options = { hasStaleReads: true };
   const { code, output, message, directory, isIsolated } = await runChaos(options, context);
   expect(code, message).toBe(1);
   expect(output).toMatch(/^FAILED after .*: linearizability: register\/\d+ has no legal order$/m);
   const data = join(directory, "host-5", isIsolated ? "data-copy" : "data");
   expect(existsSync(data), message).toBe(true);
 });
+
+it.for([
+  { property: "linearizability", control: { hasStaleReads: true } },
+  { property: "exactly-once", control: { hasBlindRetries: true } },
+])(
+  "fails the $property check of a typed machine with $control",
+  { timeout: timeoutMs },
+  async ({ property, control }, context) => {
+    const { code, output, message } = await runChaos({ isTyped: true, ...control }, context);
+    expect(code, message).toBe(1);
+    expect(output).toMatch(new RegExp(`^FAILED after .*: ${property}: (register|command)`, "m"));
+  },
+);

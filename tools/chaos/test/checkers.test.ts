@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
 import { ApplicationChecker } from "../application-checker.js";
+import { LedgerChecker } from "../ledger-checker.js";
 import { LockChecker } from "../lock-checker.js";
 import { waitFor } from "../nemesis.js";
 import { type Completion, RegisterChecker } from "../register-checker.js";
@@ -24,6 +25,45 @@ describe("RegisterChecker", () => {
     while (!register.isFull)
       register.invoke(1, { kind: "read" })({ type: "ok", output: { kind: "read", value } });
     expect(recorder.violations).toHaveLength(count);
+  });
+});
+
+describe("LedgerChecker", () => {
+  it.each([
+    ["acknowledged", [7], null],
+    ["acknowledged", [], "the ledger has 0 of 1 applied commands"],
+    ["acknowledged", [8], "position 0 has the commands 7 and 8"],
+    ["acknowledged", [null], "position 0 is empty"],
+    ["acknowledged", [7, 7], "command 7 was applied at 0 and 1"],
+    ["failed", [8], null],
+    ["failed", [7], "command 7 failed, but was applied"],
+    ["unknown", [], null],
+    ["unknown", [7], null],
+    ["unknown", [7, 8, 7], "command 7 was applied at 0 and 2"],
+  ])("checks the %s command 7 against the ledger %j", (outcome, ids, violation) => {
+    const recorder = createRecorder();
+    const ledger = new LedgerChecker(recorder);
+    if (outcome === "acknowledged") ledger.checkApplied(7, 0);
+    if (outcome === "failed") ledger.checkFailed(7);
+    ledger.beginRead(0)({ ids, size: ids.length });
+    expect(recorder.violations).toEqual(violation === null ? [] : [`exactly-once: ${violation}`]);
+  });
+
+  it("reports a command that fails after it was read", () => {
+    const recorder = createRecorder();
+    const ledger = new LedgerChecker(recorder);
+    ledger.beginRead(0)({ ids: [7], size: 1 });
+    ledger.checkFailed(7);
+    expect(recorder.violations).toEqual(["exactly-once: command 7 failed, but was applied"]);
+  });
+
+  it("allows a read to miss a concurrent command", () => {
+    const recorder = createRecorder();
+    const ledger = new LedgerChecker(recorder);
+    const check = ledger.beginRead(0);
+    ledger.checkApplied(7, 0);
+    check({ ids: [], size: 0 });
+    expect(recorder.violations).toEqual([]);
   });
 });
 
