@@ -1,14 +1,26 @@
 /**
- * The counterpart of `etcd-peer sequential`. Arguments: CERTIFICATES ADDRESS...
+ * The counterpart of `etcd-peer sequential`. Arguments: store|typed CERTIFICATES ADDRESS...
  *
  * Writes one key at a time with default options, until its input is closed. Prints one line per
  * call: the outcome, the Unix time in milliseconds, and the message of an error.
  */
 import { type coordinationStore, createCoordinator } from "@octopii/coordination";
+import { connect as connectCore } from "@octopii/core";
 import { connect } from "@octopii/store";
+import { itemsMachine } from "../cluster/typed/items.js";
 
-const [certificates = "", ...addresses] = process.argv.slice(2);
-const { kv } = createCoordinator(connect<typeof coordinationStore>({ addresses, certificates }));
+const [api, certificates = "", ...addresses] = process.argv.slice(2);
+
+async function connectWriter(): Promise<() => Promise<unknown>> {
+  if (api === "typed") {
+    const items = itemsMachine.client(await connectCore({ addresses, certificates }));
+    return () => items.put({ key: "key", value: "value" });
+  }
+  const { kv } = createCoordinator(connect<typeof coordinationStore>({ addresses, certificates }));
+  return () => kv.put("key", "value");
+}
+
+const write = await connectWriter();
 process.stdin.resume().once("end", () => process.exit(0));
 
 const print = (outcome: string, message = ""): void =>
@@ -18,7 +30,7 @@ const print = (outcome: string, message = ""): void =>
 
 for (;;) {
   try {
-    await kv.put("key", "value");
+    await write();
     print("ok");
   } catch (error) {
     const { outcome = "unknown", message } = error as Error & { readonly outcome?: string };

@@ -28,13 +28,11 @@ export async function benchFailover(progress: Progress): Promise<Row[]> {
       progress(`failover, ${event}: skipped, because it needs network namespaces: ${obstacle}`);
       continue;
     }
-    const running = runSeries({ system: "octopii", event, count }, progress);
+    const running = runSeries({ system: "store", event, count }, progress);
     // A planned stop is short, and another cluster's load would dominate it. Other outages are
     // mostly waiting, so the systems run at the same time.
-    if (event === "rolling") {
-      const calls = (await running).reduce((sum, { failed, unknown }) => sum + failed + unknown, 0);
-      expectNone(calls, "calls failed in a rolling restart");
-    }
+    if (event === "rolling")
+      expectNone(countErrors(await running), "calls failed in a rolling restart");
     const [ours, theirs] = await Promise.all([
       running,
       etcd && runSeries({ system: etcd, event, count }, progress),
@@ -48,7 +46,20 @@ export async function benchFailover(progress: Progress): Promise<Row[]> {
       createRow({ ...figure, samples, ...goals[event], ...(isContending("etcd") && { peer }) }),
     );
   }
+  if (isSelected("sigkill-typed")) rows.push(await measureTypedKill(count, progress));
   return rows;
+}
+
+/** A typed client resends its command to the next leader, so one kill must fail no call. */
+async function measureTypedKill(count: number, progress: Progress): Promise<Row> {
+  const outages = await runSeries({ system: "typed", event: "sigkill", count }, progress);
+  expectNone(countErrors(outages), "typed calls failed when the leader was killed");
+  const samples = outages.map(({ ms }) => ms);
+  return createRow({ name: "failover/sigkill-typed", unit: "ms", better: "less", samples });
+}
+
+function countErrors(outages: readonly Outage[]): number {
+  return outages.reduce((sum, { failed, unknown }) => sum + failed + unknown, 0);
 }
 
 async function runSeries(series: Series, progress: Progress): Promise<Outage[]> {
@@ -57,7 +68,7 @@ async function runSeries(series: Series, progress: Progress): Promise<Outage[]> 
   const child = spawn(program, [...args, JSON.stringify(series)], {
     stdio: ["ignore", "pipe", "inherit"],
   });
-  const name = `failover, ${series.event}, ${series.system === "octopii" ? "Octopii" : "etcd"}`;
+  const name = `failover, ${series.event}, ${typeof series.system === "string" ? `Octopii (${series.system})` : "etcd"}`;
   const outages: Outage[] = [];
   createInterface({ input: child.stdout }).on("line", (line) => {
     const outage = JSON.parse(line) as Outage;

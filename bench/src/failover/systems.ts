@@ -1,11 +1,14 @@
 import { join } from "node:path";
 import type { Cluster, ClusterOptions, Member } from "../cluster/cluster.js";
+import { getScriptCommand } from "../cluster/contenders.js";
 import { type Etcd, startEtcdCluster } from "../cluster/etcd-cluster.js";
 import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
 import { Writer, waitUntil } from "./writer.js";
 
-/** Octopii, or the programs of etcd. */
-export type SystemChoice = "octopii" | Etcd;
+type Api = "store" | "typed";
+
+/** An API of Octopii, or the programs of etcd. */
+export type SystemChoice = Api | Etcd;
 
 /** A running cluster, with the parts that differ between Octopii and etcd. */
 export interface System {
@@ -17,16 +20,17 @@ export interface System {
 }
 
 export function startSystem(choice: SystemChoice, options: ClusterOptions): Promise<System> {
-  return choice === "octopii" ? startOctopii(options) : startEtcd(choice, options);
+  return typeof choice === "string" ? startOctopii(choice, options) : startEtcd(choice, options);
 }
 
-async function startOctopii(options: ClusterOptions): Promise<System> {
-  const cluster = await startOctopiiCluster(options);
+async function startOctopii(api: Api, options: ClusterOptions): Promise<System> {
+  const getCommand = (home: string) => getScriptCommand("typed/items-node.ts", home);
+  const cluster = await startOctopiiCluster({ ...options, ...(api === "typed" && { getCommand }) });
   const client = [process.execPath, "--import", "tsx", join(import.meta.dirname, "client.ts")];
   const addresses = cluster.members.map(({ address }) => address);
   return {
     cluster,
-    clientCommand: [...client, cluster.clientCertificates, ...addresses],
+    clientCommand: [...client, api, cluster.clientCertificates, ...addresses],
     waitForMember: async (member) => {
       const others = await cluster.readStatuses(cluster.members.filter((one) => one !== member));
       const committed = Math.max(...others.map((status) => status?.commitIndex ?? 0));
