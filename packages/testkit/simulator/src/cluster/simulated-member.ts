@@ -118,6 +118,8 @@ export class SimulatedMember {
   hasFailed = false;
   /** It has lost data that it must repair, so it may not be part of any quorum. */
   wasDamaged = false;
+  /** Whether the node is running the handler of a resent call of a typed machine. */
+  isUnderWatchdog = false;
   /** Number of disk faults injected or armed. */
   diskFaultCount = 0;
   /** Active disk overrides, oldest first. */
@@ -415,6 +417,16 @@ export class SimulatedMember {
     return true;
   }
 
+  /** The default has a timeout in real time, which would make a run depend on the machine. */
+  #runContained(run: () => unknown): unknown {
+    this.isUnderWatchdog = true;
+    try {
+      return run();
+    } finally {
+      this.isUnderWatchdog = false;
+    }
+  }
+
   #stopTwin(): void {
     this.#runningTwin?.kill();
     this.#runningTwin = null;
@@ -476,11 +488,9 @@ export class SimulatedMember {
       return { node: service.cluster, service };
     }
     const stateMachine = observe(this.#source(dependencies.scheduler, this.id));
-    // The default has a timeout in real time, which would make a run depend on the machine.
-    const runContained = (run: () => unknown): unknown => run();
     const node = createNode(options, {
       ...dependencies,
-      runContained,
+      runContained: (run) => this.#runContained(run),
       stateMachine,
       continuousBackup,
     });

@@ -107,8 +107,10 @@ class ClusterRun {
       (command, index) => workload.getCommandWriteId?.(command) ?? getEntryWriteId(index),
     );
     if (service.isGuarded)
-      this.guard = new ServiceGuard(this.record, (index) =>
-        this.ledger.acknowledged(getEntryWriteId(index)),
+      this.guard = new ServiceGuard(
+        this.record,
+        (index) => this.ledger.acknowledged(getEntryWriteId(index)),
+        service.hasPureHandlers,
       );
     const getOptions: GetOptions = (process) =>
       Object.assign({}, ...sideTasks.map((task) => task.getOptions?.(process)));

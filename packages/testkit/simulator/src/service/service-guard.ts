@@ -20,7 +20,7 @@ const isRefusal = (error: unknown): boolean =>
 export class ServiceGuard {
   /** Whether any state machine has accepted a command, whatever its client received. */
   hasAccepted = false;
-  readonly typed: TypedGuard = new TypedGuard();
+  readonly typed: TypedGuard;
   readonly #commands = new CommandLedger();
   /** The names of state machine calls that are in flight and not waiting for their node. */
   readonly #busy = new Map<object, string>();
@@ -28,7 +28,12 @@ export class ServiceGuard {
   readonly #acknowledged: (index: number) => void;
 
   /** @param acknowledged - called with the index of each entry whose result a client received. */
-  constructor(record: (violation: OracleViolation) => void, acknowledged: (index: number) => void) {
+  constructor(
+    record: (violation: OracleViolation) => void,
+    acknowledged: (index: number) => void,
+    hasPureHandlers = false,
+  ) {
+    this.typed = new TypedGuard(hasPureHandlers);
     this.#record = record;
     this.#acknowledged = acknowledged;
   }

@@ -88,6 +88,11 @@ export interface SimulatedService<Input = unknown, Output = unknown> {
   readonly comparesSnapshots?: boolean;
   /** Whether a `ServiceGuard` checks every proposal and state machine call. Default: false. */
   readonly isGuarded?: boolean;
+  /**
+   * Whether a typed machine's handlers use no clock and no random numbers. Replacing those for each
+   * call is slow, and is then skipped. Default: false.
+   */
+  readonly hasPureHandlers?: boolean;
   /** How far all wall clocks jump, halfway through the operations and after them. Default: 0. */
   readonly timeJumpMs?: number | undefined;
   /** Restarts the nodes with other code. The fault phase lasts until it is done. Default: none. */
