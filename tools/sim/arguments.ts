@@ -47,8 +47,8 @@ only with --seed:
 mixes, in which the seed selects the profile:
 ${[...mixes]
   .map(
-    ([name, { keyValue }]) =>
-      `  ${name.padEnd(18)} half of the time for stores, half for ${keyValue}, server, operator`,
+    ([name, keyValue]) =>
+      `  ${name.padEnd(18)} a quarter typed; also stores, ${keyValue}, server, operator`,
   )
   .join("\n")}
 

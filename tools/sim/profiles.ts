@@ -26,10 +26,11 @@ import { createRandom } from "../../packages/testkit/testing/src/index.js";
 interface ServiceProfile extends Profile {
   /** One line for `--help`. */
   readonly summary: string;
-  /** `keyValue` and `typed` are state machines of core. The others are stores. */
+  /** `keyValue`, `typed` and `typedMap` are state machines of core. The others are stores. */
   readonly service:
     | "keyValue"
     | "typed"
+    | "typedMap"
     | "bank"
     | "locks"
     | "crashes"
@@ -86,6 +87,14 @@ function drawFrequentPauses(seed: number): Partial<Profile> {
     },
   };
 }
+
+/** Only a run without other faults shows that a slow command costs at most one election. */
+const onlyHarmfulCommands: Partial<Profile> = {
+  sizes: [3, 3, 5],
+  faults: [],
+  changes: [],
+  fixed: { ...noBackgroundFaults, maxClockSkew: 0, mixed: false, meanMsBetweenShipments: 0 },
+};
 
 const operator: ServiceProfile = {
   ...everything,
@@ -295,6 +304,17 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     tuning: { snapshotThreshold: 3, snapshotBytesPerSecond: 64 * 1024 * 1024 },
     fixed: { keys: 5, valueBytes: 100_000, streamWindowBytes: 256 * 1024 },
   },
+  typed: {
+    ...everything,
+    name: "typed",
+    summary: "a typed machine under all faults, with fatal and slow commands",
+    service: "typedMap",
+    sizes: deployProfile.sizes,
+    operations: [40, 100],
+    tuning: deployProfile.tuning ?? {},
+    fixed: { meanMsBetweenShipments: 0 },
+    vary: (seed) => (createRandom(`${seed}/variant`).chance(1, 6) ? onlyHarmfulCommands : {}),
+  },
   store: {
     ...storeProfile,
     summary: "the store under all faults: commands, timers, jobs, feeds",
@@ -434,37 +454,34 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
 };
 
-const rotation = Object.values(profiles).filter((one) => one.service !== "keyValue" || one.isAsync);
-const memberRotation = ["server", "operator", "server-operator"];
+const rotation = Object.values(profiles).filter(
+  ({ service, isAsync }) => isAsync || (service !== "keyValue" && service !== "typedMap"),
+);
+
+/** The key-value profile of each mix. */
+export const mixes: ReadonlyMap<string, string> = new Map([
+  ["mix", "swarm"],
+  ["nightly-mix", "nightly"],
+]);
 
 /**
- * Of `period` seeds, a mix runs a store on the first, the server or the operator on the last, and
- * its key-value profile on the others. Store seeds take about four times as long as those of
- * `swarm`, and three times as long as those of `nightly`, so these periods give the store half of
- * the CPU time.
- */
-export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly period: number }> =
-  new Map([
-    ["mix", { keyValue: "swarm", period: 5 }],
-    ["nightly-mix", { keyValue: "nightly", period: 4 }],
-  ]);
-
-/**
- * Returns the name of the profile that a seed runs. In a mix, the store's profiles and
- * `async-machine` take turns, and so do those of the server and the operator. Those of the
- * directories take two of three turns on the second seed.
+ * Returns the name of the profile that a seed runs. A mix has five groups of profiles. The groups
+ * take turns, and so do the profiles of each, which gives `typed` four seeds of every 15.
  * @param name - a profile or a mix.
  * @throws {RangeError} if it is neither.
  */
 export function chooseProfile(name: string, seed: number): string {
-  const mix = mixes.get(name);
-  if (mix === undefined) return getProfile(name).name;
-  const turn = Math.floor(seed / mix.period);
-  const place = seed % mix.period;
-  if (place === mix.period - 1) return memberRotation[turn % memberRotation.length] as string;
-  if (place === 1) return [mix.keyValue, "directories", "server-directories"][turn % 3] as string;
-  if (place !== 0) return mix.keyValue;
-  return (rotation[turn % rotation.length] as ServiceProfile).name;
+  const keyValue = mixes.get(name);
+  if (keyValue === undefined) return getProfile(name).name;
+  const groups = [
+    rotation.map((profile) => profile.name),
+    ["typed", "directories", "server-directories"],
+    [keyValue],
+    ["typed"],
+    ["server", "operator", "server-operator"],
+  ];
+  const group = groups[seed % groups.length] as string[];
+  return group[Math.floor(seed / groups.length) % group.length] as string;
 }
 
 /**
@@ -481,4 +498,4 @@ export function getProfile(name: string): ServiceProfile {
 
 /** Whether the operations of a profile are those of a key-value store, which can be exported. */
 export const hasHistory = (profile: string): boolean =>
-  ["keyValue", "bank"].includes(getProfile(profile).service);
+  ["keyValue", "typedMap", "bank"].includes(getProfile(profile).service);

@@ -19,6 +19,7 @@ import { lockService } from "./workloads/lock-service.js";
 import { overloadService } from "./workloads/overload-service.js";
 import { standaloneServerHost } from "./workloads/standalone-server.js";
 import { tableService } from "./workloads/table-service.js";
+import { typedMapService } from "./workloads/typed/typed-map-service.js";
 import { typedService } from "./workloads/typed/typed-service.js";
 import { withBackup } from "./workloads/with-backup.js";
 
@@ -38,6 +39,7 @@ const services = {
   crashes: crashService,
   overload: overloadService,
   tables: tableService,
+  typedMap: typedMapService,
   typed: typedService,
   deploys: deployService,
 };

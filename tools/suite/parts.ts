@@ -176,7 +176,7 @@ function createSimulationPart(
   directory: string,
   { seeds, repeat }: { seeds: number; repeat: number },
 ): Part {
-  // `pnpm sim` derives the seeds from the commit, and gives the store half of the time.
+  // `pnpm sim` derives the seeds from the commit, and each seed selects its profile.
   const range = ["--seeds", String(seeds), "--repeat", String(repeat)];
   return createScriptPart(directory, "sim", "sim", ...range, "--report", ".cache/sim-failures");
 }

@@ -53,8 +53,19 @@ it.each([
     ],
   ],
   [
+    "typed",
+    [
+      "typed: unknown outcome resolved",
+      "resend: fatal call failed",
+      "resend: harmless call failed",
+      "resend: blocked in a pause",
+      "resend: slow call committed",
+    ],
+  ],
+  [
     "deploys-typed",
     [
+      "resend: fatal call failed",
       "typed: migrated",
       "typed: migration failed",
       "typed: unknown outcome resolved",

@@ -13,17 +13,22 @@ const memberProfiles = [
 
 it.each([...mixes])(
   "runs every store profile and async-machine once in each cycle of %s",
-  (mix, { keyValue, period }) => {
+  (mix, keyValue) => {
     const stores = Object.keys(profiles).filter((name) => /^(store|deploys|async)/.test(name));
-    const chosen = Array.from({ length: period * stores.length }, (_, i) =>
+    const chosen = Array.from({ length: 5 * stores.length }, (_, i) =>
       chooseProfile(mix, 4_000_000_003 + i),
     );
     expect(chosen.filter((name) => stores.includes(name)).sort()).toEqual(stores.sort());
     expect(new Set(chosen.filter((name) => !stores.includes(name)))).toEqual(
-      new Set([keyValue, ...memberProfiles]),
+      new Set([keyValue, "typed", ...memberProfiles]),
     );
   },
 );
+
+it.each([...mixes.keys()])("gives typed machines a quarter of the seeds of %s", (mix) => {
+  const chosen = Array.from({ length: 75 }, (_, i) => chooseProfile(mix, 4_000_000_003 + i));
+  expect(chosen.filter((name) => name === "typed").length).toBeGreaterThanOrEqual(75 / 4);
+});
 
 it.each([0, 4, 4_000_000_003])("runs the server and the operator in 15 seeds from %i", (start) => {
   const chosen = Array.from({ length: 15 }, (_, i) => chooseProfile("mix", start + i));

@@ -56,12 +56,10 @@ export function checkLedger({ version, total, receipts, recent }: Ledger): void 
 }
 
 /** Defines a release. The simulator reports a failed assertion in a handler as a violation. */
-export function defineLedger({
-  release,
-  version,
-  minCallerVersion,
-  isFaulty,
-}: Build): LedgerDefinition {
+export function defineLedger(
+  { release, version, minCallerVersion, isFaulty }: Build,
+  onWrite?: (number: number) => void,
+): LedgerDefinition {
   const checkCall = (state: { readonly version: number }, caller: Build): void => {
     assert(caller.version >= minCallerVersion, "a call ran on a version that excludes its caller");
     assert(version >= caller.minCallerVersion, "a call ran on a version that its caller excludes");
@@ -98,6 +96,7 @@ export function defineLedger({
       internal: { access: "internal", run: () => assert.fail("a client ran an internal command") },
       invalid: { input: noInput, run: () => assert.fail("a command ran with an invalid input") },
       write(state, { caller, number, extraItems }: Write) {
+        onWrite?.(number);
         checkCall(state, caller);
         state.total += 10 ** version;
         changeCollections(state.collections, state.receipts.size, extraItems);

@@ -1,9 +1,9 @@
 import { isCoreError, type Replicated } from "../../../../packages/core/src/index.js";
-import { isDefiniteFailure } from "../../../../packages/testkit/simulator/src/cluster/calls.js";
 import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
 import { type Build, defineLedger, type Ledger } from "./define-ledger.js";
+import type { HarmfulWrites } from "./harmful-writes.js";
 
 /** Short enough that a deadline often passes while its command is in flight. */
 const maxShortTimeoutMs = 40;
@@ -15,13 +15,13 @@ export type BeforeRetry = () => Promise<unknown>;
 export class LedgerWriter {
   /** The result of each acknowledged write. */
   readonly receipts = new Map<number, string>();
-  /** The writes with the outcome `failed`, which includes rejections. */
-  readonly #failed = new Set<number>();
   /** The writes that were reported as applied, but without a result. */
   readonly #dropped = new Set<number>();
   readonly #extraItems: number;
+  readonly #harmful: HarmfulWrites;
 
-  constructor(extraItems: number) {
+  constructor(extraItems: number, harmful: HarmfulWrites) {
+    this.#harmful = harmful;
     this.#extraItems = extraItems;
   }
 
@@ -39,10 +39,9 @@ export class LedgerWriter {
     const isShort = number % 5 === 0 || beforeRetry !== undefined;
     const timeoutMs = 1 + (number % maxShortTimeoutMs);
     try {
-      const receipt = await (isShort ? write(input, { timeoutMs }).catch(retry) : write(input));
-      this.receipts.set(number, receipt);
+      const call = isShort ? write(input, { timeoutMs }).catch(retry) : write(input);
+      this.receipts.set(number, await this.#harmful.checker.watch(number, call));
     } catch (error) {
-      if (isDefiniteFailure(error)) this.#failed.add(number);
       if (isCoreError(error) && error.details.limit === "result") this.#dropped.add(number);
       throw error;
     }
@@ -59,8 +58,6 @@ export class LedgerWriter {
     for (const number of this.#dropped)
       if (!receipts.has(number))
         throw new OracleViolation("acknowledged write", `write ${number} was not applied`);
-    for (const number of this.#failed)
-      if (receipts.has(number))
-        throw new OracleViolation("failed write", `write ${number} failed, but has a receipt`);
+    this.#harmful.checker.checkApplied([...receipts.keys()]);
   }
 }

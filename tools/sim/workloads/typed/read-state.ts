@@ -1,0 +1,18 @@
+import {
+  cloneState,
+  type Restorable,
+  type StateMachine,
+} from "../../../../packages/core/src/index.js";
+import { PartJoiner } from "../../../../packages/internal/typed-state/src/state/snapshot-parts.js";
+import { cborCodec } from "../../../../packages/rpc/src/index.js";
+
+const partCodec = cborCodec({ trusted: true });
+
+/** Reads the replicated state from a snapshot, because a query needs code of the same version. */
+export function readState(machine: StateMachine): unknown {
+  const { chunks } = (machine as Restorable).snapshot() as { chunks: Iterable<Uint8Array> };
+  const joiner = new PartJoiner();
+  // The first two chunks are the header and the schema. Each other one is a u32 and a part.
+  for (const chunk of [...chunks].slice(2)) joiner.add(partCodec.decode(chunk.subarray(4)));
+  return cloneState(joiner.value);
+}
