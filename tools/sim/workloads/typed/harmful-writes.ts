@@ -30,8 +30,8 @@ const firstNumber = 2_000_000_000;
 /** Ten election timeouts, like the default. */
 const timeoutMs = 2_400;
 const maxCalls = 4;
-/** A supervisor restarts a process before, during or long after the next election. */
-const restartDelaysMs = [50, 400, 1_500];
+/** A supervisor restarts a process at once, after an election, or after a whole pause. */
+const restartDelaysMs = [50, 400, 3_000];
 
 /**
  * Sends writes that kill their process, or block it for 2.5 to 5 election timeouts, and retries
