@@ -1,8 +1,9 @@
 import { DeadlineQueue, withPromiseHook } from "@octopii/common";
 import type { RaftNode } from "@octopii/raft";
-import { type AttemptLimits, maxCallTimeoutMs } from "../../protocol/retry.js";
+import { toCallerError } from "../../protocol/error-mapping.js";
+import { type AttemptLimits, maxCallTimeoutMs, withOutcome } from "../../protocol/retry.js";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
-import { CoreError, startingNodeError } from "../../types/errors.js";
+import { CoreError, isCoreError, startingNodeError } from "../../types/errors.js";
 import type { CheckAccess, ExecutorHooks } from "../../types/executor-hooks.js";
 import { type ApplyResult, unwrapResult } from "../apply-result.js";
 import type { SessionTable } from "../session-table.js";
@@ -31,6 +32,16 @@ function createSuspectError(): CoreError {
   const message =
     "The call was not applied, because a leader was lost while it ran resent commands. This one, or one that was resent with it, may have crashed that leader. Check that node's log before you send the call again.";
   return new CoreError("OCTOPII_HANDLER_FAILED", message, { details: { isSuspect: true } });
+}
+
+/**
+ * Converts Raft's error for a slow command, which may have cost this node its leadership. Even if
+ * its entry is known to be lost, the outcome is `unknown`: after `failed`, the session would send
+ * it as a new command, which runs outside a pause and would depose the next leader too.
+ */
+function toSlowCommandError(cause: unknown): unknown {
+  const error = toCallerError(cause);
+  return isCoreError(error, "OCTOPII_UNAVAILABLE") ? withOutcome(error, "unknown") : cause;
 }
 
 /**
@@ -159,14 +170,16 @@ export class Executor {
   #finish({ proposals, refusals, elapsedMs }: Batch): void {
     const { builder } = this.#parts;
     for (const { call, error } of refusals) call.reject(error);
-    for (const proposal of proposals) this.#submit(proposal);
+    // No call starts after one slice, so if a batch took two, its last call was slow.
+    const slow = elapsedMs >= 2 * sliceMs ? proposals.at(-1) : undefined;
+    for (const proposal of proposals) this.#submit(proposal, proposal === slow);
     this.#machine.executionMs += elapsedMs;
     // The listener may propose a migration, which must follow the entries of this batch.
     if (builder.hasRefusedCaller) this.onCallerWaits?.();
     builder.hasRefusedCaller = false;
   }
 
-  #submit({ call, entry, id, isHeaderOnly }: Proposal): void {
+  #submit({ call, entry, id, isHeaderOnly }: Proposal, isSlow: boolean): void {
     const { pending } = this.#parts;
     this.#raft.propose(entry, proposeOptions).then(
       (outcome) => {
@@ -178,7 +191,7 @@ export class Executor {
       (error: unknown) => {
         pending.remove(id);
         pending.invalidate();
-        call.reject(error);
+        call.reject(isSlow && id !== null ? toSlowCommandError(error) : error);
       },
     );
   }
