@@ -11,6 +11,8 @@ it.each<[string, (name: string) => unknown]>([
   ["an object's key", (name) => ({ [name]: null })],
   ["a map's key", (name) => new Map([[name, 1]])],
   ["a map's value", (name) => new Map([[1, { name }]])],
+  ["upper case", (name) => name.toUpperCase()],
+  ["a buffer", (name) => Buffer.from(name)],
   ["a set", (name) => new Set([name])],
   ["a long array", (name) => [name, ...Array(200_000).fill(0)]],
   ["a deep value", (name) => Array.from({ length: 20_000 }).reduce((inner) => ({ inner }), name)],
