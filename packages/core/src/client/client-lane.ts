@@ -222,7 +222,7 @@ export class ClientTransfers {
       const result = await transfer(await this.#getLane(), lease.connection, laneOptions);
       return { ...result, member: id };
     } catch (error) {
-      if (!isLaneError(error) || error === signal?.reason) throw error;
+      if (!isLaneError(error)) throw error;
       isInterrupted = error.code === "OCTOPII_LANE_INTERRUPTED";
       if (isInterrupted && error.outcome === "failed")
         await this.#connections.checkAdmitted(lease.connection);

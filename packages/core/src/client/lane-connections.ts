@@ -1,4 +1,4 @@
-import { AdaptiveDialer, getErrorMessage, onAbort, orAborted } from "@octopii/common";
+import { AdaptiveDialer, getErrorMessage, onAbort, orAborted, toAbortError } from "@octopii/common";
 import type { Clock, Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
 import { tooManyClientsCode } from "../network/transport/close-codes.js";
@@ -65,7 +65,8 @@ export class LaneConnections {
   /** Connects to `member`, and retries for `timeoutMs` while it is unreachable or unknown. */
   async acquire(member: NodeId | "any", timeoutMs: number, signal?: AbortSignal): Promise<Lease> {
     const signals = [signal, this.#closing.signal];
-    for (const one of signals) one?.throwIfAborted();
+    if (signal?.aborted) throw toAbortError(signal.reason);
+    this.#closing.signal.throwIfAborted();
     const waiting = new AbortController();
     const unsubscribes = signals.map((one) => onAbort(one, (reason) => waiting.abort(reason)));
     let cause: CoreError | undefined;
@@ -87,6 +88,8 @@ export class LaneConnections {
         }
         await this.#retryTimers.sleep(retryDelayMs, waiting.signal);
       }
+    } catch (error) {
+      throw error === signal?.reason ? toAbortError(error) : error;
     } finally {
       deadline.cancel();
       for (const unsubscribe of unsubscribes) unsubscribe();

@@ -6,6 +6,7 @@ import {
   aUint8Array,
   checkArgument,
   integer,
+  toAbortError,
   withSource,
 } from "@octopii/common";
 import type { Connection, FileSystem, NodeId } from "@octopii/interfaces";
@@ -189,7 +190,7 @@ async function send<Result>(
       // connection closes with it. If UDP becomes blocked, the transfer therefore fails although
       // TCP works. Resume it once there is a new shared connection.
       const next = await findRoute(connect, member, options).catch(() => null);
-      options.signal?.throwIfAborted();
+      if (options.signal?.aborted) throw toAbortError(options.signal.reason);
       if (next === null || next.shared === shared) throw error;
       route = next;
     }

@@ -229,4 +229,20 @@ describe("ending a client's transfers", () => {
     controller.abort();
     expect(await run(sending)).toBe(signal.reason);
   });
+
+  it.each([2, 9])(
+    "reports no other call's outcome after an abort, with node %i",
+    async (member) => {
+      const { run, lane, world } = await start();
+      const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+      const controller = new AbortController();
+      const options = { ...slowly, signal: controller.signal };
+      const send = () => captureError(lane.sendBytes(member, large, options));
+      const sending = send();
+      await world.runFor(500);
+      controller.abort(cause);
+      for (const call of [sending, send()])
+        expect(await run(call)).toMatchObject({ name: "AbortError", cause });
+    },
+  );
 });
