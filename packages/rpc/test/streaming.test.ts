@@ -199,6 +199,24 @@ describe("cancellation", () => {
     expect(seen).toBe("handler");
   });
 
+  it("reports no other call's outcome after an abort", async () => {
+    const { client, time } = start().harness;
+    const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+    const controller = new AbortController();
+    const { signal } = controller;
+    const call = () =>
+      client
+        .stream(chat, createSource("a", 0), { signal })
+        [Symbol.asyncIterator]()
+        .next()
+        .catch((error: unknown) => error);
+    const pending = call();
+    await time.settle();
+    controller.abort(cause);
+    for (const one of [pending, call()])
+      expect(await one).toMatchObject({ name: "AbortError", cause });
+  });
+
   it("discards buffered messages when the signal aborts", async () => {
     const { harness } = start();
     const controller = new AbortController();

@@ -90,6 +90,24 @@ describe("cancellation", () => {
     }
   });
 
+  it("reports no other call's outcome after an abort", async () => {
+    const harness = await LaneHarness.open(1, { chunkBytes });
+    harness.receiver.onOffer = () => new Promise(() => undefined);
+    const connection = await harness.connect();
+    const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+    const controller = new AbortController();
+    const { signal } = controller;
+    const call = () =>
+      harness.sender
+        .sendBytes(connection, content(10), { name: "x", signal })
+        .catch((error: unknown) => error);
+    const pending = call();
+    await harness.world.runFor(100);
+    controller.abort(cause);
+    for (const one of [pending, call()])
+      expect(await harness.wait(one)).toMatchObject({ name: "AbortError", cause });
+  });
+
   it("fails the sender with CANCELLED when the receiver cancels", async () => {
     const harness = await LaneHarness.open(1, { chunkBytes });
     const controller = new AbortController();

@@ -167,6 +167,19 @@ describe("a log whose writers wait for space", () => {
     await log.close();
   });
 
+  it("reports no other call's outcome after an abort", async () => {
+    const { log } = await full();
+    const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+    const controller = new AbortController();
+    const { signal } = controller;
+    const call = () => log.append("b", payload, { signal }).catch((error: unknown) => error);
+    const pending = call();
+    controller.abort(cause);
+    for (const one of [pending, call()])
+      expect(await one).toMatchObject({ name: "AbortError", cause });
+    await log.close();
+  });
+
   it("aborts one call by its signal and admits the later ones", async () => {
     const { log } = await full();
     const controller = new AbortController();

@@ -107,6 +107,20 @@ it("leaves no waiter after a timeout, an abort with unknown outcome, or close()"
   await run(a.lock("x", { timeoutMs: 1_000 }));
 });
 
+it("reports no other call's outcome after an abort", async () => {
+  const { run, world, a, b } = await start();
+  await run(a.lock("x"));
+  const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+  const controller = new AbortController();
+  const { signal } = controller;
+  const call = () => b.lock("x", { signal }).catch((error: unknown) => error);
+  const pending = call();
+  await world.runFor(100);
+  controller.abort(cause);
+  for (const one of [pending, call()])
+    expect(await run(one)).toMatchObject({ name: "AbortError", cause });
+});
+
 it("queues few releases ahead of a keep-alive, and ends each within its TTL", async () => {
   const { run, world, a } = await start();
   let [inFlight, maxInFlight] = [0, 0];

@@ -104,6 +104,12 @@ function saveSetting(section: string): string {
   return "saved";
 }
 
+function swapUser(name: string): string {
+  const seen = user.getStore() ?? "none";
+  user.enterWith(name);
+  return seen;
+}
+
 describe.each<[string, () => Promise<Api>]>([
   ["a typed machine", startMachine],
   ["a store", startStore],
@@ -143,11 +149,7 @@ describe.each<[string, () => Promise<Api>]>([
 
     it("sees the async context of neither its caller nor another call", async () => {
       const api = await start();
-      body.mockImplementation((name) => {
-        const seen = user.getStore() ?? "none";
-        user.enterWith(name);
-        return seen;
-      });
+      body.mockImplementation(swapUser);
       const callAll = () => api.run(Promise.all(["a", "b", "c"].map((name) => call(api, name))));
       expect(await user.run("caller", callAll)).toEqual(["none", "none", "none"]);
     });
@@ -163,6 +165,19 @@ describe.each<[string, () => Promise<Api>]>([
       await expectFailure(7 as never, "OCTOPII_INVALID_INPUT");
       expect(body).not.toHaveBeenCalled();
     });
+  });
+
+  it("reports no other call's outcome after an abort", async () => {
+    const { run, world, commands } = await start();
+    const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+    const controller = new AbortController();
+    const { signal } = controller;
+    const call = () => commands.write("", { signal }).catch((error: unknown) => error);
+    const pending = call();
+    await world.runUntil(() => body.mock.calls.length > 0);
+    controller.abort(cause);
+    for (const one of [pending, call()])
+      expect(await run(one)).toMatchObject({ name: "AbortError", cause });
   });
 
   it("does not run a command for a caller without access", async () => {
@@ -196,5 +211,36 @@ describe.each<[string, () => Promise<Api>]>([
     expect(body).toHaveBeenCalledTimes(2);
     expect("isAdmin" in {}).toBe(false);
     expect(await run(queries.count())).toBe(1);
+  });
+});
+
+describe("a typed machine's async context", () => {
+  it("is separate for a migration and for each call of testClient()", async () => {
+    const migrated = defineStateMachine({
+      name: "migrated",
+      version: 2,
+      state: { seen: "" },
+      migrations: { 2: () => ({ seen: swapUser("migration") }) },
+      commands: { write: () => swapUser("command") },
+      queries: { read: () => swapUser("query"), seen: ({ seen }) => seen },
+    });
+    const seen = await user.run("caller", () => {
+      const client = migrated.testClient({ version: 1, state: {} });
+      return Promise.all([client.seen(), client.write(), client.read(), user.getStore()]);
+    });
+    expect(seen).toEqual(["none", "none", "none", "caller"]);
+  });
+
+  it("is separate for each resent live query", async () => {
+    const contain = vi.fn(dependencies.runContained);
+    const settings = { dependencies: { runContained: contain } };
+    const { run, world, leaderProcess } = await startCluster(machine.create, settings);
+    const client = createClient({ addresses }, getSystem(world.process("client")));
+    await run(machine.client(client).write(""));
+    body.mockImplementation(swapUser);
+    world.network.isolate(leaderProcess().name);
+    const results = ["a", "b", "c"].map((name) => readFirst(machine.live(client, "read", name)));
+    expect(await run(Promise.all(results))).toEqual(["none", "none", "none"]);
+    expect(contain).toHaveBeenCalled();
   });
 });

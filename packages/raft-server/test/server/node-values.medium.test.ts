@@ -52,6 +52,19 @@ async function startSingle(methods: Methods, changeLog?: (wal: WriteAheadLog) =>
   return { ...cluster, node, run, restart: start };
 }
 
+it("reports no other call's outcome after an abort", async () => {
+  const { world, node } = await startSingle({});
+  const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+  const controller = new AbortController();
+  const { signal } = controller;
+  const call = () =>
+    node.propose(Buffer.from("second"), { signal }).catch((error: unknown) => error);
+  const pending = call();
+  controller.abort(cause);
+  for (const one of [pending, call()])
+    expect(await world.runUntilSettled(one)).toMatchObject({ name: "AbortError", cause });
+});
+
 it.each(snapshotCases)("stores $name like pipeline(), or keeps the log", async ({ prepare }) => {
   const { snapshot, expected } = await prepare();
   let restored: string | null = null;

@@ -153,6 +153,20 @@ describe.each(Object.entries(calls))("%s", (_name, { on, start, started, queued,
     await group.close();
   });
 
+  it("reports no other call's outcome after an abort", async () => {
+    const { group, member } = await openIsolated(on);
+    const cause = Object.assign(new Error("Another call has failed."), { outcome: "failed" });
+    const controller = new AbortController();
+    const { signal } = controller;
+    const call = () => start(member, { signal }).catch((error: unknown) => error);
+    const pending = call();
+    await group.advance(5);
+    controller.abort(cause);
+    for (const one of [pending, call()])
+      expect(await group.waitFor(one, 1)).toMatchObject({ name: "AbortError", cause });
+    await group.close();
+  });
+
   it("does not start if the signal is already aborted", async () => {
     const { group, member } = await openIsolated(on);
     const { lastIndex } = member.node.status();
