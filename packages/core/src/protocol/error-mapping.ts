@@ -200,5 +200,6 @@ function pickRemoteDetails(details: CoreError["details"] | undefined): Record<st
     (one) => typeof details?.[one] === "string",
   );
   if (Array.isArray(details?.issues)) names.push("issues");
+  if (details?.lostLeader === true) names.push("lostLeader");
   return Object.fromEntries(names.map((name) => [name, details?.[name]]));
 }

@@ -71,6 +71,8 @@ export class SessionCall extends RetryState {
   commands: PendingCommands | null = null;
   sequence = 0;
   wasSent = false;
+  /** Whether a leader was deposed after it ran the handler, even if its entry was then lost. */
+  hasLostLeader = false;
 
   constructor(envelope: Uint8Array, options: CallOptions, deadline: number) {
     super(true);

@@ -1,7 +1,7 @@
 import { DeadlineQueue, withPromiseHook } from "@octopii/common";
 import type { RaftNode } from "@octopii/raft";
 import { toCallerError } from "../../protocol/error-mapping.js";
-import { type AttemptLimits, maxCallTimeoutMs, withOutcome } from "../../protocol/retry.js";
+import { type AttemptLimits, maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { CoreError, isCoreError, startingNodeError } from "../../types/errors.js";
 import type { CheckAccess, ExecutorHooks } from "../../types/executor-hooks.js";
@@ -35,13 +35,15 @@ function createSuspectError(): CoreError {
 }
 
 /**
- * Converts Raft's error for a slow command, which may have cost this node its leadership. Even if
- * its entry is known to be lost, the outcome is `unknown`: after `failed`, the session would send
- * it as a new command, which runs outside a pause and would depose the next leader too.
+ * Converts Raft's error for a command whose handler ran before this node lost its leadership, and
+ * so may be the cause. Its entry may be known to be lost. Without `details.lostLeader`, the session
+ * would then send it as a new command, which runs outside a pause and deposes the next leader too.
  */
-function toSlowCommandError(cause: unknown): unknown {
+function toLostLeaderError(cause: unknown): unknown {
   const error = toCallerError(cause);
-  return isCoreError(error, "OCTOPII_UNAVAILABLE") ? withOutcome(error, "unknown") : cause;
+  if (!isCoreError(error, "OCTOPII_UNAVAILABLE")) return cause;
+  const details = { ...error.details, lostLeader: true };
+  return new CoreError(error.code, error.message, { outcome: error.outcome, cause, details });
 }
 
 /**
@@ -170,16 +172,14 @@ export class Executor {
   #finish({ proposals, refusals, elapsedMs }: Batch): void {
     const { builder } = this.#parts;
     for (const { call, error } of refusals) call.reject(error);
-    // No call starts after one slice, so if a batch took two, its last call was slow.
-    const slow = elapsedMs >= 2 * sliceMs ? proposals.at(-1) : undefined;
-    for (const proposal of proposals) this.#submit(proposal, proposal === slow);
+    for (const proposal of proposals) this.#submit(proposal);
     this.#machine.executionMs += elapsedMs;
     // The listener may propose a migration, which must follow the entries of this batch.
     if (builder.hasRefusedCaller) this.onCallerWaits?.();
     builder.hasRefusedCaller = false;
   }
 
-  #submit({ call, entry, id, isHeaderOnly }: Proposal, isSlow: boolean): void {
+  #submit({ call, entry, id, isHeaderOnly }: Proposal): void {
     const { pending } = this.#parts;
     this.#raft.propose(entry, proposeOptions).then(
       (outcome) => {
@@ -191,7 +191,8 @@ export class Executor {
       (error: unknown) => {
         pending.remove(id);
         pending.invalidate();
-        call.reject(isSlow && id !== null ? toSlowCommandError(error) : error);
+        const isDeposed = this.#raft.status().role !== "leader";
+        call.reject(isDeposed && id !== null ? toLostLeaderError(error) : error);
       },
     );
   }

@@ -6,7 +6,7 @@ import {
   getSystem,
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { PauseHistory } from "../../../src/cluster/leadership/pause-history.js";
 import { createClient } from "../../../src/index.js";
 import { defineLedger } from "./ledger.js";
@@ -70,14 +70,8 @@ describe.each([false, true])("with leaseReads %s", (leaseReads) => {
 it("keeps the second leader if a slow command's caller is on the first", async () => {
   const cluster = await start((id): void => {
     const host = cluster.getProcess(id);
-    // Simulated code takes no time, so the executor must be shown the end of the block.
-    const endsAt = host.clock.now() + 5_000;
-    const now = vi.spyOn(host.clock, "now").mockReturnValue(endsAt);
     host.pause();
-    cluster.world.scheduler().setTimer(5_000, () => {
-      now.mockRestore();
-      host.resume();
-    });
+    cluster.world.scheduler().setTimer(5_000, () => host.resume());
   }, defaultTiming);
   const { run, ledger, runs, leader } = cluster;
   await run(defineLedger().client(leader()).write("bad", patient));
