@@ -224,9 +224,9 @@ describe("a typed machine's async context", () => {
       commands: { write: () => swapUser("command") },
       queries: { read: () => swapUser("query"), seen: ({ seen }) => seen },
     });
-    const seen = await user.run("caller", () => {
+    const seen = await user.run("caller", async () => {
       const client = migrated.testClient({ version: 1, state: {} });
-      return Promise.all([client.seen(), client.write(), client.read(), user.getStore()]);
+      return [await client.seen(), await client.write(), await client.read(), user.getStore()];
     });
     expect(seen).toEqual(["none", "none", "none", "caller"]);
   });
