@@ -72,15 +72,16 @@ export class SessionCall extends RetryState {
   sequence = 0;
   wasSent = false;
   /** Whether a leader was deposed after it ran the handler, even if its entry was then lost. */
-  hasLostLeader = false;
+  hasLostLeader: boolean;
 
-  constructor(envelope: Uint8Array, options: CallOptions, deadline: number) {
+  constructor(envelope: Uint8Array, options: SessionCallOptions, deadline: number) {
     super(true);
     this.envelope = envelope;
     this.deadline = deadline;
     this.signal = options.signal;
     this.stateMachine = options.stateMachine;
     this.retry = options.retry ?? true;
+    this.hasLostLeader = isCoreError(options.again) && options.again.details.lostLeader === true;
   }
 
   get commandBytes(): number {

@@ -78,6 +78,19 @@ it("keeps the second leader if a slow command's caller is on the first", async (
   expect([runs.slice(1), await run(ledger.count(["bad"]))]).toEqual([[leader().id], [1]]);
 });
 
+it("keeps the second leader if the caller repeats a failed slow command itself", async () => {
+  const cluster = await start((id): void => {
+    cluster.getProcess(id).pause();
+    cluster.world.scheduler().setTimer(5_000, () => cluster.getProcess(id).resume());
+  }, defaultTiming);
+  const { run, runs, leader } = cluster;
+  const { write } = defineLedger().client(leader());
+  const again = await run(write("bad", { ...patient, retry: false }).catch((error) => error));
+  expect(again).toMatchObject({ outcome: "failed" });
+  await run(write("bad", { ...patient, again }));
+  expect(runs.slice(1)).toEqual([leader().id]);
+});
+
 describe("PauseHistory", () => {
   const begun = { term: 2, sequence: 1, commandIds: ["7:1", "7:2"] };
   const ended = { term: 2, sequence: 2, commandIds: [] };
