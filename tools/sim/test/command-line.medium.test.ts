@@ -61,14 +61,14 @@ it("prints the version, configuration and replay command of a failure", async ()
   const output = await explained([failure], "--seed", "1");
   expect(output).toMatch(/^ {2}code: commit ([0-9a-f]{40}(-dirty)?|unknown), Node\.js v\d+/m);
   expect(output).toMatch(/^ {2}configuration: \{.*"nodes":\d/m);
-  expect(output).toMatch(/replay: .* --seed 1 --profile swarm\n$/);
+  expect(output).toMatch(/replay: .* --seed 1 --profile typed\n$/);
 });
 
 it("names the profile of each seed of a mix in its replay command", async () => {
   const output = await explained([{ ...failure, seed: 0 }, failure], "--shrink", "0");
   expect(output.match(/(?<=replay: ).*/g)).toEqual([
     "pnpm sim --seed 0 --profile async-machine",
-    "pnpm sim --seed 1 --profile swarm",
+    "pnpm sim --seed 1 --profile typed",
   ]);
 });
 
