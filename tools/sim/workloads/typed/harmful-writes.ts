@@ -99,7 +99,10 @@ export class HarmfulWrites implements SideTask {
     write.runs++;
     if (write.harm === "fatal") this.#kill(member, number);
     else this.#block(member);
-    if (write.harm === "slow" && this.#isQuiet && write.runs > 2)
+    // The first leader was blocked, so it may have missed the announcement. Without pre-vote, its
+    // campaigns then raise the term and depose the second leader (Raft thesis §9.6).
+    const keepsLeader = this.#isQuiet && this.#run.plan.tuning.preVote !== false;
+    if (write.harm === "slow" && keepsLeader && write.runs > 2)
       this.#run.violate("slow command", `write ${number} ran three times without another fault`);
   }
 
