@@ -296,7 +296,8 @@ it.skipIf(process.platform === "win32")(
   async () => {
     const { cluster, nodes, guide, client, state, createFile } = await startRegistry();
     const source = join(cluster.root, "registry.ts");
-    const rename = "({ epoch, entries }) => ({ epoch, artifacts: entries })";
+    const rename =
+      "({ epoch, entries }: { epoch: unknown; entries: unknown }) => ({ epoch, artifacts: entries })";
     const upgraded = fs
       .readFileSync(source, "utf8")
       .replaceAll("entries", "artifacts")

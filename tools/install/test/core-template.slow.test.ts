@@ -19,7 +19,7 @@ const patiently = { timeout: 120_000 };
 const edits = [
   [
     "version: 1,",
-    `version: 2, migrations: { 2(state) {
+    `version: 2, migrations: { 2(state: { byKey: Map<string, { devices: Map<string, unknown> }> }) {
       for (const { devices } of state.byKey.values())
         for (const [name, activatedAt] of devices) devices.set(name, { activatedAt });
     } },`,
