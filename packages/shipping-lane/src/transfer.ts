@@ -92,7 +92,7 @@ export interface SendOptions {
   readonly metadata?: Readonly<Record<string, string>>;
   /**
    * Cancels the transfer. The promise rejects with the signal's reason, and the receiver discards
-   * its data.
+   * its data. A reason that has an `outcome` is wrapped in an `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal;
   readonly onProgress?: OnProgress;
@@ -133,7 +133,8 @@ export interface ReceiveOptions {
   readonly checksum?: string;
   /**
    * Cancels the transfer. The promise rejects with the signal's reason, and the sender is notified.
-   * Ignored once publishing has started.
+   * Ignored once publishing has started. A reason that has an `outcome` is wrapped in an
+   * `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal;
   readonly onProgress?: OnProgress;

@@ -51,7 +51,8 @@ export interface AppendOptions {
   readonly sync?: boolean | undefined;
   /**
    * Aborts a wait for space in a full log: nothing is appended, and the call rejects with the
-   * signal's reason. A call that is already queued for writing is still written.
+   * signal's reason. A call that is already queued for writing is still written. A reason that has
+   * an `outcome` is wrapped in an `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal | undefined;
 }

@@ -1,6 +1,9 @@
 /** Deadline and cancellation of one call. */
 export interface CallOptions {
-  /** Rejects the call with the signal's reason. The command may still be committed. */
+  /**
+   * Rejects the call with the signal's reason. The command may still be committed. A reason that
+   * has an `outcome` is wrapped in an `AbortError`, as its `cause`.
+   */
   readonly signal?: AbortSignal;
   /**
    * The deadline of the call, including elections and retries. Must be finite and at least 0, or

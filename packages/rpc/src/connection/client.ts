@@ -52,7 +52,7 @@ export const closeRules: Rules<CloseOptions> = { timeoutMs: between(0, maxTimerM
 export interface CallOptions {
   /**
    * Cancels the call. The promise rejects with the signal's reason, and the handler's signal
-   * aborts.
+   * aborts. A reason that has an `outcome` is wrapped in an `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal;
   /**

@@ -124,7 +124,10 @@ export interface AcquireOptions {
    * and the other methods whose names start with `try`.
    */
   readonly timeoutMs?: number | undefined;
-  /** Stops waiting, and rejects with the signal's reason. Has no effect once acquired. */
+  /**
+   * Stops waiting, and rejects with the signal's reason. Has no effect once acquired. A reason that
+   * has an `outcome` is wrapped in an `AbortError`, as its `cause`.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -23,7 +23,10 @@ import type { Watch } from "./watch.js";
 export interface CallOptions {
   /** Includes elections and retries. Default: `requestTimeoutMs` of the node or client. */
   readonly timeoutMs?: number;
-  /** Rejects the call with the signal's reason. A command may still be committed. */
+  /**
+   * Rejects the call with the signal's reason. A command may still be committed. A reason that has
+   * an `outcome` is wrapped in an `AbortError`, as its `cause`.
+   */
   readonly signal?: AbortSignal;
 }
 

@@ -32,7 +32,10 @@ export function findCallOptionsError(options: WaitOptions): Error | null {
 
 /** Deadline and cancellation of one call. */
 export interface WaitOptions {
-  /** Stops waiting and rejects with the signal's reason. A proposal may still be committed. */
+  /**
+   * Stops waiting and rejects with the signal's reason. A proposal may still be committed. A reason
+   * that has an `outcome` is wrapped in an `AbortError`, as its `cause`.
+   */
   readonly signal?: AbortSignal;
   /** The timeout in milliseconds, checked once per tick. Default: the node's `requestTimeoutMs`. */
   readonly timeoutMs?: number;
