@@ -44,3 +44,4 @@ export type {
   NodeStatus,
   PeerProgress,
 } from "./types/status.js";
+export { rethrowQueryError } from "./protocol/encode-rejection.js";

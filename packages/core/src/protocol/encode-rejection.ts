@@ -1,5 +1,5 @@
 import { type Codec, cborCodec } from "@octopii/rpc";
-import { defaultRejectionCode, Rejection } from "../types/state-machine.js";
+import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.js";
 
 /** A {@link Rejection} that shares no objects with the state machine. */
 export interface EncodedRejection {
@@ -31,6 +31,18 @@ export function encodeRejection({ message, code, data }: Rejection): EncodedReje
 export function decodeRejection({ rejection, fields }: EncodedRejection): Rejection {
   // Decode a copy, because the caller may modify the byte arrays in its data.
   return new Rejection(rejection, fields && fieldsCodec.decode(new Uint8Array(fields)));
+}
+
+/** Returns a rejection as a remote caller receives it: of the base class, with its own data. */
+export const copyRejection = (rejection: Rejection): Rejection =>
+  decodeRejection(encodeRejection(rejection));
+
+/**
+ * Rethrows the error of a query. A local query's rejection passes through neither the log nor the
+ * network, so it would keep its subclass, and its data could refer to the state. It is copied here.
+ */
+export function rethrowQueryError(error: unknown): never {
+  throw isRejection(error) ? copyRejection(error) : error;
 }
 
 function tryEncode(fields: Fields): Uint8Array | undefined {

@@ -4,7 +4,7 @@ import { isRaftError, type RaftErrorCode } from "@octopii/raft";
 import { isRpcError, RpcError, type RpcStatus, rpcStreamCodes } from "@octopii/rpc";
 import { type CallErrorCode, CoreError, type CoreErrorCode } from "../types/errors.js";
 import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.js";
-import { decodeRejection, encodeRejection } from "./encode-rejection.js";
+import { copyRejection } from "./encode-rejection.js";
 
 /**
  * Says whether a call is retried:
@@ -148,7 +148,7 @@ export function toRpcError(error: unknown): unknown {
 /** `details.code` decides about retries, so the application's code has a field of its own. */
 function toRpcRejection(rejection: Rejection): RpcError {
   // Encoding omits oversized data, for which RPC would drop all details.
-  const { message, code, data } = decodeRejection(encodeRejection(rejection));
+  const { message, code, data } = copyRejection(rejection);
   const details = {
     code: defaultRejectionCode,
     ...(code !== defaultRejectionCode && { rejectionCode: code }),

@@ -8,11 +8,13 @@ import {
 } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { Settings } from "../options/settings.js";
+import { copyRejection } from "../protocol/encode-rejection.js";
 import { toCallerError } from "../protocol/error-mapping.js";
 import type { LiveRead } from "../protocol/open-live-query.js";
 import { fingerprint } from "../protocol/query-metadata.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError } from "../types/errors.js";
+import { isRejection } from "../types/state-machine.js";
 import {
   expectRecovered,
   forwardRefusedQuery,
@@ -226,7 +228,10 @@ export class LiveRunner {
     for (const watcher of watchers) {
       if (watcher.known === query.last || !query.watchers.has(watcher)) continue;
       query.watchers.delete(watcher);
-      watcher.settle(outcome);
+      // A caller may modify a rejection's data, so the watchers of one run must not share it.
+      if ("error" in outcome && isRejection(outcome.error))
+        watcher.settle({ error: copyRejection(outcome.error) });
+      else watcher.settle(outcome);
     }
   }
 }

@@ -211,9 +211,11 @@ export const defaultRejectionCode = "OCTOPII_CORE_REJECTED";
 const rejectionKey = Symbol.for("octopii.rejection");
 
 /**
- * Thrown by `apply` or `query` to reject a request. The caller receives it, on any node or client.
- * It is never retried, whatever its code. Its message, code and data must be the same on every
- * replica.
+ * Thrown by `apply` or `query` to reject a request. It is never retried, whatever its code. Its
+ * message, code and data must be the same on every replica.
+ *
+ * Every caller receives a plain `Rejection` with a copy of those three, on a node, a client or
+ * `testClient()`. A subclass and its other fields are lost, so use `code` and `data` instead.
  * - `OCTOPII_CORE_REJECTED`: The state machine refused the command, and gave no code of its own.
  *   Remedy: Handle it as a result, with `isRejection`.
  */
@@ -222,7 +224,7 @@ export class Rejection extends Error {
   readonly code: string;
   /**
    * Plain data for the caller, of at most 15 KiB as CBOR, including the code. Other data is omitted
-   * when the rejection is recorded or sent, and the message then says so.
+   * from the caller's copy, and the message then says so.
    */
   readonly data: unknown;
   readonly outcome = "failed" as const;

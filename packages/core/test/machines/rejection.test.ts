@@ -5,7 +5,7 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine, isRejection, Rejection } from "../../src/index.js";
+import { createClient, defineStateMachine, isRejection, Rejection, type StateMachine } from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 
 /** Starts a cluster that rejects each request, with the request's text as the code. */
@@ -16,14 +16,18 @@ async function start(data: unknown) {
     seen.push(code);
     throw new Rejection("No.", { code, data });
   };
-  const cluster = await startCluster(() => ({ apply: reject, query: reject }));
+  return { ...(await startCallers(() => ({ apply: reject, query: reject }))), seen };
+}
+
+async function startCallers(create: () => StateMachine) {
+  const cluster = await startCluster(create);
   const client = createClient(
     { addresses: members.map(({ address }) => address) },
     getSystem(cluster.world.process("client", { identity: asClient() })),
   );
   const callers = [cluster.leader(), cluster.follower(), client];
   const getError = (call: Promise<unknown>) => cluster.run(call.catch((error) => error));
-  return { ...cluster, seen, callers, getError };
+  return { ...cluster, callers, getError };
 }
 
 it.each(["SOLD_OUT", "OCTOPII_UNAVAILABLE", "OCTOPII_CORE_SESSION_EXPIRED", "OCTOPII_RAFT_BUSY"])(
@@ -49,7 +53,8 @@ it.each([
 ])("keeps the code and does not halt if the data is %s", async (_, data) => {
   const { callers, getError } = await start(data);
   for (const caller of callers)
-    expect(await getError(caller.propose(bytes("SOLD_OUT")))).toMatchObject({
+    for (const method of ["propose", "query"] as const)
+    expect(await getError(caller[method](bytes("SOLD_OUT")))).toMatchObject({
       code: "SOLD_OUT",
       data: undefined,
       message: expect.stringContaining("data was omitted"),
@@ -93,4 +98,52 @@ it("gives the caller of a typed command the code, and data that was part of the 
     expect([error.message, error.code, error.data]).toEqual(["No.", "TAKEN", data]);
     expect(await run(client.list())).toEqual(seats);
   }
+});
+
+class NotFound extends Rejection {
+  override name = "NotFound";
+  readonly status = 404;
+}
+
+function throwNotFound(data: { ids: readonly number[] }): never {
+  throw new NotFound("No.", { code: "NOT_FOUND", data });
+}
+
+/** Also modifies the data of each rejection, which no other caller may see. */
+async function expectPlainCopies(calls: Promise<unknown>[]): Promise<void> {
+  for (const error of await Promise.all(calls.map((call) => call.catch((thrown) => thrown)))) {
+    expect(error).toStrictEqual(new Rejection("No.", { code: "NOT_FOUND", data: { ids: [1] } }));
+    (error as { data: { ids: number[] } }).data.ids.push(2);
+  }
+}
+
+it.each([
+  ["synchronous", throwNotFound],
+  ["asynchronous", async (data: { ids: number[] }) => throwNotFound(data)],
+])("gives every caller a plain copy of a subclass that %s methods throw", async (_, fail) => {
+  const state = { ids: [1] };
+  const reject = () => fail(state);
+  const { run, callers } = await startCallers(() => ({ apply: reject, query: reject }));
+  const request = bytes("find");
+  for (const caller of callers) {
+    const live = caller.live(request).next();
+    await run(expectPlainCopies([caller.propose(request), caller.query(request), live]));
+  }
+});
+
+it("gives every caller a plain copy of a subclass that a typed handler throws", async () => {
+  const people = defineStateMachine({
+    name: "people",
+    state: { ids: [] as number[] },
+    commands: { add: ({ ids }) => ids.push(1), remove: throwNotFound },
+    queries: { find: (state) => state.ids.length > 0 && throwNotFound(state) },
+  });
+  const { run, callers, leader } = await startCallers(people.create);
+  const watchers = [...callers, ...callers].map((caller) => people.live(caller, "find"));
+  for (const watcher of watchers) await run(watcher.next());
+  const watched = expectPlainCopies(watchers.map((watcher) => watcher.next()));
+  const testClient = people.testClient();
+  await run(Promise.all([watched, testClient.add(), people.client(leader()).add()]));
+  for (const client of [testClient, ...callers.map((caller) => people.client(caller))])
+    await run(expectPlainCopies([client.remove(), client.find(), client.find()]));
 });

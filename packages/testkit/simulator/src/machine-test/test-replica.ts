@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { defaultMaxEntryBytes, isIterable } from "@octopii/common";
 import { isRejection, type Rejection, type Replicated, type StateMachine } from "@octopii/core";
-import { getExecutorHooks } from "@octopii/core/internal";
+import { getExecutorHooks, rethrowQueryError } from "@octopii/core/internal";
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { withEnvironment } from "../io/handler-environment.js";
 import { splitChunks } from "../service/guarded-machine.js";
@@ -98,8 +98,13 @@ export class TestReplica {
     await this.machine.persistence?.persist(new TextEncoder().encode(checkpoint));
   }
 
-  readonly query: Replicated["query"] = async (request) =>
-    this.#runHandler(() => this.machine.query(new Uint8Array(request)));
+  readonly query: Replicated["query"] = async (request) => {
+    try {
+      return await this.#runHandler(() => this.machine.query(new Uint8Array(request)));
+    } catch (error) {
+      return rethrowQueryError(error);
+    }
+  };
 
   async read(): Promise<unknown> {
     const propose = () => Promise.reject(new Error("read() must not propose commands."));
