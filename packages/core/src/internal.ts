@@ -13,6 +13,7 @@ export { createEmbeddedNode } from "./node/create-node.js";
 export type { EmbeddedNode } from "./node/node.js";
 export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
 export { nodeOptionNames } from "./options/resolve-options.js";
+export { rethrowQueryError } from "./protocol/encode-rejection.js";
 export { isCallErrorCode, toCallerError } from "./protocol/error-mapping.js";
 export { historyMethod } from "./protocol/methods.js";
 export { RetryState } from "./protocol/retry.js";
@@ -44,4 +45,3 @@ export type {
   NodeStatus,
   PeerProgress,
 } from "./types/status.js";
-export { rethrowQueryError } from "./protocol/encode-rejection.js";

@@ -1,10 +1,11 @@
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPublicPackages } from "../../shared/workspace.js";
+import { typedPrograms } from "./typed-programs.js";
 
 /** With `declaration`, TypeScript must be able to import the inferred type of each export. */
 const program = `
@@ -28,9 +29,10 @@ export const storage = createMemoryLogStorage();
 export const snapshots = createMemorySnapshotStorage();
 `;
 
-test("a project that emits declarations can export what the packages return", () => {
-  const project = mkdtempSync(join(tmpdir(), "octopii-declarations-"));
-  onTestFinished(() => rmSync(project, { recursive: true, force: true }));
+let project: string;
+
+beforeAll(() => {
+  project = mkdtempSync(join(tmpdir(), "octopii-declarations-"));
   // Copies, because TypeScript can name any type of a linked package by a relative path.
   for (const { directory, manifest } of listPublicPackages(repositoryRoot).filter(({ path }) =>
     /^packages\/[^/]+$/.test(path),
@@ -39,12 +41,35 @@ test("a project that emits declarations can export what the packages return", ()
       cpSync(join(directory, name), join(project, "node_modules", manifest.name, name), {
         recursive: true,
       });
-  writeFileSync(join(project, "main.mts"), program);
-  const compiler = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
-  const options = ["--declaration", "--strict", "--skipLibCheck", "--module", "nodenext"];
-  const { stdout, status } = spawnSync(process.execPath, [compiler, ...options, "main.mts"], {
+  const links = { "@types": "node_modules/@types", zod: "examples/core/node_modules/zod" };
+  for (const [name, path] of Object.entries(links))
+    symlinkSync(
+      realpathSync(join(repositoryRoot, path)),
+      join(project, "node_modules", name),
+      "junction",
+    );
+});
+
+afterAll(() => rmSync(project, { recursive: true, force: true }));
+
+function expectToCompile(compiler: string, programs: Record<string, string>, ...flags: string[]) {
+  for (const [name, text] of Object.entries(programs))
+    writeFileSync(join(project, `${name}.mts`), text);
+  const files = Object.keys(programs).map((name) => `${name}.mts`);
+  const tsc = join(repositoryRoot, "node_modules", compiler, "bin/tsc");
+  const options = ["--declaration", "--strict", "--skipLibCheck", "--module", "nodenext", ...flags];
+  const { stdout, status } = spawnSync(process.execPath, [tsc, ...options, ...files], {
     cwd: project,
     encoding: "utf8",
   });
   expect({ stdout, status }).toEqual({ stdout: "", status: 0 });
+}
+
+test("a project that emits declarations can export what the packages return", () => {
+  expectToCompile("typescript-native", { main: program });
 });
+
+test.each(["typescript-5", "typescript", "typescript-native"])(
+  "compiles typed machines of ordinary types with %s",
+  (compiler) => expectToCompile(compiler, typedPrograms, "--types", "node", "--lib", "es2023"),
+);

@@ -40,7 +40,7 @@ it("yields only changed results, reruns once a second, and ends at close()", asy
   const { run, world, leader, follower } = await startCluster(lists.create);
   const node = follower();
   const { values, ended } = collect(lists.live(node, "get", "a"));
-  expectTypeOf(values).toEqualTypeOf<(readonly number[])[]>();
+  expectTypeOf(values).toEqualTypeOf<number[][]>();
   await world.runUntil(() => values.length === 1);
   const { push } = lists.client(leader());
   await run(push(["a", 1]));

@@ -5,7 +5,13 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine, isRejection, Rejection, type StateMachine } from "../../src/index.js";
+import {
+  createClient,
+  defineStateMachine,
+  isRejection,
+  Rejection,
+  type StateMachine,
+} from "../../src/index.js";
 import { bytes } from "../support/nodes.js";
 
 /** Starts a cluster that rejects each request, with the request's text as the code. */
@@ -54,11 +60,11 @@ it.each([
   const { callers, getError } = await start(data);
   for (const caller of callers)
     for (const method of ["propose", "query"] as const)
-    expect(await getError(caller[method](bytes("SOLD_OUT")))).toMatchObject({
-      code: "SOLD_OUT",
-      data: undefined,
-      message: expect.stringContaining("data was omitted"),
-    });
+      expect(await getError(caller[method](bytes("SOLD_OUT")))).toMatchObject({
+        code: "SOLD_OUT",
+        data: undefined,
+        message: expect.stringContaining("data was omitted"),
+      });
 });
 
 it("recognizes a rejection by its class, and optionally by its code", () => {
