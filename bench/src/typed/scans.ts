@@ -7,42 +7,15 @@ import { commands, createShop, queries, type Scan, timeScan } from "./shop.js";
 import type { ShopProbes } from "./shop-node.js";
 
 const workloads: readonly { name: string; scan: Scan; goalRatio: number }[] = [
-  { name: "command-sweeps-map", scan: "sweep", goalRatio: 75 },
+  { name: "command-sweeps-map", scan: "sweep", goalRatio: 30 },
+  { name: "command-reads-nested", scan: "sweepNested", goalRatio: 90 },
   { name: "query-for-of-map", scan: "iterateMap", goalRatio: 6.7 },
   { name: "query-for-of-array", scan: "iterateArray", goalRatio: 7.7 },
   { name: "query-find", scan: "findLast", goalRatio: 11.5 },
   { name: "query-filter", scan: "filter", goalRatio: 14.5 },
+  { name: "command-reads-dates", scan: "sweepDates", goalRatio: 90 },
+  { name: "query-reads-dates", scan: "countDates", goalRatio: 14.5 },
 ];
-
-const dateWorkloads: readonly { name: string; dates: Scan; numbers: Scan }[] = [
-  { name: "command-reads-dates", dates: "sweepDates", numbers: "sweepNumbers" },
-  { name: "query-reads-dates", dates: "countDates", numbers: "countNumbers" },
-];
-
-type ShopNode = Awaited<ReturnType<typeof createProbedNode<ShopProbes>>>;
-
-/** Compares scans of rows that have a date with scans of rows that have a number. */
-async function measureDateScans(node: ShopNode, count: number): Promise<Row[]> {
-  await node.call("fill", { command: "addEvents", count });
-  const rows: Row[] = [];
-  for (const { name, dates, numbers } of dateWorkloads) {
-    const results = await repeat(readSettings({ roundMs: 250 }), async (durationMs) => ({
-      ours: await node.call("scan", { scan: dates, durationMs }),
-      peer: await node.call("scan", { scan: numbers, durationMs }),
-    }));
-    rows.push(
-      createRow({
-        name: `typed/scan/${name}`,
-        unit: "ms",
-        better: "less",
-        samples: results.map(({ ours }) => ours.ms),
-        peer: { name: "rows with a number", samples: results.map(({ peer }) => peer.ms) },
-        goalRatio: 2,
-      }),
-    );
-  }
-  return rows;
-}
 
 /**
  * Compares calls on a single node with their handlers on plain data. The node has its own process,
@@ -54,10 +27,12 @@ export async function measureScans(directory: string, count: number): Promise<Ro
   const handlers = { ...commands, ...queries };
   const state = createShop();
   commands.addOrders(state, { from: 0, to: count });
+  commands.addEvents(state, { from: 0, to: count });
   node.start();
   try {
     await findLeader([node]);
     await node.call("fill", { command: "addOrders", count });
+    await node.call("fill", { command: "addEvents", count });
     const rows: Row[] = [];
     for (const { name, scan, goalRatio } of workloads) {
       const results = await repeat(readSettings({ roundMs: 250 }), async (durationMs) => {
@@ -78,7 +53,7 @@ export async function measureScans(directory: string, count: number): Promise<Ro
         }),
       );
     }
-    return [...rows, ...(await measureDateScans(node, count))];
+    return rows;
   } finally {
     await node.stop("SIGTERM");
   }

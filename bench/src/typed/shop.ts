@@ -12,7 +12,6 @@ type Shop = {
   orders: Map<number, Order>;
   archive: Order[];
   dated: { id: number; at: Date }[];
-  numbered: { id: number; at: number }[];
 };
 
 type ReadonlyShop = {
@@ -20,7 +19,6 @@ type ReadonlyShop = {
   orders: ReadonlyMap<number, Order>;
   archive: readonly Order[];
   dated: readonly { at: Date }[];
-  numbered: readonly { at: number }[];
 };
 
 type Range = { from: number; to: number };
@@ -30,7 +28,6 @@ export const createShop = (): Shop => ({
   orders: new Map(),
   archive: [],
   dated: [],
-  numbered: [],
 });
 
 const createOrder = (id: number): Order => ({
@@ -47,7 +44,6 @@ function countFirstLines(orders: Iterable<Order>): number {
 }
 
 const countDates = ({ dated }: ReadonlyShop) => dated.filter(({ at }) => at.getTime() < 0).length;
-const countNumbers = ({ numbered }: ReadonlyShop) => numbered.filter(({ at }) => at < 0).length;
 
 export const commands = {
   addUsers({ users }: Shop, { from, to }: Range) {
@@ -63,12 +59,16 @@ export const commands = {
     for (let id = from; id < to; id++) orders.set(id, createOrder(id));
     for (let id = from; id < to; id++) archive.push(createOrder(id));
   },
-  addEvents({ dated, numbered }: Shop, { from, to }: Range) {
+  addEvents({ dated }: Shop, { from, to }: Range) {
     for (let id = from; id < to; id++) dated.push({ id, at: new Date() });
-    for (let id = from; id < to; id++) numbered.push({ id, at: Date.now() });
   },
   sweepDates: countDates,
-  sweepNumbers: countNumbers,
+  /** It does not call `countFirstLines`, which V8 would then also optimize for views. */
+  sweepNested({ orders }: Shop) {
+    let count = 0;
+    for (const { lines } of orders.values()) count += lines[0]?.count ?? 0;
+    return count;
+  },
   /** No order has expired, so each sweep reads the same rows. */
   sweep({ orders }: Shop) {
     for (const [id, order] of orders) if (order.expiresAt <= 0) orders.delete(id);
@@ -80,7 +80,6 @@ export const queries = {
   countUsers: ({ users }: ReadonlyShop) => users.size,
   getVisits: ({ users }: ReadonlyShop, id: number) => users.get(`user-${id}`)?.visits,
   countDates,
-  countNumbers,
   iterateMap: ({ orders }: ReadonlyShop) => countFirstLines(orders.values()),
   iterateArray: ({ archive }: ReadonlyShop) => countFirstLines(archive),
   findLast({ archive }: ReadonlyShop) {
@@ -100,7 +99,7 @@ export const shopMachine = defineStateMachine({
 export type Scan =
   | "sweep"
   | "sweepDates"
-  | "sweepNumbers"
+  | "sweepNested"
   | Exclude<keyof typeof queries, "countUsers" | "getVisits">;
 
 /** Repeats `scan` for `durationMs`. Returns its mean time, and its last result. */
