@@ -89,6 +89,11 @@ const atThresholds = store([
 const dates = [0, -1, 1_700_000_000_123].map((time) => new Date(time));
 const withDates: Root = { ...after, state: store(dates) };
 
+const byteArrays = [Buffer.of(0, 255), Uint8Array.of(0, 255), Buffer.alloc(0)];
+const withBytes: Root = { ...after, state: store(byteArrays) };
+/** Has rows on both sides of the length at which they become trees. */
+const longBytes = store([2_048, 2_049].map((length) => ({ data: Buffer.alloc(length, 200) })));
+
 const toSnapshot = (at: number, root: Root): Uint8Array =>
   new Uint8Array(Buffer.concat([...encodeSnapshot(at, root)]));
 
@@ -157,6 +162,12 @@ export const typedMachine: Format = defineSamples({
   "entry with dates": createChange(emptyRoot, describeInitial(dates), withDates),
   "snapshot with dates": createSnapshot(withDates),
   "digest of dates": createConstants({ state: hashState(withDates.state) }),
+  "entry with bytes": createChange(emptyRoot, describeInitial(byteArrays), withBytes),
+  "snapshot with bytes": createSnapshot(withBytes),
+  "digests of bytes": createConstants({
+    state: hashState(withBytes.state),
+    thresholds: hashState(longBytes),
+  }),
   call: createSample(
     { name: "add", input: ada, release: { version: 3, minVersion: 3, number: 7 } },
     callCodec,

@@ -52,6 +52,8 @@ it("preserves types from a cluster, a backup file and a continuous backup", asyn
   await service.start([1], { backup: destination });
   const rows = new Map<unknown, unknown>([
     [1, { at: new Date(5), tags: new Set([2n]) }],
+    [2, { hash: Buffer.of(1, 255), salt: Uint8Array.of(2) }],
+    [3, Buffer.of(3)],
     ["1", { $date: "text" }],
     [1n, [undefined, Number.NaN, null]],
     [null, { $export: "end" }],

@@ -83,12 +83,18 @@ const listDataClasses = () => [
   BigInt,
 ];
 
+/**
+ * Their methods are protected from being replaced, but not from getting properties. They have so
+ * many that checking each would more than double the cost.
+ */
+const listByteClasses = () => [Buffer, Uint8Array, Object.getPrototypeOf(Uint8Array), ArrayBuffer];
+
 /** `common` is what any object inherits, and takes about 3 µs to check. `all` takes 100 µs. */
 export type Protection = "common" | "all";
 
 const listProtected = {
   common: () => [...findReachable([Object.prototype], 1), new Baseline(Function.prototype)],
-  all: () => findReachable(listDataClasses(), 2),
+  all: () => [...findReachable(listDataClasses(), 2), ...findReachable(listByteClasses(), 1)],
 };
 const baselines = new Map<Protection, Baseline[]>();
 /** The baselines of the handler that is running, or that was terminated. */

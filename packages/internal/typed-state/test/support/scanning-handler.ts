@@ -27,11 +27,12 @@ export class ScanningHandler extends RandomHandler {
       const index = random.below(keyCount);
       const other = random.pick(held);
       if (target instanceof Date) target.setTime(index);
+      else if (target instanceof Uint8Array) target.fill(index);
       else if (random.chance(2, 3)) {
         const child = random.chance(1, 3) ? scan(target)[index] : get(target, index);
         this.trace.push(isObject(child) ? `held ${held.indexOf(child)}` : String(child));
         if (isObject(child)) held.push(child, child);
-      } else if (other !== state && other !== target && random.chance(2, 3))
+      } else if (other !== state && other !== target && random.chance(3, 5))
         this.#set(target, index, random.chance(1, 3) ? { 0: other } : other);
       else if (target !== state && random.chance(1, 2)) remove(target, index);
       else this.#set(target, index, this.#createValue(2));
@@ -41,7 +42,9 @@ export class ScanningHandler extends RandomHandler {
   #createValue(depth: number): unknown {
     const random = this.#random;
     const number = random.below(keyCount);
-    if (depth === 0 || random.chance(1, 6)) return random.pick([number, number, new Date(number)]);
+    const bytes = random.chance(1, 4) ? [Buffer.of(number), Uint8Array.of(number)] : [];
+    if (depth === 0 || random.chance(1, 6))
+      return random.pick([number, number, new Date(number), ...bytes]);
     const length = depth === 2 && random.chance(1, 12) ? maxNativeSize + 1 : keyCount;
     const items = Array.from({ length }, () => this.#createValue(depth - 1));
     return random.pick([items, Object.fromEntries(items.entries()), new Map(items.entries())]);
