@@ -45,8 +45,15 @@ interface Watcher extends Pick<LiveRead, "known" | "isResent"> {
 interface Query {
   readonly request: Uint8Array;
   readonly watchers: Set<Watcher>;
-  /** The fingerprint of the last result, which is not kept. Null during a run or after an error. */
-  last: string | null;
+  /**
+   * The fingerprints of this round's results, which are not kept. Empty after an error.
+   *
+   * A query that reads the clock has a new result at each run. If every watcher needed the last
+   * one, a run for one watcher would outdate the others, without end. A watcher that knows any of
+   * these results therefore waits for the next round. It misses no change, because each change is
+   * followed by a round, which starts between runs and empties this set.
+   */
+  readonly roundResults: Set<string>;
   isResent: boolean;
 }
 
@@ -88,12 +95,17 @@ export class LiveRunner {
     let query = this.#queries.get(key);
     if (query === undefined) {
       if (this.#queries.size === 0) this.enqueue(this.#startRound);
-      query = { request: copyBytes(request), watchers: new Set(), last: null, isResent: false };
+      query = {
+        request: copyBytes(request),
+        watchers: new Set(),
+        roundResults: new Set(),
+        isResent: false,
+      };
       this.#queries.set(key, query);
     }
     query.watchers.add(watcher);
     query.isResent ||= watcher.isResent;
-    if (query.last !== watcher.known) this.enqueue(query);
+    if (!query.roundResults.has(watcher.known)) this.enqueue(query);
     return () => query.watchers.delete(watcher);
   }
 
@@ -119,7 +131,10 @@ export class LiveRunner {
   readonly #startRound = (): void => {
     this.#refresh?.cancel();
     this.#roundMs = 0;
-    for (const query of this.#queries.values()) this.enqueue(query);
+    for (const query of this.#queries.values()) {
+      query.roundResults.clear();
+      this.enqueue(query);
+    }
     this.enqueue(this.#endRound);
   };
 
@@ -210,23 +225,23 @@ export class LiveRunner {
 
   async #deliver(query: Query, run: Settled<Uint8Array | Promise<Uint8Array>>): Promise<void> {
     this.#queue.delete(query);
-    // A watcher that arrives during the run may know a later state, so it gets a run of its own.
+    // A watcher that arrives during the run may know a later state, so it waits for a later run.
     const watchers = [...query.watchers];
-    query.last = null;
     const limits = { timeoutMs: this.#context.config.requestTimeoutMs };
     let outcome: Settled<Uint8Array>;
     try {
       const result = await ("result" in run
         ? run.result
         : forwardRefusedQuery(this.#node, run.error, query.request, limits));
-      query.last = fingerprint(result);
+      query.roundResults.add(fingerprint(result));
       query.isResent = false;
       outcome = { result };
     } catch (error) {
+      query.roundResults.clear();
       outcome = { error: toCallerError(error) };
     }
     for (const watcher of watchers) {
-      if (watcher.known === query.last || !query.watchers.has(watcher)) continue;
+      if (query.roundResults.has(watcher.known) || !query.watchers.has(watcher)) continue;
       query.watchers.delete(watcher);
       // A caller may modify a rejection's data, so the watchers of one run must not share it.
       if ("error" in outcome && isRejection(outcome.error))

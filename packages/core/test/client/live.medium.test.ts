@@ -76,6 +76,50 @@ function collect<Value>(results: AsyncIterable<Value>) {
   return { values, ended: consume().catch((error: unknown) => error) };
 }
 
+describe.each(["node", "client"])("a live query with slow consumers on a %s", (source) => {
+  it("reruns once a second although it reads the clock, and still yields a change", async () => {
+    let runs = 0;
+    // Like the time, `runs` differs at each run.
+    const clocked = defineStateMachine({
+      name: "clocked",
+      state: { count: 0 },
+      commands: { add: (state) => ++state.count },
+      queries: { read: ({ count }) => ({ count, time: runs++ }) },
+    });
+    const { client, leader, world, run, sleep } = await start(clocked.create);
+    const counts = new Array<number>(20).fill(-1);
+    const consume = async (at: number) => {
+      for await (const { count } of clocked.live(source === "node" ? leader() : client, "read")) {
+        counts[at] = count;
+        await sleep(20 + 37 * at);
+      }
+    };
+    for (const at of counts.keys()) void consume(at);
+    for (let count = 0; count < 20; count++) await run(clocked.client(leader()).add());
+    await world.runFor(900);
+    expect(new Set(counts)).toEqual(new Set([20]));
+    await world.runFor(4_000);
+    const before = runs;
+    await world.runFor(10_000);
+    expect(runs - before).toBeGreaterThanOrEqual(9);
+    expect(runs - before).toBeLessThanOrEqual(12);
+  });
+
+  it("yields a change whose run another consumer got, without waiting for a refresh", async () => {
+    const { client, leader, world, run, add } = await start();
+    const from = source === "node" ? leader() : client;
+    collect(counter.live(from, "read"));
+    const slow = counter.live(from, "read");
+    await run(slow.next());
+    await world.runFor(200);
+    await add();
+    await world.runFor(200);
+    const { values } = collect(slow);
+    await world.runFor(200);
+    expect(values).toEqual([1]);
+  });
+});
+
 describe("a client's live query", () => {
   it("yields only changed results, reruns once a second, and ends at close()", async () => {
     const { client, world, run, add } = await start();
