@@ -2,8 +2,8 @@ import type { NodeStatus } from "@octopii/core";
 
 /** One line of the event list. */
 export interface ClusterEvent {
-  /** When the event was observed, in milliseconds since the Unix epoch. */
-  readonly time: number;
+  /** In milliseconds since the Unix epoch. Null if the event happened while nothing observed it. */
+  readonly time: number | null;
   readonly kind: "election" | "alarm" | "cleared" | "down" | "up";
   readonly text: string;
 }

@@ -89,10 +89,14 @@ export function createHttpHandler(
 function createMonitor(node: Node, clock: Clock): Monitor {
   const monitor = new Monitor(() => pollMembers(node), clock);
   const { log } = monitor;
-  log.observe(node.status());
-  node.events.on("leader:changed", ({ leaderId, term }) => log.observeLeader(leaderId ?? 0, term));
-  node.events.on("alarm", (alarm) => log.raiseAlarm(node.id, alarm));
-  node.events.on("alarm:cleared", ({ type }) => log.clearAlarm(node.id, type));
+  const status = node.status();
+  log.observeLeader(status.leaderId, status.term, null);
+  log.observeAlarms(status, null);
+  node.events.on("leader:changed", ({ leaderId, term }) =>
+    log.observeLeader(leaderId ?? 0, term, clock.wallTime()),
+  );
+  node.events.on("alarm", (alarm) => log.raiseAlarm(node.id, alarm, clock.wallTime()));
+  node.events.on("alarm:cleared", ({ type }) => log.clearAlarm(node.id, type, clock.wallTime()));
   return monitor;
 }
 

@@ -1,5 +1,6 @@
 import type { DashboardState } from "@octopii/dashboard";
 import { describe, expect, it, vi } from "vitest";
+import { Monitor } from "../src/dashboard/monitor.js";
 import { createHosts } from "./hosts.js";
 
 const createIdleHosts = () =>
@@ -52,6 +53,24 @@ describe("/dashboard.json", () => {
       `Node ${leader.node.id} cleared logDiverged`,
       `Node ${leader.node.id} raised logDiverged: Why.`,
     ]);
+  });
+
+  it("dates only the events that happened between two close polls", async () => {
+    const [{ node }] = await createIdleHosts().start();
+    const alarm = { type: "logDiverged", index: 1, message: "Why." } as const;
+    let status = node.status();
+    let time = 0;
+    const clock = { now: () => time, wallTime: () => time };
+    const monitor = new Monitor(() => [{ id: node.id, address: null, status }], clock);
+    const readTimesAfter = async (ms: number, alarms: (typeof alarm)[]) => {
+      time += ms;
+      status = { ...status, term: status.term + 1, alarms };
+      const { events } = await monitor.read();
+      return Object.fromEntries(events.slice(0, 2).map((event) => [event.kind, event.time]));
+    };
+    expect(await readTimesAfter(0, [alarm])).toEqual({ election: null, alarm: null });
+    expect(await readTimesAfter(1_000, [])).toEqual({ election: 1_000, cleared: 1_000 });
+    expect(await readTimesAfter(60_000, [alarm])).toEqual({ election: null, alarm: null });
   });
 
   it("shows what a member's vote waits for", async () => {

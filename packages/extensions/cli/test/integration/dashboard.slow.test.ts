@@ -113,6 +113,7 @@ describe("the dashboard in Chromium", () => {
     for (const selector of ["#cluster", "#alarms", "tr.leader", "tr.down", "#events"])
       await waitFor(page, selector, markup);
     expect(await page.locator("img").count()).toBe(0);
+    await waitFor(page, "#events", "Time unknown");
     await saveScreenshots(page, "alarm");
 
     await server.close();

@@ -53,8 +53,12 @@ export function ClusterPage({ state }: { readonly state: DashboardState }) {
         <h2>Recent elections and alarms</h2>
         <ol id="events">
           {state.events.map(({ time, kind, text }) => (
-            <li key={time + text}>
-              <time>{formatTime(time)}</time>
+            <li key={`${time} ${text}`}>
+              {time === null ? (
+                <span class="muted">Time unknown</span>
+              ) : (
+                <time>{formatTime(time)}</time>
+              )}
               <span class={`badge ${eventTones[kind]}`}>{kind}</span>
               <span>{text}</span>
             </li>
@@ -129,7 +133,7 @@ function Charts({ samples, members, events }: DashboardState) {
   const [slowest] = members.toSorted((a, b) => (b.lag ?? -1) - (a.lag ?? -1));
   const shared = {
     times: samples.map(({ time }) => time),
-    marks: events.filter(({ kind }) => kind === "election").map(({ time }) => time),
+    marks: events.filter(({ kind }) => kind === "election").flatMap(({ time }) => time ?? []),
   };
   return (
     <div class="charts">

@@ -8,7 +8,7 @@ const maxEvents = 100;
 
 /** The page polls once per second. More viewers cause no more polls. */
 const minIntervalMs = 900;
-/** A rate over a longer interval would hide when the writes happened. */
+/** A longer interval between polls hides when the writes and events happened. */
 const maxIntervalMs = 5_000;
 const maxSamples = 330;
 
@@ -18,7 +18,7 @@ const maxSamples = 330;
  * The server polls the members, so that the browser needs one address and no certificate.
  */
 export class Monitor {
-  readonly log: EventLog;
+  readonly log: EventLog = new EventLog();
   readonly #poll: PollMembers;
   readonly #clock: Clock;
   readonly #samples: Sample[] = [];
@@ -26,13 +26,13 @@ export class Monitor {
   #known = new Map<NodeId, NodeStatus | undefined>();
   #previous: readonly MemberReport[] = [];
   #polledAt = Number.NEGATIVE_INFINITY;
+  #pollEndedAt = Number.NEGATIVE_INFINITY;
   #isPolling = false;
   #state: Promise<DashboardState> | null = null;
 
   constructor(poll: PollMembers, clock: Clock) {
     this.#poll = poll;
     this.#clock = clock;
-    this.log = new EventLog(clock);
   }
 
   /** Polls the members, unless a poll is running or recent. */
@@ -51,6 +51,7 @@ export class Monitor {
     const time = this.#clock.wallTime();
     const reports = await this.#poll();
     this.#recordEvents(reports);
+    this.#pollEndedAt = this.#clock.now();
     const before = this.#previous.flatMap(({ status }) => status ?? []);
     const now = reports.flatMap(({ status }) => status ?? []);
     this.#previous = reports;
@@ -80,13 +81,25 @@ export class Monitor {
     };
   }
 
+  /**
+   * A status does not say when its leader was elected or its alarms were raised. An event therefore
+   * gets the current time only if a recent poll showed the state before it.
+   */
   #recordEvents(reports: readonly MemberReport[]): void {
+    const isRecent = this.#polledAt - this.#pollEndedAt <= maxIntervalMs;
+    const time = isRecent ? this.#clock.wallTime() : null;
     for (const { id, status } of reports) {
       const previous = this.#previous.find((report) => report.id === id)?.status;
-      if (previous && status === null) this.log.add("down", `Node ${id} is not responding`);
-      if (previous === null && status !== null) this.log.add("up", `Node ${id} is responding`);
+      if (previous && status === null) this.log.add("down", `Node ${id} is not responding`, time);
+      if (previous === null && status !== null)
+        this.log.add("up", `Node ${id} is responding`, time);
     }
-    for (const { status } of reports) if (status !== null) this.log.observe(status);
+    const observedIds = this.#previous.flatMap(({ status }) => status?.id ?? []);
+    for (const { id, status } of reports) {
+      if (status === null) continue;
+      this.log.observeLeader(status.leaderId, status.term, observedIds.length > 0 ? time : null);
+      this.log.observeAlarms(status, observedIds.includes(id) ? time : null);
+    }
   }
 }
 
@@ -143,46 +156,40 @@ function toRow(
 class EventLog {
   /** Newest first. */
   readonly events: ClusterEvent[] = [];
-  readonly #clock: Clock;
   readonly #alarms = new Map<NodeId, readonly string[]>();
   #term = 0;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  add(kind: ClusterEvent["kind"], text: string): void {
-    this.events.unshift({ time: this.#clock.wallTime(), kind, text });
+  add(kind: ClusterEvent["kind"], text: string, time: number | null): void {
+    this.events.unshift({ time, kind, text });
     this.events.splice(maxEvents);
   }
 
-  observe({ id, leaderId, term, alarms }: NodeStatus): void {
-    this.observeLeader(leaderId, term);
+  observeAlarms({ id, alarms }: NodeStatus, time: number | null): void {
     for (const type of this.#alarms.get(id) ?? [])
-      if (!alarms.some((alarm) => alarm.type === type)) this.clearAlarm(id, type);
-    for (const alarm of alarms) this.raiseAlarm(id, alarm);
+      if (!alarms.some((alarm) => alarm.type === type)) this.clearAlarm(id, type, time);
+    for (const alarm of alarms) this.raiseAlarm(id, alarm, time);
   }
 
   /** @param leaderId - 0 if no leader is known. */
-  observeLeader(leaderId: NodeId, term: number): void {
+  observeLeader(leaderId: NodeId, term: number, time: number | null): void {
     if (leaderId === 0 || term <= this.#term) return;
     this.#term = term;
-    this.add("election", `Node ${leaderId} is the leader in term ${term}`);
+    this.add("election", `Node ${leaderId} is the leader in term ${term}`, time);
   }
 
-  raiseAlarm(id: NodeId, alarm: Alarm): void {
+  raiseAlarm(id: NodeId, alarm: Alarm, time: number | null): void {
     const active = this.#alarms.get(id) ?? [];
     if (active.includes(alarm.type)) return;
     this.#alarms.set(id, [...active, alarm.type]);
-    this.add("alarm", `Node ${id} raised ${describeAlarm(alarm)}`);
+    this.add("alarm", `Node ${id} raised ${describeAlarm(alarm)}`, time);
   }
 
-  clearAlarm(id: NodeId, type: string): void {
+  clearAlarm(id: NodeId, type: string, time: number | null): void {
     const active = this.#alarms.get(id) ?? [];
     if (!active.includes(type)) return;
     const remaining = active.filter((other) => other !== type);
     if (remaining.length > 0) this.#alarms.set(id, remaining);
     else this.#alarms.delete(id);
-    this.add("cleared", `Node ${id} cleared ${type}`);
+    this.add("cleared", `Node ${id} cleared ${type}`, time);
   }
 }
