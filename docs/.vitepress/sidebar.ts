@@ -41,7 +41,12 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
       { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
       {
         text: "Build your own node",
-        items: linkToGuides("custom-state-machine", "registry", "custom-transport"),
+        items: linkToGuides(
+          "custom-state-machine",
+          "state-machine-recipes",
+          "registry",
+          "custom-transport",
+        ),
       },
       ...linkTo("migrate-from-rust"),
     ],
