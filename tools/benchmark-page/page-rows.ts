@@ -29,6 +29,7 @@ const tables: Record<string, Table> = {
   "A large typed state": {
     "`defineStateMachine`": {
       "typed/scan/command-sweeps-map": "scan 100,000 rows in a command",
+      "typed/scan/command-reads-nested": "scan 100,000 rows and their nested objects in a command",
       "typed/scan/query-for-of-map": "scan 100,000 rows in a query",
       "typed/heap-per-row": "heap for each of a million rows",
       "typed/longest-block-snapshot": "longest pause in a snapshot of a million rows",
