@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
 /** The baseline until there is a release. It has the formats of version 0.1.0. */
-const firstBaseline = "77f03cc373ddcba6066d2007e520de01c847b769";
+const firstBaseline = "14461dfd268236c15d7397bd5f59717d06342194";
 
 /**
  * Returns the release from which users would upgrade to the working tree: the highest tag `vX.Y.Z`
