@@ -21,20 +21,11 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
 
 const linkToTutorials = (...names: string[]) => linkTo(...names.map((name) => `tutorial/${name}`));
 const linkToGuides = (...names: string[]) => linkTo(...names.map((name) => `guides/${name}`));
+const linkToStore = (...names: string[]) => linkTo(...names.map((name) => `store/${name}`));
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install") },
-  {
-    text: "Tutorials",
-    items: [
-      ...linkToTutorials("first-state-machine"),
-      {
-        text: "With the store",
-        items: linkToTutorials("first-store", "http-api", "test-under-faults"),
-      },
-      ...linkToTutorials("deploy"),
-    ],
-  },
+  { text: "Tutorials", items: linkToTutorials("first-state-machine", "deploy") },
   {
     text: "The framework",
     items: [
@@ -55,9 +46,14 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Optional extensions",
     items: [
       {
+        text: "Learn the store",
+        collapsed: true,
+        items: linkToStore("first-store", "http-api", "test-under-faults"),
+      },
+      {
         text: "Build on the store",
         collapsed: true,
-        items: linkToGuides(
+        items: linkToStore(
           "modeling-data",
           "recipes",
           "live-queries",
@@ -70,12 +66,17 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
       {
         text: "Coordinate work",
         collapsed: true,
-        items: linkToGuides("jobs", "cron", "locks", "topics", "rate-limits"),
+        items: linkToStore("jobs", "cron", "locks", "topics", "rate-limits"),
       },
       {
         text: "Move to the store",
         collapsed: true,
-        items: linkToGuides("import-data", "replace-redis", "etcd"),
+        items: linkToStore("import-data", "replace-redis", "etcd"),
+      },
+      {
+        text: "Run the store",
+        collapsed: true,
+        items: linkToStore("schema-changes", "large-data", "erase-user", "tracing"),
       },
     ],
   },
@@ -84,8 +85,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     items: [
       { text: "Operations", collapsed: true, items: linkTo(...listFolder("operations", "index")) },
       ...linkTo("security"),
-      ...linkToGuides("docker", "backups", "erase-user", "schema-changes", "large-data"),
-      ...linkToGuides("worker-thread", "tracing"),
+      ...linkToGuides("docker", "backups", "worker-thread"),
     ],
   },
   {

@@ -41,7 +41,7 @@ async function runToEnd(cwd: string, line: string, added = {}): Promise<string> 
 }
 
 function readGuide(name: string): CodeBlock[] {
-  return parseCodeBlocks(name, readFileSync(join(repositoryRoot, "docs/guides", name), "utf8"));
+  return parseCodeBlocks(name, readFileSync(join(repositoryRoot, "docs/store", name), "utf8"));
 }
 
 /** Returns the code block of the install page that contains `text`. */
