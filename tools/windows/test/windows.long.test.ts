@@ -53,11 +53,16 @@ function runScript(source: string): Promise<string> {
   return wine.runNode("main.mts");
 }
 
-it("runs the README's examples, and runs them again on their data", async () => {
-  const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
-  const examples = parseCodeBlocks("README.md", readme).filter(({ flags }) =>
-    flags.includes("run"),
-  );
+function readExamples(page: string) {
+  const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
+  return blocks.filter(({ flags }) => flags.includes("run"));
+}
+
+it("runs the README's examples and the store's, and runs them again on their data", async () => {
+  const examples = [
+    ...readExamples("README.md"),
+    ...readExamples("docs/index.md").filter(({ code }) => code.includes("defineStore")),
+  ];
   const outputs: string[] = [];
   for (const { code } of [...examples, ...examples]) outputs.push(await runScript(code));
   const lines = [/^tea$/m, /Hello, Ada/, /^2$/m, /'A1'/, /^tea$/m, /Hello, Ada/, /^4$/m, /'A1'/];
