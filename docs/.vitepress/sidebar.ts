@@ -78,6 +78,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
         collapsed: true,
         items: linkToStore("schema-changes", "large-data", "erase-user", "tracing"),
       },
+      ...linkToStore("known-limits"),
     ],
   },
   {

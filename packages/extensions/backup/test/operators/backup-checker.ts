@@ -51,9 +51,9 @@ export class BackupChecker {
    * Returns the shared destination for one start of a node, and checks each head that it stores.
    *
    * A new history needs a command or an empty destination, except in one race that
-   * docs/known-limits.md states. A node lists the destination and finds it empty. Another cluster
-   * claims it, and an operator deletes that head. The node's write requires only that there is no
-   * head, so it succeeds. The checker accepts that one write, and only after that sequence.
+   * docs/reference/backup.md states. A node lists the destination and finds it empty. Another
+   * cluster claims it, and an operator deletes that head. The node's write requires only that there
+   * is no head, so it succeeds. The checker accepts that one write, and only after that sequence.
    */
   watch(site: Site, onViolation: (error: unknown) => void): BackupDestination {
     const { stored } = this;

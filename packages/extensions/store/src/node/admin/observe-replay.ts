@@ -18,7 +18,8 @@ export interface LoggedChange {
 
 /**
  * Reports each change of a range that a machine from `createStoreMachine` applies, in order. It
- * cannot check a bound's type, because a later change may add a key of that type.
+ * cannot check a bound's type, because a later change may add a key of that type. A string bound on
+ * numeric keys selects every change or none, so first read a page of the range, which throws.
  */
 export function observeReplay(
   machine: StateMachine,
