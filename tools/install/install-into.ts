@@ -9,7 +9,7 @@ const { values, positionals } = parseCommandLine(
 Builds the packages, copies them to DIR/vendor/octopii, adds them to DIR/package.json and installs
 the project's dependencies. Run it again to update them. DIR is created if it does not exist.
 
-  PACKAGE   a name such as store, core, walrus or cli (default: store, in a project without any)
+  PACKAGE   a name such as core, walrus, rpc or cli (default: core, in a project without any)
   --dev     add the packages to devDependencies
   --pnpm    install with pnpm (default: the package manager that the project uses, otherwise npm)
   --yarn    install with Yarn`,

@@ -72,7 +72,7 @@ export function readProject(directory: string): { manifest: Partial<Manifest>; i
 
 /**
  * Returns the wanted packages, those that the project already has, and their dependencies. If there
- * are none, it selects the store.
+ * are none, it selects `core`.
  */
 export function selectPackages(directory: string, wanted: Selection): Selected {
   const packages = listPublicPackages(repositoryRoot);
@@ -92,7 +92,7 @@ export function selectPackages(directory: string, wanted: Selection): Selected {
   for (const field of fields)
     for (const name of [...(wanted[field] ?? []), ...listOwnNames(manifest[field])])
       add(name, field);
-  if (selected.size === 0) add("store", wanted.devDependencies ? fields[1] : fields[0]);
+  if (selected.size === 0) add("core", wanted.devDependencies ? fields[1] : fields[0]);
   return selected;
 }
 

@@ -138,9 +138,11 @@ describe("install-into", () => {
     });
   });
 
-  it("selects the store by default, and keeps development packages out of production", () => {
+  it("selects core by default, and keeps development packages out of production", () => {
     const project = createDirectory();
-    expect(selectPackages(project, {}).has("@octopii/store")).toBe(true);
+    expect(selectPackages(project, {})).toEqual(
+      selectPackages(project, { dependencies: ["core"] }),
+    );
     const selected = selectPackages(project, { dependencies: ["core"], devDependencies: ["cli"] });
     expect(selected.get("@octopii/raft")?.field).toBe("dependencies");
     expect(selected.get("@octopii/http")?.field).toBe("devDependencies");
