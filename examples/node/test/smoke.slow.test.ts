@@ -1,18 +1,15 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { prepareExample } from "@octopii/test-helpers/prepare-example";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { expect, it } from "vitest";
-
-const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+import { it } from "vitest";
 
 it("runs as its README describes", async () => {
   const [basePort] = await reservePorts(4);
-  const env = { ...process.env, BASE_PORT: String(basePort) };
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    ["--import", import.meta.resolve("tsx"), path("../src/smoke.ts")],
-    { env },
-  );
-  expect(stdout).toMatch(/all three nodes read what they wrote/);
+  const example = prepareExample("node", { BASE_PORT: String(basePort) });
+  await example.run("certificates.ts");
+  const nodes = ["1", "2", "3"].map((id) => ({ id, ...example.start("node.ts", id) }));
+  for (const node of nodes) await node.waitForOutput(`node ${node.id} reads: hello`);
+  for (const node of nodes) {
+    node.child.kill("SIGINT");
+    await node.exitCode;
+  }
 });

@@ -1,14 +1,10 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { prepareExample } from "@octopii/test-helpers/prepare-example";
 import { expect, it } from "vitest";
 
 it("runs over QUIC as its README describes", async () => {
-  const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    "--import",
-    import.meta.resolve("tsx"),
-    smoke,
-  ]);
-  expect(stdout).toMatch(/exactly the expected files arrived/);
+  const example = prepareExample("rpc-shipping-lane");
+  expect(await example.run("main.ts")).toBe(example.readDocumentedOutput());
+  expect(readdirSync(join(example.directory, "downloads"))).toEqual(["image.bin"]);
 });

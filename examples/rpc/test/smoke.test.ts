@@ -1,16 +1,19 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { prepareExample } from "@octopii/test-helpers/prepare-example";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it } from "vitest";
 
 it("runs as its README describes", { timeout: 90_000 }, async () => {
-  const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));
-  const env = { ...process.env, PORT: String(await reservePort()) };
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    ["--import", import.meta.resolve("tsx"), smoke],
-    { env },
-  );
-  expect(stdout).toContain("the client got all responses and the server saw the cancellation");
+  const example = prepareExample("rpc", { PORT: String(await reservePort()) });
+  const server = example.start("server.ts");
+  await server.waitForOutput("listening on");
+
+  const output = await example.run("client.ts", "Grace");
+  expect(output).toContain("Hello, Grace! (said to developer)");
+  expect(output).toContain("count 3");
+  expect(output).toContain("A name is needed. (outcome failed)");
+  await server.waitForOutput("the caller left the stream");
+
+  server.child.kill("SIGINT");
+  // Windows ends the process without running its signal handler.
+  if (process.platform !== "win32") expect(await server.exitCode).toBe(0);
 });

@@ -1,14 +1,16 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { prepareExample } from "@octopii/test-helpers/prepare-example";
 import { expect, it } from "vitest";
 
 it("runs as its README describes", async () => {
-  const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    "--import",
-    import.meta.resolve("tsx"),
-    smoke,
-  ]);
-  expect(stdout).toContain("tasks, worker threads and shutdown worked as expected");
+  const output = await prepareExample("runtime").run("main.ts");
+  expect(output.split("\n")).toEqual(
+    expect.arrayContaining([
+      "63951 primes below 800000; heartbeat kept running: true",
+      "the endless call was aborted: Error: too long",
+      "10 of 11 calls accepted",
+      "printer failed: Error: out of ink",
+      "joined: Error: out of ink",
+      "last work: saved, heartbeat: cancelled, abandoned: 0",
+    ]),
+  );
 });

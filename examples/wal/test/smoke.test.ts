@@ -1,14 +1,29 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { prepareExample } from "@octopii/test-helpers/prepare-example";
 import { expect, it } from "vitest";
 
-it("runs as its README describes", { timeout: 90_000 }, async () => {
-  const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [
-    "--import",
-    import.meta.resolve("tsx"),
-    smoke,
-  ]);
-  expect(stdout).toContain("the log kept all entries and both cursor positions");
+it("keeps its entries and cursors between two runs", { timeout: 90_000 }, async () => {
+  const example = prepareExample("wal");
+  const first = await example.run("main.ts", example.directory);
+  expect(first.split("\n")).toEqual(
+    expect.arrayContaining([
+      "a new log",
+      "orders: 5, audit: 2",
+      "peek: tea, coffee",
+      "billing: tea, coffee",
+      "shipping: tea, coffee, cocoa",
+      "billing resumes: cocoa, milk, water",
+      "shipping resumes: milk, water",
+      "the newest: water",
+      "audit: 0, closed cleanly before: true",
+    ]),
+  );
+  const second = await example.run("main.ts", example.directory);
+  expect(second.split("\n")).toEqual(
+    expect.arrayContaining([
+      "5 orders from earlier runs",
+      "orders: 10, audit: 2",
+      "billing: tea, coffee",
+      "the newest: water",
+    ]),
+  );
 });
