@@ -12,7 +12,8 @@ import { TransportHarness } from "./support/transport-harness.js";
 
 const bytes = content(4_000_000);
 const modeOf = (path: string): number => fs.statSync(path).mode & 0o7777;
-const lacksMkfifo = findProgram("mkfifo") === null;
+// The mkfifo of Git for Windows creates a shortcut file instead of a FIFO.
+const lacksMkfifo = process.platform === "win32" || findProgram("mkfifo") === null;
 const mkfifo = (path: string): void => void execFileSync("mkfifo", [path]);
 
 /** Sends `source` to `destination` in an inbox that allows replacing. */
@@ -122,7 +123,7 @@ describe.each<[string, (path: string) => unknown]>([
     },
   ],
 ])("%s", (_, create) => {
-  beforeEach(({ skip }) => skip(create === mkfifo && lacksMkfifo, "mkfifo is not installed."));
+  beforeEach(({ skip }) => skip(create === mkfifo && lacksMkfifo, "It needs a POSIX mkfifo."));
 
   it("is rejected as the source", async () => {
     const { source, send } = await setUp();
@@ -152,7 +153,7 @@ describe.each<[string, (path: string) => unknown]>([
 });
 
 it("ignores a FIFO that is named like a partial file", async ({ skip }) => {
-  skip(lacksMkfifo, "mkfifo is not installed.");
+  skip(lacksMkfifo, "It needs a POSIX mkfifo.");
   const { inbox, send } = await setUp();
   mkfifo(`${inbox}/.octopii-lane-1-${"0".repeat(32)}-${Date.now()}-00`);
   await send();

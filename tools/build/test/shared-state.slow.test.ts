@@ -41,6 +41,7 @@ async function loadCopy(): Promise<Copy> {
 const [first, second] = await Promise.all([loadCopy(), loadCopy()]);
 
 it("commits a write while files hang in a node's lane and a standalone one", async ({ skip }) => {
+  skip(process.platform === "win32", "Windows has no FIFOs.");
   skip(findProgram("mkfifo") === null, "mkfifo is not installed.");
   const { root, fork, issueNode } = await createRealCluster({ size: 2 });
   const other = { id: 2, directory: join(root, "n2"), credentials: await issueNode(2) };

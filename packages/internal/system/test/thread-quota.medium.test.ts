@@ -7,6 +7,7 @@ import { ThreadQuota } from "../src/file-system/thread-quota.js";
 import { nodeFileSystem } from "../src/index.js";
 
 it("leaves threads for other files while system calls hang", async ({ skip }) => {
+  skip(process.platform === "win32", "Windows has no FIFOs.");
   skip(findProgram("mkfifo") === null, "mkfifo is not installed.");
   const directory = fs.mkdtempSync(`${tmpdir()}/octopii-quota-`);
   onTestFinished(() => fs.rmSync(directory, { recursive: true }));
