@@ -1,6 +1,7 @@
 /** Each note and its replacement. A space in a pattern also matches a line break. */
 const notes: readonly (readonly [RegExp, string])[] = [
-  [/are not on npm yet[;,] see/, "are on npm; see"],
+  // A package's README already shows `npm install`, and the linked page installs from the source.
+  [/are not on npm yet[;,] see \[Install\]\(\S+\)\. They are/, "are"],
   [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
   [
     /\*\*The packages are not published to npm yet\.\*\* To \[use them\]/,

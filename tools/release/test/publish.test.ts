@@ -52,6 +52,14 @@ it("removes every page's note that the packages are not on npm", () => {
   expect(() => removeUnpublishedNote("a.md", "It is not yet\non npm.")).toThrow("a.md says");
 });
 
+it("leaves no link to installing from the source in a package's README", () => {
+  for (const { directory } of listPublicPackages(repositoryRoot)) {
+    const path = join(directory, "README.md");
+    const page = removeUnpublishedNote(path, readFileSync(path, "utf8"));
+    expect(page, path).not.toMatch(/install\.md(?!#use-)|install-into/);
+  }
+});
+
 it("publishes each package after its dependencies", () => {
   const packages = listPublicPackages(repositoryRoot);
   const pending = new Set(packages.map(({ manifest }) => manifest.name));
