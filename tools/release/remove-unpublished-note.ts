@@ -3,8 +3,9 @@ const notes: readonly (readonly [RegExp, string])[] = [
   // A package's README already shows `npm install`, and the linked page installs from the source.
   [/are not on npm yet[;,] see \[Install\]\(\S+\)\. They are/, "are"],
   [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
+  [/use yet, is not on npm, and/, "use yet, and"],
   [
-    /\*\*The packages are not published to npm yet\.\*\* To \[use them\]/,
+    /To \[install packages\]/,
     "Install a package with `npm install @octopii/NAME`. To [use a copy of the source]",
   ],
   [
