@@ -133,8 +133,8 @@ export interface ReceiveOptions {
   readonly checksum?: string;
   /**
    * Cancels the transfer. The promise rejects with the signal's reason, and the sender is notified.
-   * Ignored once publishing has started. A reason that has an `outcome` is wrapped in an
-   * `AbortError`, as its `cause`.
+   * Ignored once publishing has started, except by `pipeTo()`. A reason that has an `outcome` is
+   * wrapped in an `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal;
   readonly onProgress?: OnProgress;

@@ -1,4 +1,4 @@
-import { PassThrough } from "node:stream";
+import { PassThrough, Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import type { IncomingOffer, ShippingLaneOptions } from "../src/index.js";
 import { captureError, content, LaneHarness } from "./support/harness.js";
@@ -65,6 +65,37 @@ describe.each(places)("an offer handler %s", (_place, outcome, handle) => {
     const code = "OCTOPII_LANE_INTERRUPTED";
     const message = expect.stringContaining("handlerTimeoutMs");
     expect(errors).toMatchObject([{ code, outcome, message }, { code }]);
+  });
+});
+
+describe.each([
+  ["on a chunk", "failed", () => new Writable({ highWaterMark: 1, write: () => undefined })],
+  ["at its end", "unknown", () => new Writable({ highWaterMark: 1e6, write: () => undefined })],
+])("a sink that hangs %s", (_place, outcome, createSink) => {
+  it("is destroyed when its handler throws", async () => {
+    const { harness, send, work } = await setUp();
+    const sink = createSink();
+    const upload = () => work().then(() => Promise.reject(new Error("Forbidden")));
+    harness.receiver.onOffer = (offer) => Promise.all([offer.pipeTo(sink), upload()]);
+    const error = { code: "OCTOPII_LANE_STORAGE_FAILED", outcome };
+    await expect(harness.wait(send())).rejects.toMatchObject(error);
+    expect(sink.destroyed).toBe(true);
+  });
+
+  it("is destroyed when the signal of pipeTo() aborts", async () => {
+    const { harness, send, work } = await setUp();
+    const sink = createSink();
+    const controller = new AbortController();
+    const { signal } = controller;
+    let failure: unknown;
+    harness.receiver.onOffer = async (offer) => {
+      void work().then(() => controller.abort());
+      failure = await captureError(offer.pipeTo(sink, { signal }));
+    };
+    const error = { code: "OCTOPII_LANE_CANCELLED", outcome };
+    await expect(harness.wait(send())).rejects.toMatchObject(error);
+    expect(failure).toBe(signal.reason);
+    expect(sink.destroyed).toBe(true);
   });
 });
 

@@ -71,6 +71,7 @@ export class Receiver {
   #isConfirmed = false;
   #isDecided = false;
   #isStream = false;
+  #isPiping = false;
   #isWaitingForMemory = false;
   #hasHandlerSucceeded = false;
   /** The `done` frame if it waits for the handler; see `#confirmAfterHandler`. */
@@ -227,6 +228,9 @@ export class Receiver {
         { peer: peer.name, name: offer.name, err: error },
         "Offer handler failed",
       );
+      // The send can no longer succeed, and the sink may have lost its reader with the handler.
+      if (this.#isPiping)
+        this.#abort(this.#createPipeError("OCTOPII_LANE_STORAGE_FAILED", "failed"), true);
     }
     if (this.#isDecided) return;
     // The offer stays undecided. A callback that accepts it later then gets a rejected promise,
@@ -345,13 +349,29 @@ export class Receiver {
 
   async #pipe(offer: Offer, target: SinkTarget, options: ReceiveOptions): Promise<TransferResult> {
     const { maxFileBytes } = this.#options.config;
+    // Unlike a rename, a sink can hang after the last chunk, so the signal still applies then. The
+    // sink may yet commit, so the sender gets an unknown outcome instead of the signal's reason.
+    const unwatch = onAbort(options.signal, (reason) => {
+      if (!this.#isPublishing) return;
+      this.#controller.abort(reason);
+      this.#abort(this.#createPipeError("OCTOPII_LANE_CANCELLED", "cancelled the transfer"), true);
+    });
+    this.#isPiping = true;
     try {
       return (await this.#receive(offer, options, maxFileBytes, async () => target)).result;
     } catch (error) {
       // The transfer may have failed before it opened the target.
       await target.abandon(error);
       throw error;
+    } finally {
+      this.#isPiping = false;
+      unwatch();
     }
+  }
+
+  #createPipeError(code: LaneError["code"], event: string): LaneError {
+    const message = `The offer handler ${event} before its sink had finished.`;
+    return new LaneError(code, message, { outcome: this.#isPublishing ? "unknown" : "failed" });
   }
 
   #accept<Result>(receive: () => Promise<Result>): Promise<Result> {
