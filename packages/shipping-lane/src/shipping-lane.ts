@@ -90,7 +90,8 @@ export interface ShippingLane {
   ): Promise<DirectoryResult>;
   /**
    * Sends a buffer. Otherwise the same as {@link ShippingLane.sendFile}.
-   * @param bytes - Not copied: do not modify it until the promise settles.
+   * @param bytes - Not copied: do not modify it until the promise settles. The call computes its
+   *   CRC-32 synchronously, and fails with `SOURCE_CHANGED` instead of sending other content.
    */
   sendBytes(
     connection: LaneConnection,

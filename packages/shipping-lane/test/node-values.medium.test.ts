@@ -197,6 +197,17 @@ describe("the habits of Node.js", () => {
     expect(readTarget()).toBe(fingerprint(previous));
   });
 
+  it("refuses a buffer that is reused before or during its transfer", async () => {
+    const bytes = new Uint8Array(500_000);
+    const error = { code: "OCTOPII_LANE_SOURCE_CHANGED", outcome: "failed" };
+    const sending = lane.sendBytes(connection, bytes, named);
+    bytes.fill(1);
+    await expect(sending).rejects.toMatchObject(error);
+    const options = { ...named, onProgress: () => void bytes.fill(2) };
+    await expect(lane.sendBytes(connection, bytes, options)).rejects.toMatchObject(error);
+    expect(readTarget()).toBe(fingerprint(previous));
+  });
+
   it("fails if a zlib sink finds only at the end that the content is truncated", async () => {
     acceptLate((offer) => offer.pipeTo(createGunzip().resume()));
     const sending = lane.sendBytes(connection, gzipSync(sourceContent).subarray(0, 2_000), named);

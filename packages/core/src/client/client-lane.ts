@@ -12,6 +12,7 @@ import {
   integer,
   noopLogger,
   rule,
+  stampBytes,
   withSource,
 } from "@octopii/common";
 import type {
@@ -151,8 +152,9 @@ export class ClientTransfers {
     },
     sendBytes: async (member, bytes, options) => {
       checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
+      const stamped = stampBytes(bytes);
       return this.#run("sendBytes()", member, options, (lane, connection, laneOptions) =>
-        lane.sendBytes(connection, bytes, laneOptions),
+        lane.sendBytes(connection, stamped, laneOptions),
       );
     },
     sendStream: async (member, source, options) => {

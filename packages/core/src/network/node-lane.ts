@@ -6,6 +6,7 @@ import {
   aUint8Array,
   checkArgument,
   integer,
+  stampBytes,
   toAbortError,
   withSource,
 } from "@octopii/common";
@@ -140,7 +141,8 @@ export function createNodeLane(
       checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
       checkArgument("sendBytes()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
-      return send(connect, member, options, (over) => lane.sendBytes(over, bytes, sendOptions));
+      const stamped = stampBytes(bytes);
+      return send(connect, member, options, (over) => lane.sendBytes(over, stamped, sendOptions));
     },
     async sendStream(member, source, options) {
       checkArgument("sendStream()", "source", source, anAsyncIterable);

@@ -66,6 +66,10 @@ it.each(["node", "client"] as const)("a %s's lane takes the values of Node.js", 
   const detached = captureError(lane.sendBytes(2, bytes, named));
   structuredClone(bytes, { transfer: [bytes.buffer] });
   expect(await detached).toMatchObject({ code: "OCTOPII_LANE_SOURCE_CHANGED" });
+  const buffer = Buffer.from("first");
+  const reused = captureError(lane.sendBytes(2, buffer, named));
+  buffer.write("later");
+  expect(await reused).toMatchObject({ code: "OCTOPII_LANE_SOURCE_CHANGED" });
   expect(received).toEqual([]);
 
   for (const [name, create] of Object.entries(byteValues)) {

@@ -139,6 +139,7 @@ export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { shareAcrossCopies } from "./share-across-copies.js";
 export { Slab } from "./slab.js";
+export { getStamp, stampBytes } from "./stamp-bytes.js";
 export { readChunk, writeChunk } from "./stream-chunks.js";
 export {
   closeMessages,

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { types } from "node:util";
-import { describeCause, formatValue } from "@octopii/common";
+import { crc32 } from "node:zlib";
+import { describeCause, formatValue, getStamp } from "@octopii/common";
 import type { FileAttributes, Scheduler } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import type { Entry } from "../protocol/frames.js";
@@ -58,28 +59,38 @@ export async function computeChecksum(source: Source): Promise<string> {
 }
 
 /**
- * Creates a source that reads from `bytes` without copying. A buffer that is transferred to a
- * worker or resized changes its length, so call this before the transfer waits for anything.
+ * Creates a source that reads `bytes` once, in order. The caller may reuse, resize or detach the
+ * buffer before it is read, and the receiver would verify and publish the wrong content. The source
+ * therefore compares its reads with the original size and CRC-32, so create it before any wait.
  * @throws {LaneError} `SOURCE_CHANGED` if the buffer is already detached.
  */
 export function createMemorySource(bytes: Uint8Array): Source {
   const size = bytes.length;
   const assertIntact = (): void => {
-    if (bytes.length === size && !isDetached(bytes)) return;
-    const message =
-      "The buffer was detached or resized. Keep it unchanged until sendBytes() settles, or send a copy.";
-    throw new LaneError("OCTOPII_LANE_SOURCE_CHANGED", message);
+    if (bytes.length !== size || isDetached(bytes)) throw createBufferError("detached or resized");
   };
   assertIntact();
+  const expected = getStamp(bytes);
+  let checksum = 0;
   return {
     size,
     read: async (offset, length) => {
       assertIntact();
-      return bytes.subarray(offset, offset + length);
+      // Without a copy, the chunk could still change between this checksum and its frame's.
+      const chunk = new Uint8Array(bytes.subarray(offset, offset + length));
+      checksum = crc32(chunk, checksum);
+      return chunk;
     },
-    assertUnchanged: async () => assertIntact(),
+    assertUnchanged: async () => {
+      if (checksum !== expected) throw createBufferError("modified");
+    },
     close: async () => undefined,
   };
+}
+
+function createBufferError(change: string): LaneError {
+  const message = `The buffer was ${change}. Keep it unchanged until sendBytes() settles, or send a copy.`;
+  return new LaneError("OCTOPII_LANE_SOURCE_CHANGED", message);
 }
 
 /** Node.js 20 lacks `ArrayBuffer.detached`, but the methods of a detached view throw. */
