@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Inflights } from "../../src/core/progress.js";
+import { Inflights } from "../../src/core/inflights.js";
 
 describe("Inflights", () => {
   it("becomes full at the message limit", () => {
