@@ -98,8 +98,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/replicated-state-machine.ts",
     patches: [
       {
-        find: "await this.#applier.hashes.restore(reader);",
-        replace: "await new ResultHashes().restore(reader);",
+        find: "listSections(addressBook, this.#applier)",
+        replace: "listSections(addressBook, { ...this.#applier, hashes: new ResultHashes() })",
       },
     ],
     tests: ["replication/divergence"],
@@ -109,8 +109,8 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/replicated-state-machine.ts",
     patches: [
       {
-        find: "await addressBook.restore(reader);",
-        replace: "await new AddressBook([]).restore(reader);",
+        find: "listSections(addressBook, this.#applier)",
+        replace: "listSections(new AddressBook([]), this.#applier)",
       },
     ],
     profile: "swarm",
