@@ -53,6 +53,16 @@ function createClient(responses: Responses): Client {
 const poll = (...responses: Responses) => pollNodes(createClient(responses), ["n:1"], 1_000);
 const otherCluster = node(3, { term: 7, leaderId: 3, members: [member(3)] });
 
+it("shows a replica's own address instead of the service's name that reached it", async () => {
+  const rows = await pollNodes(createClient([leader(), node(2), down]), ["s:1"], 1_000);
+  expect(toStatusJson("shop", rows).nodes.map(({ address }) => address)).toEqual([
+    "n:1",
+    "n:2",
+    "n:3",
+  ]);
+  expect(renderTable(rows, 100, plain)[1]).toContain("n:1");
+});
+
 describe("octopii status with one address", () => {
   const pendingVote = { waitsFor: "commit", message: "" } as const;
   const diverged = { type: "logDiverged", message: "", index: 1 } as const;
@@ -84,6 +94,7 @@ describe("octopii status with one address", () => {
     const rows = await poll(leader({ membership }), node(2), stalled);
     expect(findUnavailableVoters(rows)).toEqual(unavailable);
     expect(isHealthy(rows, ["stalled"])).toBe(false);
+    expect(renderTable(rows, 100, plain).at(-1)).toMatch(/ stalled$/);
   });
 
   it("succeeds while a voter lags", async () => {

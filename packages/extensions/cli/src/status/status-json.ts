@@ -2,6 +2,7 @@ import type { NodeStatus } from "@octopii/core";
 import {
   findLeader,
   findMembership,
+  getAddress,
   getLag,
   getLeaderCommitIndex,
   type NodeRow,
@@ -78,7 +79,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
     leader: findLeader(rows)?.id ?? null,
     nodes: rows.map((row) => ({
       id: row.id,
-      address: row.address,
+      address: getAddress(row),
       state: row.state,
       pid: row.pid,
       role: row.status?.role ?? null,

@@ -50,7 +50,7 @@ const columns: readonly Column[] = [
     cell: ({ status }) => numberCell(status?.appliedIndex),
   },
   { title: "lag", numeric: true, rank: 0, cell: lagCell },
-  { title: "address", numeric: false, rank: 1, cell: ({ address }) => ({ text: address }) },
+  { title: "address", numeric: false, rank: 1, cell: (row) => ({ text: getAddress(row) }) },
   { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid ?? undefined) },
   { title: "state", numeric: false, rank: 0, cell: stateCell },
 ];
@@ -68,6 +68,11 @@ export function renderTable(rows: readonly NodeRow[], width: number, paint: Pain
   }
   const narrow = columns.filter(({ rank }) => rank === 0);
   return layOut(narrow, rows, 1, (_, text) => text).map((line) => truncate(line, width));
+}
+
+/** Prefers the node's own address, because the queried one may be a name for all replicas. */
+export function getAddress({ address, status }: NodeRow): string {
+  return status?.address ?? address;
 }
 
 /** Renders one line for each alarm of each node. */
@@ -175,6 +180,8 @@ function lagCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
 function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
   if (status?.isRecovering) return { text: "recovering", tone: "bad" };
+  if (status?.alarms.some(({ type }) => type === "stalled"))
+    return { text: "stalled", tone: "bad" };
   if (status?.alarms.length) return { text: "alarm", tone: "bad" };
   if (state === "up")
     return status === null
