@@ -3,6 +3,7 @@ import { useEffect } from "preact/hooks";
 import type { DashboardState } from "../../src/index.js";
 import { formatClock } from "../shared/format.js";
 import { locate, type Polled, usePoll } from "../shared/use-poll.js";
+import { isRunning, summarizeMembers } from "./summarize-members.js";
 
 const timeoutMs = 5_000;
 
@@ -15,14 +16,11 @@ export function useCluster(): Polled<DashboardState> {
   });
 }
 
-const getRunning = ({ members }: DashboardState) =>
-  members.filter(({ role }) => role !== "down" && role !== "stopped");
-
 function getHealth({ data, error }: Polled<DashboardState>): [tone: string, text: string] {
   if (error !== undefined) return ["warn", "Disconnected"];
   if (data === undefined) return ["", "Connecting"];
   if (data.leaderId === null) return ["bad", "No leader"];
-  const healthy = getRunning(data).filter(({ problems }) => problems.length === 0);
+  const healthy = data.members.filter(isRunning).filter(({ problems }) => problems.length === 0);
   return healthy.length < data.members.length ? ["warn", "Degraded"] : ["good", "Healthy"];
 }
 
@@ -50,7 +48,7 @@ export function Header(
         {data && (
           <span id="summary">
             {data.leaderId !== null && `Node ${data.leaderId} is the leader · `}
-            Term {data.term} · {getRunning(data).length} of {data.members.length} up
+            Term {data.term} · {summarizeMembers(data.members)}
             {data.lastBackupAt && ` · Backed up to ${new Date(data.lastBackupAt).toLocaleString()}`}
           </span>
         )}
