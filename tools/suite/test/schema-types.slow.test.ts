@@ -2,18 +2,19 @@ import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { expect, it } from "vitest";
 
-// `pnpm check:types` checks the same file with TypeScript 7, whose limits differ.
+// `pnpm check:types` checks the same files with TypeScript 7, whose limits differ.
 it("infers the inputs of Zod, Valibot and ArkType with TypeScript 6", { timeout: 120_000 }, () => {
-  const test = "../../../packages/extensions/store/test/schema-libraries.test.ts";
-  const path = fileURLToPath(new URL(test, import.meta.url));
-  const program = ts.createProgram([path], {
+  const paths = ["core/test/machines", "extensions/store/test"].map((folder) =>
+    fileURLToPath(new URL(`../../../packages/${folder}/schema-libraries.test.ts`, import.meta.url)),
+  );
+  const program = ts.createProgram(paths, {
     strict: true,
     module: ts.ModuleKind.NodeNext,
     types: ["node"],
   });
-  const source = program.getSourceFile(path);
-  expect(source).toBeDefined();
-  const errors = program.getSemanticDiagnostics(source);
+  const sources = paths.map((path) => program.getSourceFile(path));
+  expect(sources).not.toContain(undefined);
+  const errors = sources.flatMap((source) => program.getSemanticDiagnostics(source));
   expect(
     errors.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, "\n")),
   ).toEqual([]);
