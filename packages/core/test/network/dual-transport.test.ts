@@ -69,10 +69,17 @@ it("opens no QUIC port and dials only TCP without findRefusal", async () => {
     await createTransport({ credentials: first }),
     await occupyUdpPort(),
   );
-  const both = await listen(createDual({ credentials: first }));
+  const quic = createQuicTransport({ credentials: first, identify });
+  const onConnection = vi.fn();
+  const listenQuic = quic.listen.bind(quic);
+  vi.spyOn(quic, "listen").mockImplementation((options) =>
+    listenQuic({ ...options, onConnection }),
+  );
+  const both = await listen(createDual({ credentials: first }, { quic }));
   const dialer = track(await createTransport({ credentials: client }));
-  for (const target of [address, both.address])
-    expect((await dialer.connect(target)).constructor.name).toBe("TcpConnection");
+  for (const target of [address, both.address]) await dialer.connect(target);
+  await vi.waitFor(() => expect(both.accepted).toHaveLength(1), timeout);
+  expect(onConnection).not.toHaveBeenCalled();
 });
 
 it("passes each option to QUIC, TCP or both", async () => {

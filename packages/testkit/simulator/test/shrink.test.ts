@@ -1,11 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { createPlan } from "../../../../tools/sim/run-cluster.js";
+import { drawPlan } from "../src/plan/draw.js";
 import type { ClusterPlan } from "../src/plan/plan.js";
+import { swarmProfile } from "../src/plan/profile.js";
 import { type Attempt, shrink } from "../src/plan/shrink.js";
 
-const drawn = createPlan({
-  seed: 1,
-  plan: { nodes: 5, operations: 200, clients: 4, remoteClients: 0, keys: 5 },
+const drawn = drawPlan(1, swarmProfile, {
+  nodes: 5,
+  operations: 200,
+  clients: 4,
+  remoteClients: 0,
+  keys: 5,
 });
 const last = { faults: 40, changes: 20, operations: 200 };
 const limits = { attempts: 2_000, isOver: () => false };
