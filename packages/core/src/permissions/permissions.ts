@@ -11,7 +11,7 @@ import { attachedPeers } from "./attached-peers.js";
 /**
  * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
  * another cluster. A client without a valid role has `none`, which no operation permits
- * (invariant: absence grants nothing).
+ * (invariant: deny by default).
  */
 type Role =
   | ClientRole

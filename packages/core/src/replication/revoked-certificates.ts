@@ -29,7 +29,7 @@ export class RevokedCertificates {
 
   /**
    * Whether this node must not serve `peer`. A peer without a valid serial number could hold any of
-   * the revoked certificates (invariant: absence grants nothing).
+   * the revoked certificates (invariant: deny by default).
    */
   rejects({ serialNumber }: PeerIdentity): boolean {
     if (this.#rejected.size === 0) return false;

@@ -1,4 +1,4 @@
-/** What a definition declares about the order of its code. Nothing else orders code. */
+/** Only a definition's `version` and `release` decide which code is newer. */
 export interface Release {
   readonly version: number;
   /** The definition's `release`, or 0 if it has none. */

@@ -26,7 +26,7 @@ export interface AuthorizingStore {
   readonly findJobName: (id: string) => string | undefined;
 }
 
-/** A built-in command that is not listed is internal (invariant: absence grants nothing). */
+/** A built-in command that is not listed is internal (invariant: deny by default). */
 const builtInAccess: Readonly<Record<string, Access | "audited">> = {
   [editCommand]: "admin",
   [importCommand]: "admin",
