@@ -211,7 +211,7 @@ export const raftLogMutants: readonly Mutant[] = [
   },
   {
     name: "never free the in-flight window",
-    file: "packages/raft/src/core/progress.ts",
+    file: "packages/raft/src/core/inflights.ts",
     patches: [
       {
         find: "while (this.#count > 0 && (this.#lastIndexes[this.#start] as Index) <= index) {",
