@@ -180,7 +180,7 @@ export interface StatePersistence {
   readonly concurrent?: boolean;
   /**
    * Opens the storage. Called at startup before any other method, and again after `close` if the
-   * node quarantines its log. A rejection fails `start()`.
+   * node quarantines its log and the files in `directory`. A rejection fails `start()`.
    * @param directory - A path in the node's data directory for this state. It may not exist yet.
    * @param logger - The node's logger, to report damaged files that were discarded.
    * @returns The checkpoint of the last `persist` that was committed; null if there is none.

@@ -292,13 +292,13 @@ describe("recovery from a damaged log", () => {
     single.corrupt(corruptEntry(25));
     const { disk } = single.process;
     const rows = Uint8Array.of(1, 2, 3);
-    disk.restore(new Map(disk.durableImage()).set("/data/state/data.mdb", rows));
+    disk.restore(new Map(disk.durableImage()).set("/data/state/tables/rows.db", rows));
     await single[step]();
     for (const call of ["inspect", "recover", "recover"] as const)
       expect((await single[call]()).stateBackups).toEqual([folder]);
     await single.readKeys();
-    const files = [...disk.durableImage()].filter(([path]) => path.endsWith(".mdb"));
-    expect(files).toEqual([[`${folder}/data.mdb`, rows]]);
+    const files = [...disk.durableImage()].filter(([path]) => path.endsWith(".db"));
+    expect(files).toEqual([[`${folder}/tables/rows.db`, rows]]);
   });
 
   it("keeps the entries before a zeroed region that held several of them", async () => {

@@ -25,6 +25,7 @@ export class DataDirectory {
   readonly #path: string;
   #owner: DirectoryOwner & { readonly cluster: string; readonly nodeId: NodeId };
   readonly #hasCustomLog: boolean;
+  readonly #isStateClosed: boolean;
   /** The storage ID that the directory gets if it is claimed or quarantined. */
   readonly #newStorageId: number;
   readonly #appliedMarker: AppliedMarker;
@@ -33,12 +34,20 @@ export class DataDirectory {
   /** Serializes writes. */
   #written: Promise<unknown> = Promise.resolve();
 
-  /** Performs no I/O. */
-  constructor({ config, dependencies }: StorageContext, owner: DirectoryOwner = {}) {
+  /**
+   * Performs no I/O.
+   * @param isStateClosed - False if files in `state` may be open, so a quarantine must leave them.
+   */
+  constructor(
+    { config, dependencies }: StorageContext,
+    owner: DirectoryOwner = {},
+    isStateClosed = true,
+  ) {
     const { fileSystem, clock, random } = dependencies;
     this.#fileSystem = fileSystem;
     this.#path = config.directory;
     this.#owner = { ...owner, cluster: config.cluster, nodeId: config.id };
+    this.#isStateClosed = isStateClosed;
     this.#hasCustomLog = dependencies.openLog !== undefined;
     // A directory with an earlier one's ID would inherit its vote. A seeded `random` repeats its
     // sequence after every restart, so the time is mixed in. The ID has 53 bits, and is never 0.
@@ -117,7 +126,7 @@ export class DataDirectory {
       const lock = await this.#fileSystem.lock(this.logPath);
       try {
         await lock.confirm();
-        return await this.quarantine.moveFiles(() => {
+        return await this.quarantine.moveFiles(this.#isStateClosed, () => {
           const { clusterId, peers, backup } = this.state;
           // A node that may have voted must wait for a repair, and never bootstrap again. A node
           // records its cluster ID before it votes, so only an intact node.json without one proves

@@ -13,11 +13,8 @@ export const customLogFolder = "custom-log";
 /** The subdirectories whose files are moved. The log's lock files stay in place. */
 const subdirectories = ["log", "snapshots"];
 const isDataFile = (name: string): boolean => /\.(wal|mark|snapshot)$/.test(name);
-/**
- * The files of LMDB, the database in which a persistent state machine keeps its rows in `state`.
- * They may hold rows that a damaged log has lost.
- */
-const isStateFile = (name: string): boolean => name.endsWith(".mdb");
+/** The folder of a persistent state machine. It may hold data that a damaged log has lost. */
+const stateFolder = "state";
 
 interface FolderOfFiles {
   readonly path: string;
@@ -55,6 +52,11 @@ export class Quarantine {
     return (await this.#listNumbers()).length > 0;
   }
 
+  /** Whether `state` in `folder` has files. The empty folders that a move leaves do not count. */
+  async hasState(folder: string): Promise<boolean> {
+    return (await this.#listTree(folder, stateFolder)).length > 0;
+  }
+
   /** Returns the folders created since the node was last healthy, oldest first. */
   async listUnrepaired(): Promise<string[]> {
     const folders: string[] = [];
@@ -71,12 +73,13 @@ export class Quarantine {
   }
 
   /**
-   * Moves the log, the snapshots, LMDB's files and `node.json` into a new folder. The caller must
-   * hold the log's lock.
+   * Moves the log, the snapshots and `node.json` into a new folder. The caller must hold the
+   * log's lock.
+   * @param includesState - Whether to move the state machine's files too. They must be closed.
    * @param writeIdentity - Durably writes a `node.json` that records the data loss.
    * @returns The folder.
    */
-  async moveFiles(writeIdentity: () => Promise<void>): Promise<string> {
+  async moveFiles(includesState: boolean, writeIdentity: () => Promise<void>): Promise<string> {
     const fileSystem = this.#fileSystem;
     if (!(await this.isInterrupted())) {
       await this.#createFolder();
@@ -88,10 +91,9 @@ export class Quarantine {
     const folder = `${this.#root}/${(await this.#listNumbers()).at(-1) ?? 1}`;
     for (const name of subdirectories)
       await this.#move(`${this.#directory}/${name}`, `${folder}/${name}`, isDataFile);
-    if ((await this.#list(`${this.#directory}/state`)).some(isStateFile))
-      await this.#move(`${this.#directory}/state`, `${folder}/state`, isStateFile);
-    for (const { path, matches } of await this.#listTree(this.#directory, customLogFolder))
-      await this.#move(`${this.#directory}/${path}`, `${folder}/${path}`, matches);
+    for (const tree of includesState ? [stateFolder, customLogFolder] : [customLogFolder])
+      for (const { path, matches } of await this.#listTree(this.#directory, tree))
+        await this.#move(`${this.#directory}/${path}`, `${folder}/${path}`, matches);
     // If a crash followed `writeIdentity`, the data directory already contains the new node.json.
     // Moving that would overwrite the quarantined one, so the file is moved only once.
     if (!(await this.#list(folder)).includes(identityFile))
@@ -115,9 +117,9 @@ export class Quarantine {
       const all = numbers.map((number) => `${this.#root}/${number}`);
       const reused = all.find((one) => !unrepaired.includes(one)) ?? (all.at(-1) as string);
       for (const name of subdirectories) await this.#remove(`${reused}/${name}`, isDataFile);
-      await this.#remove(`${reused}/state`, isStateFile);
-      for (const { path, matches } of await this.#listTree(reused, customLogFolder))
-        await this.#remove(`${reused}/${path}`, matches);
+      for (const tree of [stateFolder, customLogFolder])
+        for (const { path, matches } of await this.#listTree(reused, tree))
+          await this.#remove(`${reused}/${path}`, matches);
       await this.#remove(reused, (name) => name === identityFile || name === repairedMarker);
       await fileSystem.rename(reused, folder);
     }

@@ -91,6 +91,11 @@ export interface MemberLayer<Opened extends Replica> extends BootstrapLayer {
    * are read, which shortens the start. Default: false.
    */
   readonly mayResume?: boolean;
+  /**
+   * Whether only `openReplica` opens the folder `state`, and closes it if it fails. A quarantine
+   * then moves its files too.
+   */
+  readonly opensState?: boolean;
   /** Receives the duration of each of Walrus's fsyncs. */
   readonly onSync?: (durationMs: number) => void;
   /** Runs the periodic checks, which may be early. Default: the dependency `scheduler`. */

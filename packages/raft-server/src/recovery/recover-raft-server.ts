@@ -143,14 +143,15 @@ async function planStateBackups(
   { config, dependencies }: StorageContext,
   directory: DataDirectory,
 ): Promise<{ stateBackups: string[]; moveStateTo: string | null }> {
-  const list = (path: string) =>
-    dependencies.fileSystem.readDirectory(path).catch(ifMissing<string[]>([]));
-  const stateBackups = (await list(config.directory))
+  const names = await dependencies.fileSystem
+    .readDirectory(config.directory)
+    .catch(ifMissing<string[]>([]));
+  const stateBackups = names
     .filter((name) => name.startsWith("state-backup-"))
     .map((name) => `${config.directory}/${name}`);
   for (const folder of await directory.quarantine.listUnrepaired())
-    if ((await list(`${folder}/state`)).length > 0) stateBackups.push(`${folder}/state`);
-  if ((await list(`${config.directory}/state`)).length === 0)
+    if (await directory.quarantine.hasState(folder)) stateBackups.push(`${folder}/state`);
+  if (!(await directory.quarantine.hasState(config.directory)))
     return { stateBackups, moveStateTo: null };
   for (let number = 1; ; number++) {
     const moveStateTo = `${config.directory}/state-backup-${number}`;
