@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import { restoreMachine } from "@octopii/raft/internal";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
@@ -120,6 +121,12 @@ describe("restore()", () => {
     await expect(world.runUntilSettled(node.start())).rejects.toThrow(
       "restore() must return a Promise",
     );
+  });
+
+  it("fails if it reads the chunks a second time", async () => {
+    const restore: StateMachine["restore"] = (chunks) => drain(chunks).then(() => drain(chunks));
+    const chunks = Readable.from([bytes("state")]);
+    await expect(restoreMachine({ restore }, chunks)).rejects.toThrow("only once");
   });
 
   it("fails if it ignores an error from reading the snapshot", async () => {

@@ -42,6 +42,8 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
   #lastRead: Promise<Step> | null = null;
   #isRestoreOver = false;
   #hasUnreadBytes = false;
+  #hasReadBytes = false;
+  #hasEnded = false;
   #reportEnd = (): void => undefined;
   /**
    * The result of each read that outlives `restore()`. It stays pending if the restore failed: an
@@ -61,6 +63,11 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
   }
 
   [Symbol.asyncIterator](): this {
+    // A second pass, as after a checksum or a failed parse, would restore an empty state.
+    if (this.#hasEnded && this.#hasReadBytes)
+      throw new TypeError(
+        "restore() can read its chunks only once, but it started again after their end. Keep them in memory or in a file for a second pass.",
+      );
     return this;
   }
 
@@ -68,6 +75,8 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
     if (this.#isRestoreOver) return this.#end;
     try {
       const step = await this.#read();
+      if (step.done) this.#hasEnded = true;
+      else if (step.value.length > 0) this.#hasReadBytes = true;
       if (!this.#isRestoreOver)
         return step.done ? step : { done: false, value: plainView(step.value) };
       if (!step.done && step.value.length > 0) this.#hasUnreadBytes = true;
