@@ -18,6 +18,7 @@ import type { RpcRouter } from "../router.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.js";
+import { readOnce } from "./read-once.js";
 import { validateEach } from "./schema.js";
 
 /** The handler of one method. Write an `async function*` to return a stream. */
@@ -82,7 +83,11 @@ function registerMethod(
   chain: InterceptorChain,
 ): void {
   const { name, kind, codecs, cancelOnClose, validateResponse } = method;
-  const validated = withRequestSchema(method, handler);
+  const guarded: Handler =
+    kind === "clientStream" || kind === "bidiStream"
+      ? (requests, context) => handler(readOnce(`${name}()`, requests as Messages), context)
+      : handler;
+  const validated = withRequestSchema(method, guarded);
   const checked: Handler =
     validateResponse === null
       ? validated

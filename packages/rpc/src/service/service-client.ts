@@ -25,6 +25,7 @@ import { defineMethod, defineStream } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { InterceptorChain } from "./interceptor.js";
+import { readOnce } from "./read-once.js";
 import type { ServiceOptions } from "./register-service.js";
 
 /** The function with which a client calls one method. */
@@ -128,7 +129,8 @@ function createMethodCaller(
       () => closeMessages(requests),
     );
   };
-  if (!hasOneResponse) return start;
+  if (!hasOneResponse)
+    return (request, options) => readOnce(label, start(request, options) as Messages);
   return (request, options) => {
     try {
       return start(request, options);
