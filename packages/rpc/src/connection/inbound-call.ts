@@ -95,6 +95,12 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
     this.#controller?.abort(reason);
   }
 
+  /** Aborts only the signal, so that the handler's own result is still sent. */
+  abortSignal(reason: RpcError): void {
+    this.#abortReason ??= reason;
+    this.#controller?.abort(reason);
+  }
+
   expire(): void {
     this.owner.onExpired(this);
   }

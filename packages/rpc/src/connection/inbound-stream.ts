@@ -66,6 +66,10 @@ export function runStreamHandler(
       const responses = route.handler(duplex.receiver, context);
       await duplex.sender.run(openMessages(method, responses));
       return noBytes;
+    } catch (cause) {
+      // If an interceptor threw, the handler may still be waiting, and only its signal can end that.
+      call.abortSignal(new RpcError("CANCELLED", `The call of "${method}" has failed.`, { cause }));
+      throw cause;
     } finally {
       const error = new RpcError("CANCELLED", `The handler of "${method}" has already returned.`);
       duplex.receiver.discard({ error });

@@ -93,7 +93,7 @@ export class InterceptorChain {
       // `finished` cannot resolve before the stream has started. It wins the race only by
       // rejecting, when an interceptor refuses the call, so any result is the scope.
       const scope = (await Promise.race([started, finished])) as AsyncResource;
-      yield* open(scope);
+      yield* untilRejected(open(scope), finished);
     } catch (error) {
       fail(error);
     } finally {
@@ -144,6 +144,33 @@ function rejectSkippedCall({ method }: InterceptedCall): Promise<never> {
   const rejection = Promise.reject(new RpcError("INTERNAL", message, { outcome: "failed" }));
   rejection.catch(ignore);
   return rejection;
+}
+
+/**
+ * Ends a stream as soon as `chain` rejects, also during a pending read. An interceptor may throw
+ * while `next()` is pending, as when a token expires, and an endless stream would never report that.
+ */
+function untilRejected(
+  messages: AsyncIterable<unknown>,
+  chain: Promise<unknown>,
+): AsyncIterable<unknown> {
+  const source = messages[Symbol.asyncIterator]();
+  const done = { done: true, value: undefined } as const;
+  let endRead: (step: typeof done) => void = ignore;
+  let isRejected = false;
+  const close = async () => source.return?.() ?? done;
+  chain.catch(() => {
+    isRejected = true;
+    endRead(done);
+    close().catch(ignore);
+  });
+  const next = () =>
+    new Promise<IteratorResult<unknown>>((resolve, reject) => {
+      endRead = resolve;
+      if (isRejected) resolve(done);
+      else Promise.resolve(source.next()).then(resolve, reject);
+    });
+  return { [Symbol.asyncIterator]: () => ({ next, return: close }) };
 }
 
 /** Runs each step in `scope`. A generator would otherwise resume in the context of its reader. */
