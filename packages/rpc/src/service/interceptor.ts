@@ -46,6 +46,12 @@ export class InterceptorChain {
     return this.#interceptors.length > 0 || this.#channel.hasSubscribers;
   }
 
+  /** Returns the chain for one call of a client, with `wrap` applied to its interceptors, if any. */
+  wrap(wrap: (interceptors: readonly Interceptor[]) => readonly Interceptor[]): InterceptorChain {
+    if (this.#interceptors.length === 0) return this;
+    return new InterceptorChain("client", wrap(this.#interceptors));
+  }
+
   /** Intercepts a call that has one response. */
   async run(call: InterceptedCall, invoke: () => unknown): Promise<unknown> {
     try {

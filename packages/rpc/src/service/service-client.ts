@@ -25,6 +25,7 @@ import { defineMethod, defineStream } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { InterceptorChain } from "./interceptor.js";
+import { limitInterceptors } from "./limit-interceptors.js";
 import { readOnce } from "./read-once.js";
 import type { ServiceOptions } from "./register-service.js";
 
@@ -113,8 +114,10 @@ function createMethodCaller(
     const metadata = { ...options.metadata };
     const call = { method: name, kind, metadata, context: null };
     const invoke = () => sendWith({ ...options, metadata });
-    if (!hasOneResponse) return chain.stream(call, invoke as () => Messages, onEnd);
-    const response = chain.run(call, invoke);
+    const hasLimits = options.signal !== undefined || options.timeoutMs !== undefined;
+    const limited = hasLimits ? chain.wrap((all) => limitInterceptors(all, options)) : chain;
+    if (!hasOneResponse) return limited.stream(call, invoke as () => Messages, onEnd);
+    const response = limited.run(call, invoke);
     return onEnd === undefined ? response : response.finally(onEnd);
   };
   const start: Caller<unknown> = (request, options) => {

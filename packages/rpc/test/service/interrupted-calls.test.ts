@@ -1,7 +1,7 @@
 import { once } from "node:events";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { type Interceptor, type RpcContext, RpcError } from "../../src/index.js";
-import { numberHandlers, numbers, start } from "./fixture.js";
+import { collect, numberHandlers, numbers, start } from "./fixture.js";
 
 it.each(["client", "server"])("ends an idle stream when a %s interceptor throws", async (side) => {
   const token = new AbortController();
@@ -22,4 +22,21 @@ it.each(["client", "server"])("ends an idle stream when a %s interceptor throws"
   token.abort();
   await expect(pending).rejects.toThrow("The token has expired");
   await canceled;
+});
+
+it("ends the wait for an interceptor at the timeout or the signal, and sends nothing", async () => {
+  const token = new AbortController();
+  const fetched = once(token.signal, "abort");
+  const wait: Interceptor = (_call, next) => fetched.then(next);
+  const double = vi.fn(numberHandlers.double);
+  const { client } = await start(numbers, { ...numberHandlers, double }, { client: [wait] });
+  const expired = { status: "DEADLINE_EXCEEDED", outcome: "failed" };
+  await expect(client.double(1, { timeoutMs: 50 })).rejects.toMatchObject(expired);
+  const caller = new AbortController();
+  const responses = collect(client.count(1, { signal: caller.signal }));
+  caller.abort(new Error("The user left."));
+  await expect(responses).rejects.toThrow("The user left");
+  token.abort();
+  expect(await client.double(2)).toBe(4);
+  expect(double).toHaveBeenCalledOnce();
 });
