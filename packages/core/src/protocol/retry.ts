@@ -19,8 +19,12 @@ const rulesByKind = {
 };
 type CallKind = "call" | "session";
 
-/** The longest delay between attempts. Short compared with an election. */
+/** The longest delay between attempts, unless very many calls wait. Shorter than an election. */
 export const maxRetryDelayMs = 50;
+
+/** Beyond this many waiting calls, their retries are spread to about {@link retriesPerMs}. */
+const maxUnspreadCalls = 1_024;
+const retriesPerMs = 4;
 
 /** The longest possible deadline, about 24 days, which is the limit of Node.js timers. */
 export const maxCallTimeoutMs: number = 2 ** 31 - 1;
@@ -158,7 +162,7 @@ export class RetryContext {
           // Finding a leader ends the current sleeps, but the old leader's rejection may arrive
           // after that. If a leader was found during the attempt, retry without a delay.
           if (wakeCount === this.#retryTimers.wakeCount)
-            await this.#retryTimers.sleep(delayMs, signal);
+            await this.#retryTimers.sleep(this.#spreadDelay(delayMs, error), signal);
         }
       }
     } catch (error) {
@@ -167,6 +171,18 @@ export class RetryContext {
     } finally {
       pending?.end();
     }
+  }
+
+  /**
+   * Thousands of calls that retry every 50 ms would occupy the event loop, and prevent the bootstrap
+   * or election that they wait for. Their delay therefore grows with their number. Finding a leader
+   * ends it early. Nothing ends the delay of an overload early, so that one stays short.
+   */
+  #spreadDelay(delayMs: number, error: unknown): number {
+    const excess = this.#retryTimers.size - maxUnspreadCalls;
+    if (excess <= 0 || getErrorKind(error) === "overload") return delayMs;
+    const halfRemainingMs = (this.#deadline - this.#clock.now()) / 2;
+    return Math.max(delayMs, Math.floor(Math.min(excess / retriesPerMs, halfRemainingMs)));
   }
 
   /**
