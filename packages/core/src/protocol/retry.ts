@@ -174,7 +174,7 @@ export class RetryContext {
   }
 
   /**
-   * Thousands of calls that retry every 50 ms would occupy the event loop, and prevent the bootstrap
+   * Thousands of calls that retry every 50 ms would fill the event loop, and prevent the bootstrap
    * or election that they wait for. Their delay therefore grows with their number. Finding a leader
    * ends it early. Nothing ends the delay of an overload early, so that one stays short.
    */

@@ -67,7 +67,7 @@ export function runStreamHandler(
       await duplex.sender.run(openMessages(method, responses));
       return noBytes;
     } catch (cause) {
-      // If an interceptor threw, the handler may still be waiting, and only its signal can end that.
+      // If an interceptor threw, the handler may still wait, and only its signal can end that.
       call.abortSignal(new RpcError("CANCELLED", `The call of "${method}" has failed.`, { cause }));
       throw cause;
     } finally {

@@ -46,7 +46,7 @@ export class InterceptorChain {
     return this.#interceptors.length > 0 || this.#channel.hasSubscribers;
   }
 
-  /** Returns the chain for one call of a client, with `wrap` applied to its interceptors, if any. */
+  /** Returns a client's chain for one call, with `wrap` applied to its interceptors, if any. */
   wrap(wrap: (interceptors: readonly Interceptor[]) => readonly Interceptor[]): InterceptorChain {
     if (this.#interceptors.length === 0) return this;
     return new InterceptorChain("client", wrap(this.#interceptors));
@@ -154,7 +154,7 @@ function rejectSkippedCall({ method }: InterceptedCall): Promise<never> {
 
 /**
  * Ends a stream as soon as `chain` rejects, also during a pending read. An interceptor may throw
- * while `next()` is pending, as when a token expires, and an endless stream would never report that.
+ * while `next()` is pending, as when a token expires, and an endless stream would not report it.
  */
 function untilRejected(
   messages: AsyncIterable<unknown>,
