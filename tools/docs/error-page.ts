@@ -42,7 +42,10 @@ outline: 2
 <!-- Generated from docstrings by "pnpm docs:errors". Do not edit. -->
 
 Test an error's stable \`code\` with its package's guard, such as \`isStoreError(error, code)\`, and
-not with \`instanceof\`. An aborted call rejects with its signal's reason instead. The store and its
+not with \`instanceof\`. An aborted call rejects with its signal's reason instead. A reason that
+has an \`outcome\`, such as a \`Rejection\`, describes another call. A command, admin call, RPC,
+transfer or append then rejects with an \`AbortError\` whose \`cause\` is that reason.
+The store and its
 modules also use the codes of [core](#core), and their handlers reject with codes of their own.
 A browser receives [the errors of live queries](live.md#errors).
 
