@@ -105,13 +105,18 @@ it("frees a buffer that another copy has marked", async () => {
 
 /** The module variables that each copy has for itself, and why that is harmless. */
 const separateState = {
+  "common: baselines": "Each copy refreshes them before it protects a handler.",
+  "common: canReadStores": "Each copy finds the same answer.",
+  "common: checked": "It lasts for one synchronous batch of the same copy.",
   "common: closedPort": "Any closed port detaches a buffer.",
   "common: context": "Each copy runs its guard in its own context.",
   "common: created": "Each copy installs and removes its own promise hook.",
   "common: empty": "It is constant.",
+  "common: isInBatch": "It lasts for one synchronous batch of the same copy.",
   "common: listenersBySignal": "Each copy adds and removes its own event listener.",
   "common: running": "Only the promise hook of the same copy reads it.",
   "common: script": "It is constant.",
+  "common: unchecked": "The copy that protects a handler also restores the built-in objects.",
   "dashboard: pages": "The build replaces this cache with its content.",
   "dashboard: root": "It is constant.",
   "system: highest": "Only a worker thread runs that code.",
