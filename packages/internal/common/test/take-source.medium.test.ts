@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Duplex, PassThrough, Readable, Stream } from "node:stream";
+import { finished } from "node:stream/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   failingSources,
@@ -154,8 +155,11 @@ describe("takeSource", () => {
       ServerResponse,
     ];
     await withSource("send()", incoming, (taken) => taken.next());
-    await uploaded;
+    // Closing a socket that has unread data resets its peer, so also wait for the server's side.
+    await Promise.all([uploaded, finished(incoming)]);
     response.writeHead(409).end();
-    expect((await once(upload, "response"))[0].statusCode).toBe(409);
+    const [received] = (await once(upload, "response")) as [IncomingMessage];
+    await finished(received.resume());
+    expect(received.statusCode).toBe(409);
   });
 });
