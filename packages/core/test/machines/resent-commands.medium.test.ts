@@ -17,11 +17,11 @@ function hang(): never {
  * The item "bad" calls `misbehave` under the watchdog. Without the watchdog, it cuts the leader
  * off.
  */
-async function start(misbehave: () => void) {
+async function start(misbehave: () => void, limitMs?: number) {
   const { list, runs, watchdog } = defineSpiedList((isWatched): void => {
     if (isWatched) misbehave();
     else cluster.isolateLeader();
-  });
+  }, limitMs);
   const cluster = await startCluster(list.create, { dependencies: { runContained: watchdog } });
   const follower = cluster.follower();
   const propose = vi.spyOn(RaftGroup.prototype, "propose");
@@ -117,7 +117,8 @@ it("steps down while commands are resent to it, if it is cut off", async () => {
 });
 
 it("runs more resent commands than one announcement lists, in order", async () => {
-  const { run, resend } = await start(hang);
+  // Up to 1,024 commands share one watchdog, whose limit is in wall time.
+  const { run, resend } = await start(hang, 60_000);
   const sequences = Array.from({ length: 1_100 }, (_, at) => at + 1);
   expect(await run(Promise.all(sequences.map((one) => resend("a", one))))).toEqual(sequences);
 });
