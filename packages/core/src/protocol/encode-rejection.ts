@@ -20,7 +20,12 @@ const maxFieldsBytes = 15 * 1024;
  * could halt every replica with one large input. Such data is therefore omitted, for local callers
  * too, and the message says so. The note is constant, because replicas compare their results.
  */
-export function encodeRejection({ message, code, data }: Rejection): EncodedRejection {
+export function encodeRejection(rejection: Rejection): EncodedRejection {
+  // A subclass's field, such as `code = 404`, bypasses the constructor's check. Decoding it would
+  // then throw, which halts every replica of a typed machine.
+  const code = String(rejection.code ?? defaultRejectionCode);
+  const message = String(rejection.message);
+  const { data } = rejection;
   if (code === defaultRejectionCode && data === undefined) return { rejection: message };
   const fields = tryEncode({ code, data });
   if (fields !== undefined) return { rejection: message, fields };

@@ -153,3 +153,23 @@ it("gives every caller a plain copy of a subclass that a typed handler throws", 
   for (const client of [testClient, ...callers.map((caller) => people.client(caller))])
     await run(expectPlainCopies([client.remove(), client.find(), client.find()]));
 });
+
+it("converts a code that is no string, and halts no replica", async () => {
+  const reject = (): never => {
+    throw Object.assign(new Rejection("No."), { code: 404 });
+  };
+  const people = defineStateMachine({
+    name: "people",
+    state: {},
+    commands: { remove: reject },
+    queries: { find: reject },
+  });
+  const { callers, getError } = await startCallers(people.create);
+  const expected = new Rejection("No.", { code: "404" });
+  for (const client of [...callers.map((caller) => people.client(caller)), people.testClient()]) {
+    expect(await getError(client.remove())).toStrictEqual(expected);
+    expect(await getError(client.find())).toStrictEqual(expected);
+  }
+  for (const caller of callers)
+    expect(await getError(people.live(caller, "find").next())).toStrictEqual(expected);
+});
