@@ -126,6 +126,18 @@ if (isLong) {
     },
   );
 
+  it("loses two of five nodes although a supervisor restarts each", { timeout }, async () => {
+    const { exits, startNode, expectServing, writeUntilKnown } = await start(5);
+    const failure = writeUntilKnown("crash");
+    for (const crash of [0, 1]) {
+      await waitUntil(() => exits.length > crash);
+      await startNode(exits[crash] as number);
+    }
+    expect(await failure).toMatchObject(handlerFailed);
+    await expectServing();
+    expect(exits).toHaveLength(2);
+  });
+
   it("fails a command that exceeds the limit, and advises paging", { timeout }, async () => {
     const { ledger, others, exits, findLeader, expectServing } = await start(3);
     const { term } = await findLeader();
