@@ -214,6 +214,18 @@ describe("the habits of Node.js", () => {
     await expect(sending).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
   });
 
+  it("keeps the standard output usable after a failed transfer", async () => {
+    const output = new PassThrough();
+    const stdout = vi.spyOn(process, "stdout", "get").mockReturnValue(output as never);
+    onTestFinished(() => stdout.mockRestore());
+    acceptLate((offer) => offer.pipeTo(output, { maxBytes: 2 }));
+    const sending = lane.sendBytes(connection, Buffer.from("long"), named);
+    await expect(sending).rejects.toMatchObject({ code: "OCTOPII_LANE_TOO_LARGE" });
+    await lane.sendBytes(connection, Buffer.from("ok"), named);
+    expect(String(output.read())).toBe("ok");
+    expect(output.eventNames()).not.toContain("drain");
+  });
+
   it("joins short pieces, but does not wait for a later one", async () => {
     const sizes: number[] = [];
     let onChunk = (): void => undefined;

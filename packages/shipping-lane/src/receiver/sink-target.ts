@@ -115,6 +115,12 @@ function createNodeWriter(stream: Writable): SinkWriter {
       if (failure !== null) reject(failure);
       else start(resolve);
     });
+  // The process still needs its standard streams, so only wait until they are flushed.
+  const releaseStandardStream = async (): Promise<void> => {
+    await call((done) => stream.write("", (error) => (error ? rejectPending(error) : done())));
+    unwatch();
+    stream.off("drain", handleDrain);
+  };
   return {
     write: (data) =>
       call((done) => {
@@ -122,13 +128,7 @@ function createNodeWriter(stream: Writable): SinkWriter {
         if (stream.write(data) !== false) done();
       }),
     close: async () => {
-      if (isStandardStream(stream)) {
-        // The process still needs its standard streams, so only wait until they are flushed.
-        await call((done) => stream.write("", (error) => (error ? rejectPending(error) : done())));
-        unwatch();
-        stream.off("drain", handleDrain);
-        return;
-      }
+      if (isStandardStream(stream)) return releaseStandardStream();
       await call((done) => {
         isEnding = true;
         onFinish = done;
@@ -139,6 +139,7 @@ function createNodeWriter(stream: Writable): SinkWriter {
     abort: async (reason) => {
       // A stream that had ended may still be flushing the data of its previous writer.
       if (wasEnded) return;
+      if (isStandardStream(stream)) return releaseStandardStream();
       // Without an error, `destroy()` would not emit one, and a listener could miss the failure.
       stream.destroy(
         reason instanceof Error ? reason : new Error("Transfer cancelled.", { cause: reason }),
