@@ -214,6 +214,13 @@ describe("the habits of Node.js", () => {
     await expect(sending).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
   });
 
+  it("does not wait for the reader of a paused PassThrough", async () => {
+    const output = new PassThrough().pause();
+    acceptLate((offer) => offer.pipeTo(output));
+    await lane.sendBytes(connection, Buffer.from("short"), named);
+    expect(String(await buffer(output))).toBe("short");
+  });
+
   it("keeps the standard output usable after a failed transfer", async () => {
     const output = new PassThrough();
     const stdout = vi.spyOn(process, "stdout", "get").mockReturnValue(output as never);

@@ -1,4 +1,4 @@
-import { finished, Transform, type Writable } from "node:stream";
+import { finished, PassThrough, Transform, type Writable } from "node:stream";
 import { describeCause, isObject, orAborted, type Rule, rule } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { createLocalError, type LaneError } from "../errors.js";
@@ -151,10 +151,12 @@ function createNodeWriter(stream: Writable): SinkWriter {
 /**
  * A zlib stream emits `finish` before it has checked the end of its input, so truncated content
  * fails only afterward. This therefore waits for the end of a transform's output, unless the
- * transform has no reader yet. A later reader gets the error itself.
+ * transform has no reader yet. A later reader gets the error itself. A `PassThrough` checks
+ * nothing, and its reader may be paused until the transfer has ended.
  */
 function waitForOutput(stream: Writable): Promise<void> {
-  if (!(stream instanceof Transform) || stream.readableFlowing === null) return Promise.resolve();
+  const mayFailLate = stream instanceof Transform && !(stream instanceof PassThrough);
+  if (!mayFailLate || stream.readableFlowing === null) return Promise.resolve();
   return new Promise((resolve, reject) => {
     finished(stream, { writable: false }, (error) => (error ? reject(error) : resolve()));
   });
