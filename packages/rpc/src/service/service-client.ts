@@ -82,7 +82,7 @@ const encodedRequest: Codec<unknown> = {
 /**
  * Interceptors and the start of a stream delay a call, and its caller continues meanwhile. The
  * returned function therefore first encodes a single request, or takes hold of a stream of them.
- * Without such a delay, it leaves that to `target`.
+ * Without such a delay, it leaves the encoding to `target`.
  */
 function createMethodCaller(
   target: CallTarget,
@@ -120,18 +120,30 @@ function createMethodCaller(
     const response = limited.run(call, invoke);
     return onEnd === undefined ? response : response.finally(onEnd);
   };
-  const start: Caller<unknown> = (request, options) => {
+  const startWithRequest: Caller<unknown> = (request, options) => {
     checkOptions(label, options, optionRules);
-    if (!chain.active)
-      return kind === "serverStream" ? encodeNow(request)(options) : send(request, options);
-    if (hasOneRequest) return intercept(encodeNow(request), options);
-    const requests = takeMessages(label, request as Messages);
-    return intercept(
-      (final) => send(requests, final),
-      options,
-      () => closeMessages(requests),
-    );
+    if (chain.active) return intercept(encodeNow(request), options);
+    return kind === "serverStream" ? encodeNow(request)(options) : send(request, options);
   };
+  const startWithStream: Caller<unknown> = (request, options) => {
+    // Taken before the options are checked. A refused file would otherwise stay open, and its
+    // error would have no listener and end the process.
+    const requests = takeMessages(label, request as Messages);
+    const close = () => closeMessages(requests);
+    const fail = (error: unknown): never => {
+      close();
+      throw error;
+    };
+    try {
+      checkOptions(label, options, optionRules);
+      if (chain.active) return intercept((final) => send(requests, final), options, close);
+      const result = send(requests, options);
+      return result instanceof Promise ? result.catch(fail) : result;
+    } catch (error) {
+      return fail(error);
+    }
+  };
+  const start = hasOneRequest ? startWithRequest : startWithStream;
   if (!hasOneResponse)
     return (request, options) => readOnce(label, start(request, options) as Messages);
   return (request, options) => {

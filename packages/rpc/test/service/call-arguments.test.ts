@@ -91,6 +91,17 @@ describe.each([
     expect([unread, aborted, late].map(({ destroyed }) => destroyed)).toEqual([true, true, true]);
   });
 
+  it("destroys its requests if its options are invalid", async () => {
+    const { client } = await start(numbers, numberHandlers, both);
+    for (const options of [{ metadata: new Map() as never }, { timeoutMs: 3_600_000 }]) {
+      const [summed, negated] = [createIdle(), createIdle()];
+      const negate = async () => collect(client.negate(negated, options));
+      await expect(client.sum(summed, options)).rejects.toThrow(/metadata|maxTimeoutMs/);
+      await expect(negate()).rejects.toThrow(/metadata|maxTimeoutMs/);
+      expect([summed.destroyed, negated.destroyed]).toEqual([true, true]);
+    }
+  });
+
   it("completes although close() follows before the client has connected", async () => {
     const { client } = await start(numbers, numberHandlers, both);
     const calls = Promise.all([client.double(2), client.sum([1, 2]), collect(client.count(2))]);
