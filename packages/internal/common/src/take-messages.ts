@@ -47,9 +47,9 @@ class TakenIterator<Message> implements IterableIterator<Message> {
 }
 
 /**
- * Like {@link takeSource}, but also accepts a synchronous iterable. An array or a set becomes a new
- * array, which the caller cannot change and a retry can read again. Its elements are not copied.
- * Pass the result to {@link closeMessages} when the call ends.
+ * Like {@link takeSource}, but also accepts a synchronous iterable. An array, a set or a map
+ * becomes a new array, which the caller cannot change and a retry can read again. Its elements are
+ * not copied. Pass the result to {@link closeMessages} when the call ends.
  *
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if `requests` is not iterable, or was used.
  */
@@ -59,7 +59,8 @@ export function takeMessages<Message>(
 ): Messages<Message> {
   checkArgument(call, "requests", requests, someMessages);
   if (Symbol.asyncIterator in requests) return takeSource(call, requests);
-  if (Array.isArray(requests) || requests instanceof Set) return [...requests];
+  if (Array.isArray(requests) || requests instanceof Set || requests instanceof Map)
+    return [...(requests as Iterable<Message>)];
   if (takenKey in requests) return requests;
   return new TakenIterator(openIterable(call, requests));
 }

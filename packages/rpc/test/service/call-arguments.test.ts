@@ -49,6 +49,15 @@ describe.each([
     expect(await Promise.all(calls)).toEqual(["ada", ["ada", "a", "b"]]);
   });
 
+  it("sends the entries that a Map had at the call", async () => {
+    const service = defineService("app", { list: clientStream<[string, number], unknown>() });
+    const { client } = await start(service, { list: (all) => collect(all) }, both);
+    const batch = new Map([["a", 1]]);
+    const sent = client.list(batch);
+    batch.clear();
+    expect(await sent).toEqual([["a", 1]]);
+  });
+
   it("omits undefined metadata, and refuses values that have no text", async () => {
     const service = defineService("app", { get: unary<void, unknown>() });
     const { client } = await start(service, { get: (_, { metadata }) => ({ ...metadata }) }, both);
