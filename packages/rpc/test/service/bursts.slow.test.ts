@@ -3,12 +3,13 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { connect, defineService, serve, unary } from "../../src/index.js";
+import { clientStream, connect, defineService, serve, unary } from "../../src/index.js";
 import { defer } from "../support/harness.js";
 
 const service = defineService("app", {
   echo: unary<number, number>(),
   download: unary<number, Uint8Array>({ idempotent: true }),
+  upload: clientStream<Uint8Array, number>(),
 });
 /** Only the deadline differs from the defaults, because the machine may be busy. */
 const patient = { timeoutMs: 120_000 };
@@ -28,7 +29,17 @@ describe.each([
       await lastStarted.promise;
       return new Uint8Array(2 * 1024 * 1024).fill(id);
     }
-    const handlers = { echo: (value: number) => value, download };
+    const lastUploadStarted = defer<void>();
+    let uploads = 0;
+    async function upload(chunks: AsyncIterable<Uint8Array>): Promise<number> {
+      uploads += 1;
+      if (uploads === 400) lastUploadStarted.resolve();
+      await lastUploadStarted.promise;
+      let bytes = 0;
+      for await (const chunk of chunks) bytes += chunk.length;
+      return bytes;
+    }
+    const handlers = { echo: (value: number) => value, download, upload };
     const server = await serve(service, handlers, { ...options, address: "127.0.0.1:0" });
     onTestFinished(() => server.close());
     const client = await connect(service, { ...options, addresses: [server.address] });
@@ -40,6 +51,13 @@ describe.each([
     const client = await start();
     const values = numbers(20_000);
     expect(await Promise.all(values.map((value) => client.echo(value, patient)))).toEqual(values);
+  });
+
+  it("completes 400 uploads of 1 MiB whose handlers wait", async () => {
+    const client = await start();
+    const chunks = Array<Uint8Array>(16).fill(new Uint8Array(64 * 1024));
+    const sizes = await Promise.all(numbers(400).map(() => client.upload(chunks, patient)));
+    expect(sizes).toEqual(Array(400).fill(1024 * 1024));
   });
 
   it("completes 50 idempotent downloads of 2 MiB", async () => {
