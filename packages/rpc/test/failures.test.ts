@@ -179,7 +179,9 @@ describe("deadlines", () => {
       outcome: "unknown",
       method: "hang",
     });
-    expect(String(await error)).toMatch(/right at fake:1 did not respond to "hang" within 250 ms/);
+    expect(String(await error)).toMatch(
+      /right at fake:1 did not respond to "hang" within 250 ms.*timeoutMs/,
+    );
     expect(signal?.reason).toMatchObject({ status: "DEADLINE_EXCEEDED" });
     expect(server.stats()).toMatchObject({ runningHandlers: 0, handlersFailed: 0, lateResults: 1 });
   });

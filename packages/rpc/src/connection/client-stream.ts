@@ -232,7 +232,7 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
     const message =
       outcome === "failed"
         ? `Call to "${call.method}" timed out after ${withinMs} ms before it could be sent to ${this.#peerName}. The peer is not reading fast enough.`
-        : `${this.#peerName} did not ${call.duplex === null ? "respond to" : "complete"} "${call.method}" within ${withinMs} ms. Retry only if the method is idempotent.`;
+        : `${this.#peerName} did not ${call.duplex === null ? "respond to" : "complete"} "${call.method}" within ${withinMs} ms. Raise timeoutMs if it needs longer. Retry only if the method is idempotent.`;
     call.reject(new RpcError("DEADLINE_EXCEEDED", message, { outcome, method: call.method }));
     this.#owner.onProgress();
   }

@@ -63,7 +63,7 @@ export function findRejection(
   if (body.metadataBytes <= maxMetadataBytes) return null;
   return {
     status: "RESOURCE_EXHAUSTED",
-    message: `The metadata is too large (the limit is ${maxMetadataBytes} bytes).`,
+    message: `The metadata is too large (the limit is ${maxMetadataBytes} bytes). Send large values in the request.`,
   };
 }
 

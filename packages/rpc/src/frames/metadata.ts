@@ -40,7 +40,9 @@ export function encodeMetadata(metadata: RpcMetadata): Uint8Array {
     // The key's length takes one byte, and the value's length takes two.
     size += 3 + key.length + value.length;
     if (size > maxMetadataBytes)
-      throw new RangeError(`The metadata is too large (the limit is ${maxMetadataBytes} bytes).`);
+      throw new RangeError(
+        `The metadata is too large (the limit is ${maxMetadataBytes} bytes). Send large values in the request.`,
+      );
     parts.push({ key, value });
   }
   if (parts.length === 0) return noBytes;
