@@ -9,7 +9,7 @@ import {
 } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
-import { ioError, WalrusError } from "./errors.js";
+import { ioError, isWalrusError, WalrusError } from "./errors.js";
 import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
 import { LogReader, readDefaults } from "./read/log-reader.js";
@@ -89,6 +89,7 @@ export class WalrusLog implements Walrus {
   readonly #reader: LogReader;
   readonly #reclaimer: Reclaimer;
   readonly #cursors: CursorRegistry;
+  #turnAfterBusy: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
   #closed = false;
 
@@ -187,7 +188,7 @@ export class WalrusLog implements Walrus {
       this.#writer.wakeWriter();
       return appended;
     } catch (error) {
-      return Promise.reject(error);
+      return this.#rejectAppend(error);
     }
   }
 
@@ -203,8 +204,24 @@ export class WalrusLog implements Walrus {
       this.#writer.wakeWriter();
       return appended;
     } catch (error) {
-      return Promise.reject(error);
+      return this.#rejectAppend(error);
     }
+  }
+
+  /**
+   * `BUSY` lasts until a write completes, which needs the event loop. A caller that retries at once
+   * would block that loop forever, so only the first `BUSY` of a turn is delivered in that turn.
+   */
+  #rejectAppend(error: unknown): Promise<never> {
+    if (!isWalrusError(error, "OCTOPII_WALRUS_BUSY")) return Promise.reject(error);
+    if (this.#turnAfterBusy !== null) return this.#turnAfterBusy.then(() => Promise.reject(error));
+    this.#turnAfterBusy = new Promise((resolve) => {
+      this.#context.scheduler.nextTurn(() => {
+        this.#turnAfterBusy = null;
+        resolve();
+      });
+    });
+    return Promise.reject(error);
   }
 
   truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void> {

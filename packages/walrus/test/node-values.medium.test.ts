@@ -132,3 +132,19 @@ it("opens, appends and closes under fake timers", async () => {
   await using log = await openWalrus({ directory });
   expect(await log.append("a", Uint8Array.of(1))).toBe(1);
 });
+
+it.for(Object.entries(writers))("writes while %s is retried without a pause", async ([, write]) => {
+  await using log = await openWalrus({ directory: await createDirectory(), maxQueuedBytes: 2_900 });
+  const payload = new Uint8Array(1_000);
+  const queued = [write(log, payload), write(log, payload)];
+  let hasTurned = false;
+  setImmediate(() => {
+    hasTurned = true;
+  });
+  for (let attempt = 0; attempt < 10 && !hasTurned; attempt++) {
+    const code = await write(log, payload).catch((error) => error.code);
+    if (attempt === 0) expect(code).toBe("OCTOPII_WALRUS_BUSY");
+  }
+  expect(hasTurned).toBe(true);
+  await Promise.all(queued);
+});
