@@ -188,6 +188,7 @@ export function renameRpcLimits(error: RpcError): RpcError {
   if (status !== "RESOURCE_EXHAUSTED") return error;
   const message = error.message
     .replace("(maxMemoryBytes is", "(maxRpcMemoryBytes is")
+    .replace("maxFrameBytes is", "the limit from maxEntryBytes is")
     .replace(/\(max(?:OutboundCalls|InboundCalls|Handlers) is (\d+)/, "(the limit is $1 calls")
     .replace(/\(max(?:Queued|Inbound)Bytes is (\d+)/, "(the limit is $1 bytes");
   if (message === error.message) return error;

@@ -22,6 +22,19 @@ it("completes more proposals and queries at once than a connection carries", asy
   }
 });
 
+it("names maxEntryBytes when a message of node.service() is too large", async () => {
+  const options = { maxEntryBytes: 65_536 };
+  const { world, leader, follower } = await startCluster(createMachine, { seed: 1, options });
+  const service = defineService("app", { grow: unary<Uint8Array, Uint8Array>() });
+  const large = new Uint8Array(1024 * 1024);
+  leader().serve(service, { grow: () => large });
+  const client = follower().service(service, leader().id);
+  for (const sent of [large, request]) {
+    const error = await world.runUntilSettled(client.grow(sent).catch((thrown) => thrown));
+    expect(error.message).toMatch(/too large.*maxEntryBytes/);
+  }
+});
+
 it("names no option of RPC when it rejects a call of node.service()", async () => {
   const { world, leader, follower } = await startCluster(createMachine, { seed: 1 });
   const service = defineService("app", { hang: unary<void>() });
