@@ -202,7 +202,7 @@ export interface IncomingOffer {
   readonly peer: PeerIdentity;
   /**
    * Aborts when the transfer fails, for example because the sender cancels, it times out or the
-   * lane closes.
+   * lane closes. Once all content has arrived and is verified, the sender can no longer cancel.
    */
   readonly signal: AbortSignal;
   /**
