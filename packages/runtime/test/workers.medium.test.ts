@@ -201,10 +201,10 @@ describe("Runtime.run()", () => {
     expect(Atomics.load(cells, 1)).toBe(4);
   });
 
-  it("queues thousands of calls by default", async () => {
+  it("queues 50,000 calls by default", { timeout: 120_000 }, async () => {
     const runtime = open();
-    const calls = Array.from({ length: 3_000 }, (_, n) => getOutcome(runtime.run(double, n)));
-    expect(runtime.stats().runs).toBe(3_000);
+    const calls = Array.from({ length: 50_000 }, (_, n) => getOutcome(runtime.run(double, n)));
+    expect(runtime.stats().runs).toBe(50_000);
     await runtime.close({ deadlineMs: 0 });
     await Promise.all(calls);
   });

@@ -65,6 +65,17 @@ describe.each(["tcp", "quic"] as const)("a client on %s", { timeout: 180_000 }, 
     expect((await last).done).toBe(true);
   });
 
+  it("completes 20,000 calls at once", { timeout: 600_000 }, async () => {
+    const { client } = await start();
+    const { raise, read } = register.client(client);
+    // Only the deadline differs from the defaults, because the machine may be busy.
+    const patient = { timeoutMs: 280_000 };
+    const numbers = Array.from({ length: 20_000 }, (_, at) => at + 1);
+    await Promise.all(numbers.map((value) => raise(value, patient)));
+    const values = await Promise.all(numbers.map(() => read(undefined, patient)));
+    expect(new Set(values)).toEqual(new Set([20_000]));
+  });
+
   it("transfers a file with a chosen member, and with any that is left", async () => {
     const { root, locate, nodes, client, findServingNode } = await start();
     await vi.waitUntil(() => nodes.some((node) => node.isLeader), requestTimeoutMs);
