@@ -9,7 +9,7 @@ import {
 } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
-import { ioError, isWalrusError, WalrusError } from "./errors.js";
+import { ioError, WalrusError } from "./errors.js";
 import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
 import { LogReader, readDefaults } from "./read/log-reader.js";
@@ -37,6 +37,7 @@ import { AppendAdmission } from "./write/append-admission.js";
 import { type DirectoryDependencies, writeCleanShutdownMarker } from "./write/atomic-file.js";
 import { checkIndex, checkName } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
+import { createRejecter } from "./write/create-rejecter.js";
 import { DiskBudget } from "./write/disk-budget.js";
 import type { DiskLimits } from "./write/disk-limits.js";
 import { LogWriter, SyncPolicy } from "./write/log-writer.js";
@@ -89,7 +90,7 @@ export class WalrusLog implements Walrus {
   readonly #reader: LogReader;
   readonly #reclaimer: Reclaimer;
   readonly #cursors: CursorRegistry;
-  #turnAfterBusy: Promise<void> | null = null;
+  readonly #rejectAppend: (error: unknown) => Promise<never>;
   #closing: Promise<void> | null = null;
   #closed = false;
 
@@ -118,6 +119,7 @@ export class WalrusLog implements Walrus {
       isReleasing: () => this.#cursors.isReleasing,
     });
     this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget, wakeWriter);
+    this.#rejectAppend = createRejecter(scheduler);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
     this.#writer = this.#createWriter(index);
     // A rewrite adds bytes before it frees any. If appends push an evicting log far over its limit
@@ -206,22 +208,6 @@ export class WalrusLog implements Walrus {
     } catch (error) {
       return this.#rejectAppend(error);
     }
-  }
-
-  /**
-   * `BUSY` lasts until a write completes, which needs the event loop. A caller that retries at once
-   * would block that loop forever, so only the first `BUSY` of a turn is delivered in that turn.
-   */
-  #rejectAppend(error: unknown): Promise<never> {
-    if (!isWalrusError(error, "OCTOPII_WALRUS_BUSY")) return Promise.reject(error);
-    if (this.#turnAfterBusy !== null) return this.#turnAfterBusy.then(() => Promise.reject(error));
-    this.#turnAfterBusy = new Promise((resolve) => {
-      this.#context.scheduler.nextTurn(() => {
-        this.#turnAfterBusy = null;
-        resolve();
-      });
-    });
-    return Promise.reject(error);
   }
 
   truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void> {
