@@ -9,7 +9,7 @@ import {
 } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
-import { ioError, WalrusError } from "./errors.js";
+import { deletedError, ioError, WalrusError } from "./errors.js";
 import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
 import { LogReader, readDefaults } from "./read/log-reader.js";
@@ -66,11 +66,6 @@ export interface WalrusLogDependencies extends DirectoryDependencies {
 
 const unknownTopic: IndexRange = { first: 1, next: 1 };
 
-function deletedError(topic: string, from: number, first: number): WalrusError {
-  const message = `Topic "${topic}" was deleted before entry ${from} was read. To read a new topic with that name, start at ${first}.`;
-  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details: { topic, from, first } });
-}
-
 /**
  * Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer.
  *
@@ -90,7 +85,7 @@ export class WalrusLog implements Walrus {
   readonly #reader: LogReader;
   readonly #reclaimer: Reclaimer;
   readonly #cursors: CursorRegistry;
-  readonly #rejectAppend: (error: unknown) => Promise<never>;
+  readonly #reject: (error: unknown) => Promise<never>;
   #closing: Promise<void> | null = null;
   #closed = false;
 
@@ -119,7 +114,7 @@ export class WalrusLog implements Walrus {
       isReleasing: () => this.#cursors.isReleasing,
     });
     this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget, wakeWriter);
-    this.#rejectAppend = createRejecter(scheduler);
+    this.#reject = createRejecter(scheduler);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
     this.#writer = this.#createWriter(index);
     // A rewrite adds bytes before it frees any. If appends push an evicting log far over its limit
@@ -135,6 +130,7 @@ export class WalrusLog implements Walrus {
       reader: this.#reader,
       changes: this.#changes,
       getLogState: () => this.#state(),
+      reject: this.#reject,
       checkOpen,
       wakeWriter,
     });
@@ -190,7 +186,7 @@ export class WalrusLog implements Walrus {
       this.#writer.wakeWriter();
       return appended;
     } catch (error) {
-      return this.#rejectAppend(error);
+      return this.#reject(error);
     }
   }
 
@@ -206,7 +202,7 @@ export class WalrusLog implements Walrus {
       this.#writer.wakeWriter();
       return appended;
     } catch (error) {
-      return this.#rejectAppend(error);
+      return this.#reject(error);
     }
   }
 
@@ -231,7 +227,7 @@ export class WalrusLog implements Walrus {
       this.#writer.wakeWriter();
       return truncated;
     } catch (error) {
-      return Promise.reject(error);
+      return this.#reject(error);
     }
   }
 

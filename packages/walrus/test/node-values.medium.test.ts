@@ -133,18 +133,32 @@ it("opens, appends and closes under fake timers", async () => {
   expect(await log.append("a", Uint8Array.of(1))).toBe(1);
 });
 
-it.for(Object.entries(writers))("writes while %s is retried without a pause", async ([, write]) => {
-  await using log = await openWalrus({ directory: await createDirectory(), maxQueuedBytes: 2_900 });
-  const payload = new Uint8Array(1_000);
-  const queued = [write(log, payload), write(log, payload)];
-  let hasTurned = false;
-  setImmediate(() => {
-    hasTurned = true;
-  });
-  for (let attempt = 0; attempt < 10 && !hasTurned; attempt++) {
-    const code = await write(log, payload).catch((error) => error.code);
-    if (attempt === 0) expect(code).toBe("OCTOPII_WALRUS_BUSY");
-  }
-  expect(hasTurned).toBe(true);
-  await Promise.all(queued);
-});
+const refusable: typeof writers = {
+  ...writers,
+  "truncateFront()": (log) => log.truncateFront("a", 2),
+  "truncateBack()": (log) => log.truncateBack("a", 1),
+  "seek()": (log) => log.cursor("a", "c").seek(1),
+};
+
+it.for(Object.entries(refusable))(
+  "writes while %s is retried without a pause",
+  async ([, call]) => {
+    await using log = await openWalrus({
+      directory: await createDirectory(),
+      maxQueuedBytes: 2_900,
+    });
+    // Empty entries are the smallest records, so the queue is left without room for any call.
+    const empty = new Uint8Array(0);
+    const queued = Promise.allSettled(Array.from({ length: 1_000 }, () => log.append("a", empty)));
+    let hasTurned = false;
+    setImmediate(() => {
+      hasTurned = true;
+    });
+    for (let attempt = 0; attempt < 10 && !hasTurned; attempt++) {
+      const code = await call(log, empty).catch((error) => error.code);
+      if (attempt === 0) expect(code).toBe("OCTOPII_WALRUS_BUSY");
+    }
+    expect(hasTurned).toBe(true);
+    await queued;
+  },
+);

@@ -21,6 +21,8 @@ export interface CursorRegistryDependencies {
   readonly loss: UnacceptedLoss | null;
   readonly changes: ChangeNotifier;
   readonly getLogState: () => WalrusStatus["state"];
+  /** A result of `createRejecter()`. */
+  readonly reject: (error: unknown) => Promise<never>;
   readonly checkOpen: () => void;
   readonly wakeWriter: () => void;
 }
@@ -53,7 +55,7 @@ export class CursorRegistry {
     this.#owner = {
       read: (cursor, getPosition, options, onEntries) =>
         this.#read(cursor, getPosition, options, onEntries),
-      store: (cursor, getPosition) => this.#store(cursor, getPosition),
+      store: (cursor, getPosition) => this.#store(cursor, getPosition).catch(context.reject),
       beginMove: () => {
         context.checkOpen();
         this.moves.begin();

@@ -2,7 +2,7 @@ import type { Scheduler } from "@octopii/interfaces";
 import { isWalrusError } from "../errors.js";
 
 /**
- * Returns a replacement of `Promise.reject` for appends. `BUSY` lasts until a write completes,
+ * Returns a replacement of `Promise.reject` for writes. `BUSY` lasts until a write completes,
  * which needs the event loop. A caller that retries at once would block that loop forever, so only
  * the first `BUSY` of a turn is delivered in that turn.
  */
