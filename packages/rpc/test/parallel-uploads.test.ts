@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
 import type { ConnectionClient } from "../src/connection/client.js";
 import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
@@ -145,4 +146,11 @@ it("replies once to a flood of empty CREDIT frames", async () => {
   stream.write(Buffer.concat(Array(3_000).fill(credit)));
   await time.settle();
   expect(server.stats()).toMatchObject({ framesReceived: 3_001, framesSent: 1, queuedBytes: 0 });
+});
+
+it("destroys the requests of an upload with invalid options", async () => {
+  const { client } = createHarness();
+  const requests = new PassThrough();
+  expect(() => client.stream(echo, requests, { metadata: new Map() as never })).toThrow(/metadata/);
+  await expect.poll(() => requests.destroyed).toBe(true);
 });

@@ -51,12 +51,26 @@ class TakenIterator<Message> implements IterableIterator<Message> {
  * becomes a new array, which the caller cannot change and a retry can read again. Its elements are
  * not copied. Pass the result to {@link closeMessages} when the call ends.
  *
+ * @param checkCall - Validates the call's other arguments. If it throws, `requests` is closed. A
+ *   file would otherwise stay open, and its error would have no listener and end the process.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if `requests` is not iterable, or was used.
  */
 export function takeMessages<Message>(
   call: string,
   requests: Messages<Message>,
+  checkCall?: () => void,
 ): Messages<Message> {
+  const taken = take(call, requests);
+  try {
+    checkCall?.();
+  } catch (error) {
+    closeMessages(taken);
+    throw error;
+  }
+  return taken;
+}
+
+function take<Message>(call: string, requests: Messages<Message>): Messages<Message> {
   checkArgument(call, "requests", requests, someMessages);
   if (Symbol.asyncIterator in requests) return takeSource(call, requests);
   if (Array.isArray(requests) || requests instanceof Set || requests instanceof Map)

@@ -209,10 +209,11 @@ class FailoverChannel implements Channel {
     requests: Iterable<Request> | AsyncIterable<Request>,
     options: ChannelCallOptions = {},
   ): AsyncIterable<Response> {
-    checkArgument("stream()", "method", method, aStreamMethod);
-    checkOptions("stream()", options, callRules);
-    this.#getTimeoutMs(options);
-    const taken = takeMessages("stream()", requests);
+    const taken = takeMessages("stream()", requests, () => {
+      checkArgument("stream()", "method", method, aStreamMethod);
+      checkOptions("stream()", options, callRules);
+      this.#getTimeoutMs(options);
+    });
     return new StreamingCall(this.#state, method, taken, copyOptions(options));
   }
 

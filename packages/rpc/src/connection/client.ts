@@ -266,9 +266,10 @@ export class ConnectionClient implements RpcClient {
     requests: Iterable<Request> | AsyncIterable<Request>,
     options: CallOptions = {},
   ): AsyncIterable<Response> {
-    checkArgument("stream()", "method", method, aStreamMethod);
-    checkOptions("stream()", options, callRules);
-    const taken = takeMessages("stream()", requests);
+    const taken = takeMessages("stream()", requests, () => {
+      checkArgument("stream()", "method", method, aStreamMethod);
+      checkOptions("stream()", options, callRules);
+    });
     return this.streamTaken(method, taken, copyCallOptions(options), () => closeMessages(taken));
   }
 

@@ -126,16 +126,14 @@ function createMethodCaller(
     return kind === "serverStream" ? encodeNow(request)(options) : send(request, options);
   };
   const startWithStream: Caller<unknown> = (request, options) => {
-    // Taken before the options are checked. A refused file would otherwise stay open, and its
-    // error would have no listener and end the process.
-    const requests = takeMessages(label, request as Messages);
+    const check = () => checkOptions(label, options, optionRules);
+    const requests = takeMessages(label, request as Messages, check);
     const close = () => closeMessages(requests);
     const fail = (error: unknown): never => {
       close();
       throw error;
     };
     try {
-      checkOptions(label, options, optionRules);
       if (chain.active) return intercept((final) => send(requests, final), options, close);
       const result = send(requests, options);
       return result instanceof Promise ? result.catch(fail) : result;

@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { expect, it } from "vitest";
 import { RpcError } from "../../src/index.js";
 import { startServers } from "../support/servers.js";
@@ -114,4 +115,13 @@ it("ends cancelOnClose streams at once while close() waits for a connecting call
   expect(open.end).toMatchObject({ status: "UNAVAILABLE" });
   expect(connecting.end).toMatchObject({ status: "CANCELLED" });
   expect(awaited.end).toBeUndefined();
+});
+
+it("destroys the requests of a call with invalid options", async () => {
+  const { channel } = await setUp();
+  for (const options of [{ metadata: new Map() as never }, { timeoutMs: 3_600_000 }]) {
+    const requests = new PassThrough({ objectMode: true });
+    expect(() => channel.stream(chat, requests, options)).toThrow(/metadata|maxTimeoutMs/);
+    await expect.poll(() => requests.destroyed).toBe(true);
+  }
 });
