@@ -71,6 +71,19 @@ export const lateCallbackCases: CaseTable = {
     }
   },
 
+  /** An asynchronous `onStream` handler may set its callbacks after the peer has disconnected. */
+  async "calls an onClose that is set after the connection has closed"(harness) {
+    const { client, server } = await harness.pair();
+    const stream = client.openStream("conformance/1");
+    server.close(0, "");
+    await harness.withTimeout(client.closed, "the close of the connection");
+    await harness.sleep();
+    const closed = new Promise((resolve) => {
+      stream.onClose = resolve;
+    });
+    await harness.withTimeout(closed, "onClose");
+  },
+
   /** No `onDrain` may follow a local `reset()`. */
   async "does not call onDrain after a reset"(harness) {
     const { opener, acceptor } = await harness.open(await harness.pair(), { acceptorReads: false });
