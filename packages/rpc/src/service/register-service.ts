@@ -19,7 +19,7 @@ import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.js";
 import { readOnce } from "./read-once.js";
-import { validateEach } from "./schema.js";
+import { validateRequests, validateResponses } from "./schema.js";
 
 /** The handler of one method. Write an `async function*` to return a stream. */
 export type MethodHandler<Method> =
@@ -112,7 +112,7 @@ function registerMethod(
         : async (requests, context) => validated(await readRequest(name, requests), context);
     const open: Handler<Messages, Messages> = (requests, context) => {
       const responses = deferStream(name, () => start(requests, context));
-      return validateResponse === null ? responses : validateEach(responses, validateResponse);
+      return validateResponse === null ? responses : validateResponses(responses, validateResponse);
     };
     router.handleStream(defineStream(name, { ...codecs, cancelOnClose }), (requests, context) =>
       chain.active
@@ -126,7 +126,7 @@ function withRequestSchema({ kind, validateRequest }: CompiledMethod, handler: H
   if (validateRequest === null) return handler;
   if (kind === "clientStream" || kind === "bidiStream")
     return (requests, context) =>
-      handler(validateEach(requests as Messages, validateRequest), context);
+      handler(validateRequests(requests as Messages, validateRequest), context);
   return (request, context) => {
     const valid = validateRequest(request);
     return isThenable(valid)

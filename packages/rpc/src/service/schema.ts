@@ -51,8 +51,27 @@ function createValidator(
   return (value) => andThen(standard.validate(value), unwrap);
 }
 
-/** Validates each message of a stream as it is read. */
-export function validateEach(
+/**
+ * Validates each request of a stream as it is read. A generator would end at the first invalid one,
+ * so a handler that catches the error and reads on would take the rest for missing.
+ */
+export function validateRequests(
+  requests: AsyncIterable<unknown>,
+  validate: Validator,
+): AsyncIterable<unknown> {
+  const source = requests[Symbol.asyncIterator]();
+  const iterator: AsyncIterator<unknown> = {
+    async next() {
+      const step = await source.next();
+      return step.done ? step : { done: false, value: await validate(step.value) };
+    },
+    return: async () => source.return?.() ?? { done: true, value: undefined },
+  };
+  return { [Symbol.asyncIterator]: () => iterator };
+}
+
+/** Validates each response of a stream as it is read, and closes the stream at an invalid one. */
+export function validateResponses(
   messages: AsyncIterable<unknown>,
   validate: Validator,
 ): AsyncIterable<unknown> {

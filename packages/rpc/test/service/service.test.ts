@@ -212,3 +212,18 @@ describe("schemas", () => {
     await expect(client.get(10)).rejects.toMatchObject({ status: "INTERNAL", outcome: "unknown" });
   });
 });
+
+it("gives a handler that catches an invalid request the later ones", async () => {
+  const service = defineService("app", { sum: clientStream({ request: z.number() }) });
+  const { client } = await start(service, {
+    async sum(requests) {
+      const iterator = requests[Symbol.asyncIterator]();
+      for (let total = 0; ; ) {
+        const step = await iterator.next().catch(() => ({ done: false, value: 0 }));
+        if (step.done) return total;
+        total += step.value;
+      }
+    },
+  });
+  expect(await client.sum([1, "bad" as never, 3, 4])).toBe(8);
+});
