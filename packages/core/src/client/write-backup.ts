@@ -5,10 +5,12 @@ import {
   aSignal,
   checkArgument,
   checkOptions,
+  createArgumentError,
   getErrorMessage,
   getParentDirectory,
   ifMissing,
   isObject,
+  orAborted,
   rule,
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
@@ -32,6 +34,10 @@ const aTarget = rule(
     (isObject(value) && aFunction.accepts(value.write) && aFunction.accepts(value.on)),
 );
 
+type BackupStream = Exclude<BackupTarget, string>;
+
+const usedStreams = new WeakSet<BackupStream>();
+
 /**
  * Implements `backup()` for the node and the client.
  * @param open - Starts the backup.
@@ -44,6 +50,7 @@ export async function writeBackup(
 ): Promise<BackupInfo> {
   checkArgument("backup()", "target", target, aTarget);
   checkOptions("backup()", options, { signal: aSignal, onProgress: aFunction });
+  if (typeof target !== "string") claimStream(target);
   const { signal, onProgress } = options;
   let info: BackupInfo | undefined;
   async function* readChunks(): AsyncGenerator<Uint8Array, void, void> {
@@ -61,7 +68,7 @@ export async function writeBackup(
   }
   try {
     if (typeof target === "string") await writeFile(readChunks(), target, dependencies);
-    else await pipeline(readChunks(), target as NodeJS.WritableStream, signal ? { signal } : {});
+    else await writeStream(readChunks(), target, signal);
     return info as BackupInfo;
   } catch (cause) {
     signal?.throwIfAborted();
@@ -71,6 +78,30 @@ export async function writeBackup(
     const details = { destination: name };
     throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause, details });
   }
+}
+
+/**
+ * `pipeline()` waits forever for a stream that has ended, and its rejection for a locked one is
+ * unhandled. Two backups to one stream would mix their bytes.
+ */
+function claimStream(stream: BackupStream): void {
+  const { locked, writableEnded } = stream as { locked?: unknown; writableEnded?: unknown };
+  if (locked === true || writableEnded === true || usedStreams.has(stream)) {
+    const problem = "the stream has ended, is locked or was passed to an earlier call";
+    throw createArgumentError("backup()", `${problem}. Create a new one for each attempt`);
+  }
+  usedStreams.add(stream);
+}
+
+async function writeStream(
+  chunks: AsyncGenerator<Uint8Array, void, void>,
+  stream: BackupStream,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const written = pipeline(chunks, stream as NodeJS.WritableStream, signal ? { signal } : {});
+  if (signal === undefined) return written;
+  // `pipeline()` ignores the signal while it waits for a web stream, and keeps `chunks` open.
+  await orAborted(written, signal).finally(() => void chunks.return().catch(() => undefined));
 }
 
 /** Replaces a file atomically and durably. */

@@ -32,7 +32,8 @@ export interface BackupOptions {
  * Where a backup is written:
  * - A path in an existing directory. The file has mode 0600, and is replaced atomically after an
  *   fsync. A failure never leaves a partial file there.
- * - A Node.js or web stream. It is ended on success and destroyed on failure.
+ * - A Node.js or web stream. It is ended on success and destroyed on failure. One that has ended,
+ *   is locked or was passed to an earlier call fails with `OCTOPII_INVALID_ARGUMENT`.
  */
 export type BackupTarget = string | NodeJS.WritableStream | WritableStream<Uint8Array>;
 

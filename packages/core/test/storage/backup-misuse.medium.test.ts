@@ -1,3 +1,4 @@
+import { Writable } from "node:stream";
 import { concatBytes } from "@octopii/common";
 import { emptyConfiguration } from "@octopii/raft";
 import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
@@ -180,4 +181,31 @@ it("creates another cluster ID each time a copy of a restored directory starts",
     return node.clusterId;
   };
   expect(await startCopy()).not.toBe(await startCopy());
+});
+
+it("refuses a stream that has ended, is locked or has received a backup", async () => {
+  const { cluster, run } = await start();
+  const node = cluster.node(1);
+  const createSink = () => new Writable({ write: (_chunk, _encoding, done) => done() });
+  const refusal = { code: "OCTOPII_INVALID_ARGUMENT" };
+  const locked = new WritableStream();
+  locked.getWriter();
+  for (const used of [createSink().end(), locked])
+    await expect(node.backup(used)).rejects.toMatchObject(refusal);
+  for (const sink of [createSink(), new WritableStream()]) {
+    const first = node.backup(sink);
+    await expect(node.backup(sink)).rejects.toMatchObject(refusal);
+    await run(first);
+    await expect(node.backup(sink)).rejects.toMatchObject(refusal);
+  }
+});
+
+it("aborts a backup to a web stream that has stalled", async () => {
+  const { cluster, run } = await start();
+  const abort = new AbortController();
+  const stalled = new WritableStream({
+    write: () => new Promise(() => queueMicrotask(() => abort.abort(new Error("enough")))),
+  });
+  const backup = cluster.node(1).backup(stalled, { signal: abort.signal });
+  await expect(run(backup)).rejects.toThrow("enough");
 });
