@@ -325,3 +325,17 @@ it("reruns once a second again after the first fast round", async () => {
   await world.runFor(3_500);
   expect(queryCount - slowRuns).toBe(4);
 });
+
+it("refuses a second loop after a break or an error", async () => {
+  const { run, leader } = await startCluster(lists.create, { size: 1 });
+  const readFirst = async (results: AsyncIterable<unknown>) => {
+    for await (const result of results) return result;
+    return "ended";
+  };
+  const left = lists.live(leader(), "size");
+  expect(await run(readFirst(left))).toBe(0);
+  await expect(run(readFirst(left))).rejects.toThrow("Call live() again");
+  const failed = lists.live(leader(), "get", "");
+  await expect(run(readFirst(failed))).rejects.toThrow("The key is empty.");
+  await expect(run(readFirst(failed))).rejects.toThrow("Call live() again");
+});
