@@ -22,7 +22,7 @@ class MapView extends Map<unknown, unknown> {
 
   constructor(draft: TableDraft) {
     super();
-    super.set(uncloneable, null);
+    Map.prototype.set.call(this, uncloneable, null);
     this.#draft = draft;
   }
   static findDraft(value: object): TableDraft | undefined {
@@ -73,7 +73,7 @@ class SetView extends Set<unknown> {
 
   constructor(draft: TableDraft) {
     super();
-    super.add(uncloneable);
+    Set.prototype.add.call(this, uncloneable);
     this.#draft = draft;
   }
   static findDraft(value: object): TableDraft | undefined {
@@ -129,7 +129,16 @@ for (const name of Object.getOwnPropertyNames(Set.prototype)) {
     },
   });
 }
+function refuseProperty(_: object, key: string | symbol): never {
+  throw new TypeError(
+    `A Map or Set of the state cannot store the property "${String(key)}". Use its methods, such as set() or add().`,
+  );
+}
 for (const { prototype } of [MapView, SetView]) {
+  // A view is not extensible, but code outside strict mode, such as lodash, then ignores
+  // `map[key] = value`. An assignment of a new key searches the prototypes, and reaches this trap.
+  const base = Object.freeze(Object.create(Object.getPrototypeOf(prototype)));
+  Object.setPrototypeOf(prototype, new Proxy(base, { set: refuseProperty }));
   // Libraries copy a collection with `new value.constructor()`, which must make a native one.
   Reflect.deleteProperty(prototype, "constructor");
   Object.freeze(prototype);
