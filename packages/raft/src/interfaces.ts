@@ -212,7 +212,8 @@ export interface StateMachine<Result> {
   /**
    * For a state machine that persists its state. Called once, after the log has been loaded. The
    * node continues after the returned point without restoring a snapshot. With null, or a point
-   * before the newest snapshot, it restores that snapshot as usual.
+   * before the newest snapshot, it restores that snapshot as usual. Return null if no state is
+   * stored. An invalid point or a promise fails the start with a `TypeError`.
    */
   resume?(): ResumePoint | null;
 }

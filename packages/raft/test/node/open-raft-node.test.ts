@@ -236,6 +236,29 @@ describe("invalid arguments of openRaftNode", () => {
     await expect(new Group({}).start(id as number)).rejects.toBeInstanceOf(RangeError);
   });
 
+  it.each<[string, () => unknown, string]>([
+    ...[undefined, null, "4", Number.NaN, 4n, -1, 4.5].map(
+      (index): [string, () => unknown, string] => [
+        `the ${typeof index} index ${index}`,
+        () => ({ index, membershipEntries: [] }),
+        "resume(): index must be",
+      ],
+    ),
+    ["a bare index", () => 4, "resume(): its result must be"],
+    ["no membership entries", () => ({ index: 4 }), "resume(): membershipEntries must be"],
+    [
+      "a size as text",
+      () => ({ index: 4, membershipEntries: [], bytesSinceSnapshot: "9" }),
+      "resume(): bytesSinceSnapshot must be",
+    ],
+    ["a Promise", () => Promise.reject(new Error("EIO")), "resume() must be synchronous"],
+  ])("rejects a resume() that returns %s", async (_what, resume, message) => {
+    const opened = open({ last: 6, snapshots: [snapshotAt(3)] }, ({ stateMachine }) => ({
+      stateMachine: Object.assign(stateMachine, { resume }),
+    }));
+    await expect(opened).rejects.toThrow(message);
+  });
+
   it("rejects a state machine with snapshot() but no restore()", async () => {
     const group = new Group({ voters: [1] });
     const started = group.start(1, {}, ({ stateMachine }) => {
