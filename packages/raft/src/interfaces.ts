@@ -201,7 +201,8 @@ export interface StateMachine<Result> {
    * restore that consumes no chunk for `stallTimeouts` is reported as stalled.
    *
    * Resolve only after reading all bytes. Otherwise, or after a read error that it has caught, the
-   * node stops or fails to start.
+   * node stops or fails to start. `chunks` can be read only once: a second loop, as in a retry or
+   * after `break`, throws a `TypeError`.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**

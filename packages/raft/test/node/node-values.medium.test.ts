@@ -11,6 +11,7 @@ import {
 } from "@octopii/test-helpers/snapshot-values";
 import { describe, expect, it } from "vitest";
 import type { Entry, Message, StateMachine } from "../../src/index.js";
+import { restoreMachine } from "../../src/internal/index.js";
 import { catchError, Group, set } from "./group.js";
 
 type Machine = StateMachine<string | null>;
@@ -143,6 +144,33 @@ it("fails a restore() that swallows a read error", async () => {
   const { index } = await group.waitFor(group.member(1).node.snapshot());
   group.member(1).snapshots.corrupt(0, index);
   await expect(restart(group)).rejects.toThrow("is corrupt");
+});
+
+describe("a restore() with two readers", () => {
+  const run = (restore: (chunks: AsyncIterable<Uint8Array>) => Promise<void>): Promise<void> =>
+    restoreMachine({ restore }, Readable.from(["a", "b", "c"].map((row) => Buffer.from(row))));
+
+  it("fails if it retries after a part of the chunks", async () => {
+    async function fail(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+      for await (const _chunk of chunks) throw new Error("The database is busy.");
+    }
+    const restored = run((chunks) => fail(chunks).catch(async () => void (await text(chunks))));
+    await expect(restored).rejects.toThrow("only once");
+  });
+
+  it("fails if they read at the same time", async () => {
+    const restored = run(async (chunks) => void (await Promise.all([text(chunks), text(chunks)])));
+    await expect(restored).rejects.toThrow("only once");
+  });
+
+  it("works if it reads a header with next() and the rest in a loop", async () => {
+    let rest = "";
+    await run(async (chunks) => {
+      await chunks[Symbol.asyncIterator]().next();
+      rest = await text(chunks);
+    });
+    expect(rest).toBe("bc");
+  });
 });
 
 describe("a command", () => {

@@ -43,7 +43,9 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
   #isRestoreOver = false;
   #hasUnreadBytes = false;
   #hasReadBytes = false;
+  /** Whether a reader has reached the end, or has left its loop. */
   #hasEnded = false;
+  #pendingReads = 0;
   #reportEnd = (): void => undefined;
   /**
    * The result of each read that outlives `restore()`. It stays pending if the restore failed: an
@@ -63,16 +65,18 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
   }
 
   [Symbol.asyncIterator](): this {
-    // A second pass, as after a checksum or a failed parse, would restore an empty state.
-    if (this.#hasEnded && this.#hasReadBytes)
+    // A second pass, as after a checksum or a failed parse, would get only the remaining bytes, and
+    // concurrent readers would each get a part. Either would restore an incomplete state.
+    if (this.#pendingReads > 0 || (this.#hasEnded && this.#hasReadBytes))
       throw new TypeError(
-        "restore() can read its chunks only once, but it started again after their end. Keep them in memory or in a file for a second pass.",
+        "restore() can read its chunks only once, but it started a second loop or stream on them. Keep them in memory or in a file for a retry or a second pass. Read a header with next().",
       );
     return this;
   }
 
   async next(): Promise<Step> {
     if (this.#isRestoreOver) return this.#end;
+    this.#pendingReads++;
     try {
       const step = await this.#read();
       if (step.done) this.#hasEnded = true;
@@ -82,11 +86,14 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
       if (!step.done && step.value.length > 0) this.#hasUnreadBytes = true;
     } catch (error) {
       if (!this.#isRestoreOver) throw error;
+    } finally {
+      this.#pendingReads--;
     }
     return this.#end;
   }
 
   return(): Promise<Step> {
+    this.#hasEnded = true;
     return Promise.resolve(finished);
   }
 
