@@ -49,6 +49,9 @@ describe("argument validation", () => {
         `TypeError: openRaftNode(): dependencies.${name} must be`,
       );
     }
+    expect(String(await open({ id: 1, configuration, recoverIfEmpty: "true" }, valid))).toMatch(
+      /^TypeError: .*recoverIfEmpty must be/,
+    );
     const halfDone = { ...valid, snapshots: { list: () => [] } };
     expect(String(await open({ id: 1, configuration }, halfDone))).toMatch(
       "dependencies.snapshots must be a snapshot storage with list(), create(), read(), removeBelow()",
