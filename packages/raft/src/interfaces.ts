@@ -181,7 +181,8 @@ export interface StateMachine<Result> {
   estimateReplayMs?(applyMs: number): number;
   /**
    * Receives the membership entries of a batch, in order, after `apply`. Use it to record the
-   * context of a change, such as an address. A throw stops the node, as in `apply`.
+   * context of a change, such as an address. A throw stops the node, as in `apply`. So does a
+   * returned promise.
    */
   membershipApplied?(entries: readonly Entry[]): void;
   /**
@@ -208,6 +209,7 @@ export interface StateMachine<Result> {
   /**
    * Called after each batch of entries of any kind, and after a snapshot from the leader has been
    * restored. The state now matches the entry at `index`, which is durable in the local log.
+   * Must be synchronous: a throw or a returned promise stops the node.
    */
   onApplied?(index: Index, term: Term): void;
   /**

@@ -34,7 +34,8 @@ export async function addAddressBook<Result>(
     onApplied: (index, term) => machine.onApplied?.(index, term),
     membershipApplied(entries) {
       if (book.applyChanges(entries)) onChange();
-      machine.membershipApplied?.(entries);
+      // Raft checks the result, to refuse a promise.
+      return machine.membershipApplied?.(entries);
     },
     resume() {
       const point = machine.resume?.() ?? null;

@@ -6,7 +6,11 @@ import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import { ApplySlicer, describeResults } from "./apply-slicer.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
+import { refusePromise } from "./refuse-promise.js";
 import { restoreMachine } from "./snapshots/restore-machine.js";
+
+const hookRemedy =
+  "The node does not wait for it. Write synchronously, or store the data in the transaction of apply().";
 
 /** Callbacks of the {@link Applier}. */
 export interface ApplierEvents<Result> {
@@ -147,8 +151,7 @@ export class Applier<Result> {
           "Cannot install the leader's snapshot: the state machine has no restore() method.",
         );
       await restoreMachine(this.#stateMachine, this.#reported(chunks));
-      this.#appliedIndex = snapshot.index;
-      this.#stateMachine.onApplied?.(snapshot.index, snapshot.term);
+      this.#advanceTo(snapshot);
       if (!this.#stopped) this.#events.restored(snapshot);
     });
   }
@@ -235,15 +238,19 @@ export class Applier<Result> {
     if (results.length < entries.length && entries.some(changesMembership)) {
       const changes = entries.filter(changesMembership);
       configurations.push(...changes);
-      this.#stateMachine.membershipApplied?.(changes);
+      const result = this.#stateMachine.membershipApplied?.(changes);
+      refusePromise("StateMachine.membershipApplied()", result, hookRemedy);
       this.#events.membershipApplied(changes);
     }
     const last = entries.at(-1);
-    if (last !== undefined) {
-      this.#appliedIndex = last.index;
-      this.#stateMachine.onApplied?.(last.index, last.term);
-    }
+    if (last !== undefined) this.#advanceTo(last);
     if (!this.#stopped) this.#events.applied(entries, results, elapsedMs);
+  }
+
+  #advanceTo({ index, term }: Pick<Entry, "index" | "term">): void {
+    this.#appliedIndex = index;
+    const result = this.#stateMachine.onApplied?.(index, term);
+    refusePromise("StateMachine.onApplied()", result, hookRemedy);
   }
 }
 

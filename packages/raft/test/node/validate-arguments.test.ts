@@ -58,6 +58,15 @@ describe("argument validation", () => {
     );
   });
 
+  it.each(["onApplied", "membershipApplied"])("stops if %s returns a Promise", async (name) => {
+    const stateMachine = { apply: () => [], [name]: () => Promise.reject(new Error("EIO")) };
+    const group = await Group.open({ voters: [1], dependencies: () => ({ stateMachine }) });
+    const { node } = group.member(1);
+    await group.until(() => node.stoppedBy !== null);
+    expect(String(node.stoppedBy)).toContain(`${name}() must be synchronous`);
+    await group.close();
+  });
+
   it("stops the node with an explanation when apply returns invalid results", async () => {
     for (const results of [undefined, [], 7]) {
       const apply = (): never => results as never;
