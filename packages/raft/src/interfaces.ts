@@ -154,7 +154,9 @@ export interface StateMachine<Result> {
    * and the size doubles up to 32. If the previous call waited for I/O, the event loop was not
    * blocked, so the next call gets the whole rest of the batch.
    * @param commands - must not be modified. `data` is a plain `Uint8Array`, never a Buffer. It may
-   *   be a view of a whole network frame, so copy small parts that you keep.
+   *   be a view of a whole network frame, so copy small parts that you keep. The log shares these
+   *   bytes and may still send them to followers, so a later change makes the replicas diverge.
+   *   Copy `data` with `slice()` before you keep or return it, if any code may modify it.
    * @param onProgress - call it during a slow batch, so that it is not reported as stalled.
    */
   apply(

@@ -31,6 +31,7 @@ export interface Entry {
   /** The term in which the leader created it. */
   readonly term: Term;
   readonly kind: EntryKind;
+  /** Shared with the log. Never modify these bytes, even after `apply` has returned. */
   readonly data: Uint8Array;
 }
 
