@@ -107,6 +107,7 @@ export interface SendOptions {
 /**
  * A sink that iterates over the content. The loop ends normally only if the content is complete and
  * verified, and throws otherwise. The function owns the chunks and must read all of them.
+ * They can be read only once: a second loop or iterator throws, and fails the transfer.
  */
 export type SinkFunction = (chunks: AsyncIterable<Uint8Array>) => Promise<unknown>;
 

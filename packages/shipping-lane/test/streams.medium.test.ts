@@ -1,4 +1,5 @@
 import { PassThrough, Readable, Writable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { describe, expect, it } from "vitest";
 import type { ReceiveOptions, Sink } from "../src/transfer.js";
 import {
@@ -118,12 +119,52 @@ describe.each(Object.entries(sinks))("a %s as sink", (_kind, createSink) => {
   });
 });
 
+describe("the chunks of a sink function", () => {
+  type Chunks = AsyncIterable<Uint8Array>;
+  const error = { code: "OCTOPII_LANE_STORAGE_FAILED" };
+
+  it.each<[string, (chunks: Chunks) => Promise<unknown>]>([
+    ["has finished", buffer],
+    ["is still reading", async (chunks) => void captureError(buffer(chunks))],
+    ["was abandoned", (chunks) => chunks[Symbol.asyncIterator]().next()],
+  ])("fail a second reader and the transfer if the first %s", async (_what, readFirst) => {
+    let second: unknown;
+    const sides = await pipe(generate(), async (chunks) => {
+      await readFirst(chunks);
+      second = await captureError(buffer(chunks));
+    });
+    const message = expect.stringContaining("only once");
+    expect([...sides, second]).toMatchObject([error, { ...error, message }, { message }]);
+  });
+
+  it("do not end normally for a retry after the transfer has failed", async () => {
+    let retry: unknown;
+    const source = generate(() => Promise.reject(boom));
+    const sides = await pipe(source, async (chunks) => {
+      await captureError(buffer(chunks));
+      retry = await captureError(buffer(chunks));
+    });
+    expect(sides).toMatchObject([laneError("SOURCE_FAILED"), laneError("SOURCE_FAILED")]);
+    expect(retry).toBeInstanceOf(Error);
+  });
+
+  it("may be read in steps through one iterator, after another was closed unread", async () => {
+    const sides = await pipe(generate(), async (chunks) => {
+      await chunks[Symbol.asyncIterator]().return?.();
+      const iterator = chunks[Symbol.asyncIterator]();
+      await iterator.next();
+      await buffer({ [Symbol.asyncIterator]: () => iterator });
+    });
+    expect(sides).toMatchObject([{ bytes: bytes.length }, { bytes: bytes.length }]);
+  });
+});
+
 describe("a stream as source", () => {
   async function* reuseBuffer(): AsyncGenerator<Uint8Array> {
-    const buffer = new Uint8Array(7_000);
-    for (let at = 0; at < bytes.length; at += buffer.length) {
-      buffer.set(bytes.subarray(at, at + buffer.length));
-      yield buffer;
+    const reused = new Uint8Array(7_000);
+    for (let at = 0; at < bytes.length; at += reused.length) {
+      reused.set(bytes.subarray(at, at + reused.length));
+      yield reused;
     }
   }
 

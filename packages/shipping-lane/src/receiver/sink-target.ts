@@ -175,14 +175,30 @@ function createFunctionWriter(consume: SinkFunction): SinkWriter {
   });
   const writer = writable.getWriter();
   let hasSeenEnd = false;
-  async function* chunks(): AsyncGenerator<Uint8Array> {
+  let hasReader = false;
+  let rereadError: Error | null = null;
+  async function* read(): AsyncGenerator<Uint8Array> {
+    // A second reader would get only the remaining chunks, and take them for the whole content.
+    if (hasReader) {
+      rereadError ??= new Error(
+        "its chunks can be read only once. Use one loop or iterator, or save the content first",
+      );
+      controller?.error(rereadError);
+      throw rereadError;
+    }
+    hasReader = true;
     // If the sink leaves its loop early, canceling would fail the writer without the sink's error.
     // The stream stays open instead, until `consumed` fails it with that error.
     yield* readable.values({ preventCancel: true });
     hasSeenEnd = true;
   }
   const consumed = (async () => {
-    await consume(chunks());
+    try {
+      await consume({ [Symbol.asyncIterator]: read });
+    } catch (error) {
+      throw rereadError ?? error;
+    }
+    if (rereadError !== null) throw rereadError;
     if (!hasSeenEnd) throw new Error("it returned before the end of the content");
   })();
   consumed.catch((error: unknown) => controller?.error(error));
