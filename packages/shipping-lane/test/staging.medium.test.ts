@@ -95,6 +95,31 @@ it("sends the other entries, and then fails with those that changed or vanished"
   expect([fs.readdirSync(staging), complete]).toEqual([["c"], []]);
 });
 
+it.each([
+  ["is the source", "current"],
+  ["is a parent of the source", "current/sub"],
+  ["is the target of the source", "alias"],
+])("sends nothing if a link that %s changes during the listing", async (_, source) => {
+  const { harness, at, complete } = await setUp();
+  for (const release of ["r1", "r2"]) {
+    fs.mkdirSync(at(`${release}/sub`), { recursive: true });
+    fs.writeFileSync(at(`${release}/sub/index`), release);
+  }
+  fs.symlinkSync("r1", at("current"));
+  fs.symlinkSync(at("current"), at("alias"));
+  const filter = (): boolean => {
+    fs.symlinkSync("r2", at("next"));
+    fs.renameSync(at("next"), at("current"));
+    return true;
+  };
+  const connection = await harness.dial();
+  const send = () => harness.lane().sendDirectory(connection, at(source), { filter });
+  await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_SOURCE_CHANGED" });
+  expect(complete).toEqual([]);
+  // The link is replaced again, but keeps its target.
+  await expect(send()).resolves.toMatchObject({ files: 1 });
+});
+
 it("separates other content of the same size and time", async () => {
   const { at, send, complete } = await setUp();
   for (const text of ["1", "2"]) {

@@ -8,7 +8,7 @@ import { listingIdBytes } from "../protocol/frame-format.js";
 import type { Entry } from "../protocol/frames.js";
 import { TreeDigest } from "../protocol/tree-digest.js";
 import type { SendDirectoryOptions, SkippedEntry } from "../transfer.js";
-import { inspectPath, type SourceLimits } from "./file-source.js";
+import { createChangedError, inspectPath, type SourceLimits, traceLinks } from "./file-source.js";
 import { statFiles } from "./small-files.js";
 
 /** Bounds the memory of a listing. */
@@ -43,7 +43,7 @@ type Child = Pick<SourceEntry, "path" | "round" | "mayCollide">;
 
 /**
  * Lists a directory recursively. Follows a symbolic link only at `root` itself.
- * @throws {LaneError} `SOURCE_FAILED`, `INTERRUPTED`
+ * @throws {LaneError} `SOURCE_FAILED`, `SOURCE_CHANGED`, `INTERRUPTED`
  */
 export async function listDirectory(
   dependencies: ResolvedDependencies,
@@ -94,6 +94,7 @@ export async function listDirectory(
       );
     for (const sibling of markCollisions(included)) found.push(sibling);
   };
+  const linksBefore = await traceLinks(dependencies, root, limits);
   await visit({ path: "", round: 0 });
   for (let visited = 0; visited < found.length; ) {
     const children = found.slice(visited, visited + maxPathsPerJob);
@@ -109,6 +110,10 @@ export async function listDirectory(
     }
     await forEachConcurrently(others, fileConcurrency, visit);
   }
+  // If a link such as `current` was switched, the listing may combine the names of one tree with
+  // the files of another. After the listing, the versions of the files reveal a switch.
+  const linksAfter = await traceLinks(dependencies, root, limits);
+  if (linksAfter.join("\0") !== linksBefore.join("\0")) throw createChangedError(root);
   const id = Buffer.from(digest.toHex(), "hex").subarray(0, listingIdBytes);
   return { entries, skipped, failures, id };
 }
