@@ -148,6 +148,7 @@ export interface SaveOptions extends ReceiveOptions {
    * one lacks, whereas the entries of a directory get the modes of the source. Concurrent
    * transfers replace a file in the order in which they were accepted.
    * Default: false, which fails the transfer with `EXISTS` unless the file has the same content.
+   * Two lanes or processes that save to one path at once can still overwrite each other.
    */
   readonly replace?: boolean;
   /**
