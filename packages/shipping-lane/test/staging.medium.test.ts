@@ -139,6 +139,13 @@ it("does not publish leftover partial files", async () => {
 
 it.runIf(process.platform === "linux").each<[string, (root: string) => string | Buffer]>([
   ["not UTF-8", (root) => Buffer.concat([Buffer.from(`${root}/`), Buffer.of(0xff)])],
+  [
+    "not UTF-8 and decodes to the name of a sibling",
+    (root) => {
+      fs.writeFileSync(`${root}/\uFFFD`, "sibling");
+      return Buffer.concat([Buffer.from(`${root}/`), Buffer.of(0xff)]);
+    },
+  ],
   ["reserved", (root) => `${root}/.OCTOPII-LANE-a`],
   [
     "too long for the receiver",

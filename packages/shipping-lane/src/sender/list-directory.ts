@@ -82,10 +82,14 @@ export async function listDirectory(
     }
     add(createEntry(child, stats, target));
     const included: string[] = [];
-    for (const name of children) {
+    for (const [at, name] of children.entries()) {
       const next = isRoot ? name : `${path}/${name}`;
       if (filter !== undefined && !(await waitForFilter(filter(next), limits.signal))) continue;
+      // Invalid UTF-8 decodes to U+FFFD. Such a name normally fails with ENOENT, but if a sibling
+      // has the decoded name, that sibling would be sent in its place. The names are sorted.
+      const isAmbiguous = name.includes("\uFFFD") && name === children[at - 1];
       if (name.startsWith(temporaryPrefix)) skipped.push({ path: next, reason: "partial-file" });
+      else if (isAmbiguous) failures.set(next, createEncodingError(`${root}/${next}`));
       else included.push(next);
     }
     if (found.length + included.length >= maxEntries)
@@ -157,3 +161,6 @@ function markCollisions(paths: readonly string[]): Child[] {
 
 const createSourceError = (message: string): LaneError =>
   new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);
+
+const createEncodingError = (path: string): LaneError =>
+  createSourceError(`${path} stands for several names, of which some are not UTF-8. Rename them.`);
