@@ -8,6 +8,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  isThenable,
   onAbort,
   Semaphore,
   TransferWindow,
@@ -475,11 +476,14 @@ class Lane implements ShippingLane {
 
   #guardCallback(onProgress: OnProgress | undefined): OnProgress {
     if (onProgress === undefined) return () => undefined;
+    const logFailure = (err: unknown): void =>
+      this.#dependencies.logger.warn({ err }, "Progress callback failed");
     return (progress) => {
       try {
-        onProgress(progress);
+        const result: unknown = onProgress(progress);
+        if (isThenable(result)) result.then(undefined, logFailure);
       } catch (error) {
-        this.#dependencies.logger.warn({ err: error }, "Progress callback failed");
+        logFailure(error);
       }
     };
   }

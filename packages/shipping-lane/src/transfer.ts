@@ -8,7 +8,7 @@ export interface TransferProgress {
   readonly totalBytes: number | null;
 }
 
-/** Called synchronously once per chunk. Exceptions are logged. */
+/** Called synchronously once per chunk, and not awaited. Exceptions and rejections are logged. */
 export type OnProgress = (progress: TransferProgress) => void;
 
 /** A completed transfer, which the receiver has verified and published. */

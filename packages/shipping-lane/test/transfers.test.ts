@@ -149,6 +149,13 @@ describe("a transfer", () => {
     expect(harness.warnings).toEqual(Array.from({ length: 5 }, () => "Progress callback failed"));
   });
 
+  it("logs the rejection of an async progress callback", async () => {
+    const harness = await LaneHarness.open();
+    const options = { name: "x", onProgress: () => Promise.reject(new Error("callback failed")) };
+    await harness.wait(harness.sender.sendBytes(await harness.connect(), content(10), options));
+    expect(harness.warnings).toEqual(["Progress callback failed"]);
+  });
+
   it("rejects a source of unknown size, such as a file in /proc", async () => {
     const harness = await LaneHarness.open();
     const connection = await harness.connect();
