@@ -100,3 +100,37 @@ test("rewinds a queued seek on back truncation", async () => {
   expect(texts(await cursor.consume())).toEqual(numbered("new", 3, 10));
   await log.close();
 });
+
+test("starts a new cursor after consumed entries whose drop is still queued", async () => {
+  const disk = new CrashDisk();
+  await using log = await open({ retention: "consumed" }, disk);
+  await fill(log, "old", 1, 10);
+  const billing = log.cursor("a", "billing");
+  await billing.consume();
+  let go: () => void = () => undefined;
+  const held = new Promise<void>((resolve) => {
+    go = resolve;
+  });
+  // Blocks only the write of the drop, which follows that of the checkpoint.
+  disk.onIo = async (operation) => {
+    if (operation === "write" && log.bounds("a").first > 1) await held;
+  };
+  await billing.checkpoint(10);
+  const mail = log.cursor("a", "mail");
+  const start = mail.position;
+  const consumed = await mail.consume({ maxEntries: 3 });
+  go();
+  expect({ start, consumed }).toEqual({ start: 11, consumed: [] });
+  await fill(log, "new", 11, 12);
+  expect(texts(await mail.consume())).toEqual(["new11", "new12"]);
+});
+
+test("starts a new cursor at a queued front truncation past the end", async () => {
+  await using log = await open();
+  await fill(log, "old", 1, 10);
+  const written = Promise.all([log.truncateFront("a", 20), fill(log, "new", 20, 21)]);
+  const cursor = log.cursor("a", "c");
+  const first = cursor.tail().next();
+  await written;
+  expect(await first).toMatchObject({ value: { index: 20 } });
+});

@@ -85,7 +85,9 @@ export class CursorRegistry {
     if (index === undefined) checkName("topic", topic);
     this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
-    const position = stored ?? index?.first ?? 1;
+    // A new cursor starts after any queued front truncation. It could otherwise deliver some of the
+    // entries that are being dropped, and then skip the rest.
+    const position = stored ?? admission.bounds(topic)?.first ?? 1;
     const cursor = new LogCursor(this.#owner, topic, name, position, mode);
     this.#open.set(key, cursor);
     // Truncations must adjust both the position and the end of the entries that were delivered.
