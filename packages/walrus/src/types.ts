@@ -280,7 +280,8 @@ export interface Walrus extends WriteAheadLog {
    * Iterates from `from` to the last entry, reading in batches.
    * @param options - `maxEntries` ends the iteration after that many entries, and has no default.
    *   `maxBytes` limits each batch.
-   * @throws {WalrusError} as {@link Walrus.read}
+   * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if a back truncation removes an entry that was
+   *   already yielded; otherwise as {@link Walrus.read}
    */
   entries(topic: string, from: number, options?: ReadOptions): AsyncIterableIterator<WalrusEntry>;
   /**

@@ -12,7 +12,8 @@ import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { deletedError, ioError, WalrusError } from "./errors.js";
 import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
-import { LogReader, readDefaults } from "./read/log-reader.js";
+import { iterateEntries } from "./read/iterate-entries.js";
+import { LogReader } from "./read/log-reader.js";
 import { SegmentFiles } from "./read/segment-files.js";
 import { ChangeNotifier, TailIterator } from "./read/tail-iterator.js";
 import { Reclaimer } from "./reclaim/reclaimer.js";
@@ -296,6 +297,7 @@ export class WalrusLog implements Walrus {
    */
   #bindTopic(topic: string) {
     const admission = this.#admission;
+    const { state } = this.#context;
     let bound = admission.bounds(topic);
     const isDeleted = (): boolean => {
       bound ??= admission.bounds(topic);
@@ -307,28 +309,23 @@ export class WalrusLog implements Walrus {
       return admission.isDeleting(topic) ? [] : this.read(topic, from, options);
     };
     const getIndex = () =>
-      isDeleted() || admission.isDeleting(topic) ? undefined : this.#context.state.topic(topic);
-    return { isDeleted, read, getIndex };
+      isDeleted() || admission.isDeleting(topic) ? undefined : state.topic(topic);
+    return {
+      isDeleted,
+      read,
+      getIndex,
+      bounds: () => getIndex() ?? unknownTopic,
+      watch: (location: LiveCursor) => state.watch(topic, location),
+      unwatch: (location: LiveCursor) => state.unwatch(topic, location),
+    };
   }
 
-  async *entries(
+  entries(
     topic: string,
     from: number,
     options: ReadOptions = {},
   ): AsyncIterableIterator<WalrusEntry> {
-    checkOptions("entries()", options, readRules);
-    const { read } = this.#bindTopic(topic);
-    const { maxBytes } = options;
-    let left = options.maxEntries ?? Number.POSITIVE_INFINITY;
-    let next = from;
-    while (left > 0) {
-      const maxEntries = Math.min(left, readDefaults.maxEntries);
-      const batch = await read(next, { maxEntries, maxBytes });
-      if (batch.length === 0) return;
-      yield* batch;
-      next += batch.length;
-      left -= batch.length;
-    }
+    return iterateEntries(() => this.#bindTopic(topic), topic, from, options);
   }
 
   tail(topic: string, from: number, options: TailOptions = {}): AsyncIterableIterator<WalrusEntry> {
@@ -336,19 +333,18 @@ export class WalrusLog implements Walrus {
     checkOptions("tail()", options, tailRules);
     this.#checkOpen();
     checkIndex(from);
-    const { state } = this.#context;
-    const { isDeleted, read, getIndex } = this.#bindTopic(topic);
+    const { isDeleted, read, getIndex, bounds, watch, unwatch } = this.#bindTopic(topic);
     const source = {
       read: (next: number, { maxEntries, maxBytes }: TailOptions) =>
         read(next, { maxEntries, maxBytes }),
       until: (isDue: () => boolean, signal: AbortSignal) => this.#changes.until(isDue, signal),
       isClosed: () => this.#closing !== null,
       hasFailed: () => this.#writer.failure !== null || isDeleted(),
-      bounds: () => getIndex() ?? unknownTopic,
+      bounds,
       backTruncations: () => getIndex()?.backTruncations ?? 0,
       getResumeIndex: (index: number) => getIndex()?.getResumeIndex(index) ?? index,
-      watch: (location: LiveCursor) => state.watch(topic, location),
-      unwatch: (location: LiveCursor) => state.unwatch(topic, location),
+      watch,
+      unwatch,
     };
     return new TailIterator(source, from, options);
   }

@@ -270,3 +270,52 @@ describe("a tail that waits", () => {
     await log.close();
   });
 });
+
+describe.each([1, 1024])("entries() with batches of %i bytes", (maxBytes) => {
+  /** Iterates over five entries, and calls `change` after the second. */
+  async function iterate(change: (log: Walrus) => Promise<unknown>): Promise<string[]> {
+    await using log = await open();
+    await five(log);
+    const seen: string[] = [];
+    for await (const entry of log.entries("a", 1, { maxBytes })) {
+      seen.push(shown(entry));
+      if (seen.length === 2) await change(log);
+    }
+    return seen;
+  }
+
+  const replace = (log: Walrus, truncateBack: number, texts: string[]) =>
+    log.appendBatch([
+      { topic: "a", truncateBack },
+      { topic: "a", append: texts.map(bytes) },
+    ]);
+
+  it.each([0, 9])("rejects once %i entries replace a yielded one", async (count) => {
+    const texts = Array.from({ length: count }, () => "new");
+    await expect(iterate((log) => replace(log, 2, texts))).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_TRUNCATED",
+      details: { topic: "a", from: 3, first: 1 },
+    });
+  });
+
+  it("rejects also if a front truncation follows the back truncation", async () => {
+    const change = async (log: Walrus): Promise<void> => {
+      await replace(log, 2, ["new2", "new3"]);
+      await log.truncateFront("a", 3);
+    };
+    await expect(iterate(change)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED" });
+  });
+
+  it("yields the replacements of entries that it has not yielded yet", async () => {
+    const seen = await iterate((log) => replace(log, 3, ["new3"]));
+    expect(seen).toEqual(["1:old1", "2:old2", "3:new3"]);
+  });
+
+  it("continues after a front truncation of yielded entries", async () => {
+    const change = async (log: Walrus): Promise<void> => {
+      await log.truncateFront("a", 3);
+      await log.append("a", bytes("new6"));
+    };
+    expect((await iterate(change)).slice(4)).toEqual(["5:old5", "6:new6"]);
+  });
+});
