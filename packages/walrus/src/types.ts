@@ -128,7 +128,8 @@ export interface Cursor {
    */
   checkpoint(index: number): Promise<void>;
   /**
-   * Sets the position and stores it durably.
+   * Sets the position and stores it durably. Await running jobs before moving back: a late
+   * `checkpoint()` from such a job also acknowledges the entries that were delivered again.
    * @param index - clamped to the bounds of the entries that have been written. To seek past
    *   pending appends, await them first.
    */
