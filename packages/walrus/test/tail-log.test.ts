@@ -119,3 +119,17 @@ test("stops on abort even with records left to read", async () => {
   expect(last).toBe(2);
   await log.close();
 });
+
+test.each([1, 2])("rejects if an async callback rejects for entry %i of 2", async (failing) => {
+  const fileSystem = new CrashDisk();
+  await using log = await open(fileSystem);
+  for (let i = 0; i < 2; i++) await log.append("a", new Uint8Array(10));
+  const error = new RangeError("no more");
+  const fail = ({ type, index }: DumpedRecord): unknown =>
+    rest().then(() => {
+      if (type === "append" && index === failing) throw error;
+    });
+  await expect(dumpWalrus("/log", fail, {}, { fileSystem })).rejects.toBe(error);
+  const following = tailWalrus("/log", fail, { onlyNew: false }, { fileSystem, scheduler });
+  await expect(following).rejects.toBe(error);
+});

@@ -28,6 +28,8 @@ export interface DumpReport {
  * Calls `onRecord` for every record of a log, in order. After corruption in a sealed segment,
  * continues with the next segment. Read-only and takes no lock. If the log is in use, segments
  * removed during the dump are skipped and `isComplete` is false.
+ * @param onRecord - its error rejects the call. Promises that it returns are awaited after each
+ *   frame, so the calls for one frame overlap.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` at the end if any data was corrupt, even dead
  *   data; `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
@@ -72,7 +74,10 @@ export async function dumpWalrus(
         emitRecords(frame, segment, records, names, emit);
       },
       onProgress,
-      ready,
+      ready: async () => {
+        await receiver.settle();
+        await ready?.();
+      },
     }).run();
   };
   const madeProgress = (): boolean => last !== lastBefore;
@@ -83,10 +88,11 @@ export async function dumpWalrus(
     (replay) => replay.problem === null,
     madeProgress,
   );
-  const { problem, deadCorruption } = await dumped.catch((error: unknown) => {
-    receiver.rethrow();
+  const { problem, deadCorruption } = await dumped.catch(async (error: unknown) => {
+    await receiver.settle();
     throw error;
   });
+  await receiver.settle();
   if (problem !== null) throw problem;
   const [corruption] = deadCorruption;
   if (corruption !== undefined)

@@ -1,3 +1,4 @@
+import { isThenable } from "@octopii/common";
 import { RecordType } from "../format/format.js";
 import type { FrameRecords } from "../write/frame-records.js";
 
@@ -28,24 +29,36 @@ export interface DumpedRecord {
 
 /**
  * Wraps the caller's callback and remembers what it throws, which would otherwise be reported as an
- * I/O error.
+ * I/O error, or as an unhandled rejection if the callback is async.
  */
 export class RecordReceiver {
-  readonly #onRecord: (record: DumpedRecord) => void;
+  readonly #onRecord: (record: DumpedRecord) => unknown;
+  readonly #pending: Promise<unknown>[] = [];
   #thrown: { readonly error: unknown } | null = null;
 
-  constructor(onRecord: (record: DumpedRecord) => void) {
+  constructor(onRecord: (record: DumpedRecord) => unknown) {
     this.#onRecord = onRecord;
   }
 
   readonly emit = (record: DumpedRecord): void => {
     try {
-      this.#onRecord(record);
+      const result = this.#onRecord(record);
+      if (isThenable(result)) this.#pending.push(Promise.resolve(result).catch(this.#remember));
     } catch (error) {
-      this.#thrown = { error };
+      this.#remember(error);
       throw error;
     }
   };
+
+  readonly #remember = (error: unknown): void => {
+    this.#thrown ??= { error };
+  };
+
+  /** Waits for the promises that the callback has returned, then rethrows its error, if any. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#pending.splice(0));
+    this.rethrow();
+  }
 
   /** Rethrows the callback's error, if any. */
   rethrow(): void {

@@ -50,6 +50,8 @@ export interface TailLogDependencies extends ToolDependencies {
  *
  * A frame is reported once it is complete in the file, which may be before it is durable. Segments
  * removed before they are read are skipped, as is the rest of a corrupt segment.
+ * @param onRecord - its error rejects the call. Promises that it returns are awaited after each
+ *   frame, so the calls for one frame overlap.
  * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function tailWalrus(
@@ -153,6 +155,7 @@ class LogFollower {
         this.#names.learn(this.#records);
         if (silent || frame.header.kind !== FrameKind.commit) continue;
         emitRecords("commit", number, this.#records, this.#names, this.#receiver.emit);
+        await this.#receiver.settle();
         if (ready !== undefined) await ready();
       }
     });
