@@ -25,8 +25,8 @@ export interface WalrusDependencies {
   /** Generates the ID of a new log. */
   readonly random?: Random | undefined;
   /**
-   * Called after each fsync of a group commit with its duration, which includes the write. It must
-   * not throw.
+   * Called after each fsync of a group commit with its duration, which includes the write. If it
+   * throws or rejects, the error is logged as a warning.
    */
   readonly onSync?: ((durationMs: number) => void) | undefined;
 }

@@ -230,3 +230,18 @@ test.each(["when it is closed", "before"])(
     expect(reopened.count("a")).toBe(1);
   },
 );
+
+test.each([
+  (): void => {
+    throw failure("METRICS");
+  },
+  (): unknown => Promise.reject(failure("METRICS")),
+])("logs the error of a failing onSync and keeps writing (%#)", async (onSync) => {
+  const logger = { trace: vi.fn(), debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const log = await openWalrus(options, { fileSystem: new CrashDisk(), logger, onSync });
+  expect(await log.append("a", payload("a1"))).toBe(1);
+  expect(await log.append("a", payload("a2"), { sync: false })).toBe(2);
+  await log.close();
+  const warning = [{ error: failure("METRICS") }, "The onSync callback failed"];
+  expect(logger.warn.mock.calls).toEqual([warning, warning]);
+});

@@ -1,4 +1,4 @@
-import { TurnShortcut } from "@octopii/common";
+import { isThenable, TurnShortcut } from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
 import { FrameKind, segmentName } from "../format/format.js";
@@ -29,7 +29,7 @@ export interface LogWriterDependencies {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
-  readonly onSync: ((durationMs: number) => void) | null;
+  readonly onSync: ((durationMs: number) => unknown) | null;
   readonly directory: string;
   readonly lock: FileLock;
   readonly limits: DiskLimits;
@@ -287,8 +287,18 @@ export class LogWriter {
   #countSync(startedAt: number): void {
     const { clock, onSync } = this.#context;
     this.#syncs++;
-    onSync?.(clock.now() - startedAt);
+    // An error that escaped here would leave the written group unsettled, and stop the writer.
+    try {
+      const result = onSync?.(clock.now() - startedAt);
+      if (isThenable(result)) result.then(undefined, this.#logOnSyncError);
+    } catch (error) {
+      this.#logOnSyncError(error);
+    }
   }
+
+  readonly #logOnSyncError = (error: unknown): void => {
+    this.#context.logger?.warn({ error }, "The onSync callback failed");
+  };
 
   async #roll(): Promise<void> {
     const { segments, state, logger, onSealed } = this.#context;
