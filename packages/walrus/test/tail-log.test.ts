@@ -133,3 +133,35 @@ test.each([1, 2])("rejects if an async callback rejects for entry %i of 2", asyn
   const following = tailWalrus("/log", fail, { onlyNew: false }, { fileSystem, scheduler });
   await expect(following).rejects.toBe(error);
 });
+
+test.each([
+  ["as many", 1, 1],
+  ["fewer", 10, 1],
+  ["more", 1, 10],
+])("rejects if a new log with %s segments replaces the log", async (_, before, after) => {
+  const fileSystem = new CrashDisk();
+  const create = async (entries: number): Promise<string> => {
+    await using log = await open(fileSystem);
+    for (let i = 0; i < entries; i++) await log.append("a", new Uint8Array(1000));
+    return log.status().logId;
+  };
+  const expected = await create(before);
+  const polls: (() => void)[] = [];
+  const manual: Scheduler = {
+    ...scheduler,
+    setTimer(_delayMs, callback) {
+      polls.push(callback);
+      return { cancel: () => undefined };
+    },
+  };
+  const following = tailWalrus("/log", () => undefined, {}, { fileSystem, scheduler: manual });
+  const outcome = following.catch((error: unknown) => error);
+  await rest();
+  for (const path of fileSystem.files().keys()) await fileSystem.remove(path);
+  const found = await create(after);
+  polls[0]?.();
+  expect(await Promise.race([outcome, rest()])).toMatchObject({
+    code: "OCTOPII_WALRUS_WRONG_LOG",
+    details: { expected, found },
+  });
+});

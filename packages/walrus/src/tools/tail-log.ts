@@ -9,10 +9,11 @@ import {
   checkOptions,
   maxTimerMs,
   sleep,
+  toHex,
 } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
-import { isWalrusError } from "../errors.js";
+import { isWalrusError, WalrusError } from "../errors.js";
 import { withFile } from "../files.js";
 import { FrameKind, segmentHeaderBytes } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
@@ -52,7 +53,8 @@ export interface TailLogDependencies extends ToolDependencies {
  * removed before they are read are skipped, as is the rest of a corrupt segment.
  * @param onRecord - its error rejects the call. Promises that it returns are awaited after each
  *   frame, so the calls for one frame overlap.
- * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
+ * @throws {WalrusError} `OCTOPII_WALRUS_WRONG_LOG` if a log with another ID replaces the log;
+ *   `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function tailWalrus(
   directory: string,
@@ -91,6 +93,7 @@ class LogFollower {
   readonly #options: TailLogOptions;
   readonly #names = new TopicNames();
   readonly #records = new FrameRecords();
+  #logId: string | null = null;
   #segment = 0;
   #offset = segmentHeaderBytes;
 
@@ -114,11 +117,15 @@ class LogFollower {
    */
   async advance(silent: boolean): Promise<boolean> {
     const log = await listLog(this.#directory, this.#dependencies);
-    for (const number of log.contents.segments.slice(silent ? -1 : 0)) {
+    const { segments } = log.contents;
+    for (const number of segments.slice(silent ? -1 : 0)) {
       if (this.#options.signal?.aborted === true) break;
-      if (number < this.#segment) continue;
-      if (number > this.#segment) this.#offset = segmentHeaderBytes;
-      this.#segment = number;
+      // The last segment is always opened, because its header shows whether the log was replaced.
+      if (number < this.#segment && number !== segments.at(-1)) continue;
+      if (number > this.#segment) {
+        this.#segment = number;
+        this.#offset = segmentHeaderBytes;
+      }
       try {
         await this.#read(number, log, silent);
       } catch (error) {
@@ -135,6 +142,18 @@ class LogFollower {
     return true;
   }
 
+  /** The position and the topic names are valid only in the log that they were read from. */
+  #checkLogId(found: string): void {
+    this.#logId ??= found;
+    const expected = this.#logId;
+    if (found === expected) return;
+    const directory = this.#directory;
+    const message = `Log ${expected} in ${directory} was replaced by log ${found}. Start the tail again to follow the new log.`;
+    throw new WalrusError("OCTOPII_WALRUS_WRONG_LOG", message, {
+      details: { directory, expected, found },
+    });
+  }
+
   async #read(
     number: number,
     { fileSystem, hasher, path }: LogDirectory,
@@ -142,6 +161,8 @@ class LogFollower {
   ): Promise<void> {
     await withFile(fileSystem, path(number), async (file, size) => {
       const { logId } = await readHeader(path(number), file, size, number, hasher);
+      this.#checkLogId(toHex(logId));
+      if (number < this.#segment) return;
       const window = new ScanWindow(file, size);
       const scanner = new FrameScanner(window, segmentSeed(logId, number, hasher), hasher);
       const { signal, ready } = this.#options;
