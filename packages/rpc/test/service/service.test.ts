@@ -214,7 +214,8 @@ describe("schemas", () => {
 });
 
 it("gives a handler that catches an invalid request the later ones", async () => {
-  const service = defineService("app", { sum: clientStream({ request: z.number() }) });
+  const sum = clientStream({ request: z.number(), response: z.number() });
+  const service = defineService("app", { sum });
   const { client } = await start(service, {
     async sum(requests) {
       const iterator = requests[Symbol.asyncIterator]();
