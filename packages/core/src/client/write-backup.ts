@@ -98,9 +98,14 @@ async function writeStream(
   stream: BackupStream,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const written = pipeline(chunks, stream as NodeJS.WritableStream, signal ? { signal } : {});
-  if (signal === undefined) return written;
-  // `pipeline()` ignores the signal while it waits for a web stream, and keeps `chunks` open.
+  if (signal === undefined) return pipeline(chunks, stream as NodeJS.WritableStream);
+  // `pipeline()` ignores the signal while it waits for a web stream, so an abort closes `chunks`
+  // here. That looks like their end, at which `pipeline()` would close the stream as complete.
+  async function* readUntilAborted(): AsyncGenerator<Uint8Array, void, void> {
+    yield* chunks;
+    signal?.throwIfAborted();
+  }
+  const written = pipeline(readUntilAborted(), stream as NodeJS.WritableStream, { signal });
   await orAborted(written, signal).finally(() => void chunks.return().catch(() => undefined));
 }
 

@@ -209,3 +209,15 @@ it("aborts a backup to a web stream that has stalled", async () => {
   const backup = cluster.node(1).backup(stalled, { signal: abort.signal });
   await expect(run(backup)).rejects.toThrow("enough");
 });
+
+it("does not close a slow web stream as complete when its backup is aborted", async () => {
+  const { cluster, world, run } = await start();
+  const abort = new AbortController();
+  const { readable, writable } = new TransformStream();
+  const backup = cluster.node(1).backup(writable, { signal: abort.signal });
+  await world.runFor(2_000);
+  abort.abort(new Error("enough"));
+  await expect(run(backup)).rejects.toThrow("enough");
+  await world.runFor(100);
+  await expect(run(new Response(readable).arrayBuffer())).rejects.toThrow();
+});
