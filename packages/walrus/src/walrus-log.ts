@@ -310,14 +310,7 @@ export class WalrusLog implements Walrus {
     };
     const getIndex = () =>
       isDeleted() || admission.isDeleting(topic) ? undefined : state.topic(topic);
-    return {
-      isDeleted,
-      read,
-      getIndex,
-      bounds: () => getIndex() ?? unknownTopic,
-      watch: (location: LiveCursor) => state.watch(topic, location),
-      unwatch: (location: LiveCursor) => state.unwatch(topic, location),
-    };
+    return { isDeleted, read, getIndex, bounds: () => getIndex() ?? unknownTopic };
   }
 
   entries(
@@ -333,7 +326,8 @@ export class WalrusLog implements Walrus {
     checkOptions("tail()", options, tailRules);
     this.#checkOpen();
     checkIndex(from);
-    const { isDeleted, read, getIndex, bounds, watch, unwatch } = this.#bindTopic(topic);
+    const { state } = this.#context;
+    const { isDeleted, read, getIndex, bounds } = this.#bindTopic(topic);
     const source = {
       read: (next: number, { maxEntries, maxBytes }: TailOptions) =>
         read(next, { maxEntries, maxBytes }),
@@ -343,8 +337,8 @@ export class WalrusLog implements Walrus {
       bounds,
       backTruncations: () => getIndex()?.backTruncations ?? 0,
       getResumeIndex: (index: number) => getIndex()?.getResumeIndex(index) ?? index,
-      watch,
-      unwatch,
+      watch: (location: LiveCursor) => state.watch(topic, location),
+      unwatch: (location: LiveCursor) => state.unwatch(topic, location),
     };
     return new TailIterator(source, from, options);
   }

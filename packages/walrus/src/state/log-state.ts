@@ -225,6 +225,7 @@ export class LogState {
     this.#headBytes -= getTopicBytes(topic.name);
     for (const name of topic.cursors.keys()) this.#headBytes -= getCursorBytes(name);
     this.segments.capHeads(this.#headBytes);
+    topic.recordTruncation(1);
     for (const location of topic.liveCursors) {
       location.position = 1;
       this.watch(topic.name, location);

@@ -9,6 +9,15 @@ export interface LiveCursor {
 }
 
 /**
+ * One link in the chain of a topic's back truncations. The topic holds only the last link, so a
+ * reader can keep an earlier one without registering, and needs no cleanup if it is abandoned.
+ */
+export interface TruncationLink {
+  /** Null until the next truncation, which removes the entries from `end` on. */
+  next: { readonly end: number; readonly link: TruncationLink } | null;
+}
+
+/**
  * The entry locations and cursors of one topic. Entries are grouped into runs, in index order, each
  * within one segment.
  */
@@ -19,6 +28,7 @@ export class TopicIndex {
   readonly cursors: Map<string, number> = new Map();
   /** The positions of open cursors and tail iterators. */
   readonly liveCursors: Set<LiveCursor>;
+  lastTruncation: TruncationLink = { next: null };
   readonly #segments: SegmentTable;
   readonly #runs: Run[] = [];
   #first: number;
@@ -191,6 +201,7 @@ export class TopicIndex {
     this.#remove(index, this.#next);
     this.#next = index;
     this.#backTruncations++;
+    this.recordTruncation(index);
     this.#clampCursors();
   }
 
@@ -214,6 +225,13 @@ export class TopicIndex {
    */
   getResumeIndex(index: number): number {
     return index < this.#droppedTo ? index : Math.max(index, this.#first);
+  }
+
+  /** Tells the holders of a {@link TruncationLink} that the entries from `end` on are gone. */
+  recordTruncation(end: number): void {
+    const link = { next: null };
+    this.lastTruncation.next = { end, link };
+    this.lastTruncation = link;
   }
 
   #clampCursors(): void {
