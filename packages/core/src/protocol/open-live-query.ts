@@ -3,6 +3,7 @@ import {
   aString,
   checkOptions,
   copyBytes,
+  createArgumentError,
   findBytesError,
   onAbort,
   oneOf,
@@ -108,8 +109,8 @@ function abortOnReturn(
   const controller = new AbortController();
   const results = generate(controller.signal);
   let hasReturned = false;
-  return {
-    async next() {
+  return createLiveIterator(
+    async () => {
       if (signal?.aborted) controller.abort(signal.reason);
       const stopListening = onAbort(signal, (reason) => controller.abort(reason));
       try {
@@ -121,13 +122,44 @@ function abortOnReturn(
         stopListening();
       }
     },
-    return() {
+    () => {
       hasReturned = true;
       controller.abort();
       return results.return();
     },
+  );
+}
+
+/**
+ * Returns an iterator that calls `stop` at `return()` and when `read` fails. It then refuses
+ * another loop, which would end at once as if the node had closed.
+ */
+export function createLiveIterator<Result>(
+  read: () => Promise<IteratorResult<Result>>,
+  stop: () => unknown,
+): AsyncIterableIterator<Result> {
+  let isSpent = false;
+  const close = async () => {
+    isSpent = true;
+    await stop();
+    return { done: true, value: undefined } as const;
+  };
+  return {
+    async next() {
+      try {
+        return await read();
+      } catch (error) {
+        await close();
+        throw error;
+      }
+    },
+    return: close,
     [Symbol.asyncIterator]() {
-      return this;
+      if (!isSpent) return this;
+      throw createArgumentError(
+        "live()",
+        "an earlier loop has ended this query. Call live() again",
+      );
     },
   };
 }

@@ -326,16 +326,33 @@ it("reruns once a second again after the first fast round", async () => {
   expect(queryCount - slowRuns).toBe(4);
 });
 
+async function readFirst(results: AsyncIterable<unknown>) {
+  for await (const result of results) return result;
+  return "ended";
+}
+
 it("refuses a second loop after a break or an error", async () => {
   const { run, leader } = await startCluster(lists.create, { size: 1 });
-  const readFirst = async (results: AsyncIterable<unknown>) => {
-    for await (const result of results) return result;
-    return "ended";
-  };
   const left = lists.live(leader(), "size");
   expect(await run(readFirst(left))).toBe(0);
   await expect(run(readFirst(left))).rejects.toThrow("Call live() again");
   const failed = lists.live(leader(), "get", "");
   await expect(run(readFirst(failed))).rejects.toThrow("The key is empty.");
+  await expect(run(readFirst(failed))).rejects.toThrow("Call live() again");
+});
+
+it("refuses a second loop over the query of a hand-written machine", async () => {
+  let isBroken = false;
+  const create = () =>
+    createRegister(() => {
+      if (isBroken) throw new Rejection("The register is broken.");
+    });
+  const { run, leader } = await startCluster(create, { size: 1 });
+  const left = leader().live(new Uint8Array());
+  expect(await run(readFirst(left))).toBeInstanceOf(Uint8Array);
+  await expect(run(readFirst(left))).rejects.toThrow("Call live() again");
+  isBroken = true;
+  const failed = leader().live(new Uint8Array());
+  await expect(run(readFirst(failed))).rejects.toThrow("The register is broken.");
   await expect(run(readFirst(failed))).rejects.toThrow("Call live() again");
 });
