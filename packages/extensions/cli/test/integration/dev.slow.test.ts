@@ -51,6 +51,7 @@ describe("octopii dev", () => {
     expect(await octopii("kv", "keys", "--json", "--config", config)).toMatchObject({
       code: 0,
       stdout: '{"keys":["colour"]}\n',
+      stderr: "",
     });
     expect(await octopii("kv", "del", "colour", "--config", config)).toMatchObject({
       code: 0,
