@@ -72,7 +72,7 @@ export interface Node extends ClusterAdmin {
    * replica whose bytes differ. A slow consumer receives only the latest, and delays no command.
    * The iteration waits through an outage, a restore or a halt, and ends when the node closes or
    * stops, or at `return()`. It rejects with the signal's reason, or with the error of the query.
-   * A second loop after `return()` or a rejection throws a `TypeError`.
+   * A loop that follows a `break` or a rejection throws a `TypeError`.
    * @throws {CoreError} `CLOSED` if the node has not been started.
    */
   live(request: Uint8Array, options?: LiveOptions): AsyncIterableIterator<Uint8Array>;

@@ -108,7 +108,7 @@ function abortOnReturn(
 ): AsyncIterableIterator<Uint8Array> {
   const controller = new AbortController();
   const results = generate(controller.signal);
-  let hasReturned = false;
+  let isEnded = false;
   return createLiveIterator(
     async () => {
       if (signal?.aborted) controller.abort(signal.reason);
@@ -116,14 +116,14 @@ function abortOnReturn(
       try {
         return await results.next();
       } catch (error) {
-        if (hasReturned) return { done: true, value: undefined };
+        if (isEnded) return { done: true, value: undefined };
         throw error;
       } finally {
         stopListening();
       }
     },
     () => {
-      hasReturned = true;
+      isEnded = true;
       controller.abort();
       return results.return();
     },
@@ -131,35 +131,38 @@ function abortOnReturn(
 }
 
 /**
- * Returns an iterator that calls `stop` at `return()` and when `read` fails. It then refuses
- * another loop, which would end at once as if the node had closed.
+ * Returns an iterator that calls `stop` at `return()` and when `read` fails. A later loop would end
+ * at once, as if the node had closed, so a loop that follows an ended loop or an error is refused.
+ * A cleanup may call `return()` before a slow consumer has started, so that first loop just ends.
  */
 export function createLiveIterator<Result>(
   read: () => Promise<IteratorResult<Result>>,
   stop: () => unknown,
 ): AsyncIterableIterator<Result> {
+  let hasLooped = false;
   let isSpent = false;
-  const close = async () => {
-    isSpent = true;
-    await stop();
-    return { done: true, value: undefined } as const;
-  };
   return {
     async next() {
       try {
         return await read();
       } catch (error) {
-        await close();
+        isSpent = true;
+        await stop();
         throw error;
       }
     },
-    return: close,
+    async return() {
+      if (hasLooped) isSpent = true;
+      await stop();
+      return { done: true, value: undefined };
+    },
     [Symbol.asyncIterator]() {
-      if (!isSpent) return this;
-      throw createArgumentError(
-        "live()",
-        "an earlier loop has ended this query. Call live() again",
-      );
+      if (isSpent) {
+        const problem = "an earlier loop or an error has ended this query";
+        throw createArgumentError("live()", `${problem}. Call live() again`);
+      }
+      hasLooped = true;
+      return this;
     },
   };
 }

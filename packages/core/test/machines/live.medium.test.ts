@@ -1,12 +1,15 @@
 import { getEventListeners } from "node:events";
 import {
+  asClient,
   createCluster,
   getAddress,
+  getSystem,
   listForJoin,
+  members,
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
+import { createClient, defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
 
 let queryCount = 0;
 const lists = defineStateMachine({
@@ -355,4 +358,21 @@ it("refuses a second loop over the query of a hand-written machine", async () =>
   const failed = leader().live(new Uint8Array());
   await expect(run(readFirst(failed))).rejects.toThrow("The register is broken.");
   await expect(run(readFirst(failed))).rejects.toThrow("Call live() again");
+});
+
+it("ends a first loop quietly if a cleanup has called return() before it", async () => {
+  const { run, world, leader } = await startCluster(lists.create);
+  const client = createClient(
+    { addresses: members.map(({ address }) => address) },
+    getSystem(world.process("client", { identity: asClient() })),
+  );
+  for (const target of [leader(), client]) {
+    for (const results of [lists.live(target, "size"), target.live(new Uint8Array())]) {
+      await results.return?.();
+      expect(await run(readFirst(results))).toBe("ended");
+    }
+    const left = lists.live(target, "size");
+    expect(await run(readFirst(left))).toBe(0);
+    await expect(run(readFirst(left))).rejects.toThrow("Call live() again");
+  }
 });
