@@ -184,7 +184,7 @@ it("serves Fastify's routes, and stops with a live query open", { timeout }, asy
   expect((await server.post("/stock/tea", "{}")).status).toBe(204);
   expect((await server.post("/stock/tea", "{")).status).toBe(400);
   expect(await (await server.get("/stock/tea")).json()).toBe(10);
-  await expect.poll(() => events).toContain("data: 10");
+  await expect.poll(() => events).toContain('data: {"result":10,');
   await Promise.all([server.stop(), ended]);
 });
 

@@ -15,18 +15,19 @@ const keepAliveMs = 15_000;
 
 /**
  * Converts a live query to a response with server-sent events, for a browser's `EventSource`. The
- * data of each event is one result as JSON. The query starts when the body is read, so a HEAD
- * request starts none, and it ends when the client disconnects.
+ * data of each event is one yielded value as JSON. The query starts when the body is read, so a
+ * HEAD request starts none, and it ends when the client disconnects.
  *
- * A set, a map or a typed array becomes an array. A date, a bigint or a number that is not finite
- * becomes a string. Each stream takes one of a browser's six HTTP/1.1 connections. `@octopii/live`
- * keeps the types, and needs one connection for all queries.
+ * A set or a typed array becomes an array, and a map an array of `[key, value]`. A date, a bigint
+ * or a number that is not finite becomes a string. `undefined` becomes `null`, and is omitted as a
+ * field. Each stream takes one of a browser's six HTTP/1.1 connections.
  *
  * If the query fails, or its node closes, the last event has the type `error` and the JSON of
  * {@link toErrorResponse}. An `EventSource` then reconnects, unless its `onerror` closes it.
- * @param results - The return value of `live.NAME(input)`.
+ * @param results - A typed machine's `live(node, name, input)`, which yields the query's results,
+ *   or a store's `live.NAME(input)`, which yields `{ result, revision }`.
  */
-export function toEventStream(results: AsyncIterator<{ readonly result: unknown }>): Response {
+export function toEventStream(results: AsyncIterator<unknown>): Response {
   let isCancelled = false;
   let timer: Timer | undefined;
   function keepAlive(controller: ReadableStreamDefaultController<Uint8Array>): void {
@@ -39,7 +40,7 @@ export function toEventStream(results: AsyncIterator<{ readonly result: unknown 
     try {
       const { done, value } = await results.next();
       if (done) return ["", true];
-      return [`data: ${JSON.stringify(value.result ?? null, toJsonValue)}\n\n`, false];
+      return [`data: ${JSON.stringify(value ?? null, toJsonValue)}\n\n`, false];
     } catch (error) {
       const response = toErrorResponse(error);
       // Another node can serve the query, so the browser need not wait its default few seconds.

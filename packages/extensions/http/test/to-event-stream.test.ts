@@ -5,8 +5,8 @@ import { toEventStream } from "../src/index.js";
 /** A live query that yields `values`, and then fails with `error` or waits. */
 function createQuery(values: unknown[], error?: Error) {
   return {
-    next: vi.fn(async (): Promise<IteratorResult<{ result: unknown }>> => {
-      if (values.length > 0) return { value: { result: values.shift() } };
+    next: vi.fn(async (): Promise<IteratorResult<unknown>> => {
+      if (values.length > 0) return { value: values.shift() };
       return error ? Promise.reject(error) : new Promise(() => undefined);
     }),
     return: vi.fn(async () => ({ done: true, value: undefined }) as const),
@@ -24,6 +24,14 @@ describe("toEventStream", () => {
     ]);
   });
 
+  it("sends the whole of a value that has a field named result", async () => {
+    const query = createQuery(
+      [{ result: "2:1", revision: 7 }],
+      new StoreError("OCTOPII_CLOSED", ""),
+    );
+    expect(await toEventStream(query).text()).toContain('data: {"result":"2:1","revision":7}\n\n');
+  });
+
   it("starts no query before the body is read", async () => {
     const query = createQuery([1]);
     toEventStream(query);
@@ -39,12 +47,16 @@ describe("toEventStream", () => {
     expect(query.return).toHaveBeenCalled();
   });
 
-  it("sends the contents of values that JSON lacks", async () => {
-    const result = [new Set([1n]), new Map([["a", Infinity]]), new Uint8Array([2])];
+  it.each([
+    ["a set", new Set([1n]), '["1"]'],
+    ["a map", new Map([["a", Infinity]]), '[["a","Infinity"]]'],
+    ["a date", new Date(0), '"1970-01-01T00:00:00.000Z"'],
+    ["bytes", [Uint8Array.of(2), Buffer.of(3), Uint8Array.of(4).buffer], "[[2],[3],[4]]"],
+  ])("sends the contents of %s", async (_, result, json) => {
     const event = await toEventStream(createQuery([result]))
       .body?.getReader()
       .read();
-    expect(Buffer.from(event?.value).toString()).toBe('data: [["1"],[["a","Infinity"]],[2]]\n\n');
+    expect(Buffer.from(event?.value).toString()).toBe(`data: ${json}\n\n`);
   });
 
   it("disables a proxy's buffering, and sends comments while it is idle", async () => {
