@@ -31,10 +31,6 @@ interface Project {
 
 /** Entry points that cannot be loaded without an optional peer dependency, or its types. */
 const entryPeers: Readonly<Record<string, readonly string[]>> = {
-  "@octopii/adapters/express-rate-limit": ["express-rate-limit", "express", "@types/express"],
-  "@octopii/adapters/express-session": ["express-session", "@types/express-session"],
-  "@octopii/adapters/keyv": ["keyv@5"],
-  "@octopii/adapters/socket-io": ["socket.io", "socket.io-adapter"],
   "@octopii/rpc/opentelemetry": ["@opentelemetry/api"],
   "@octopii/store/opentelemetry": ["@opentelemetry/api"],
 };

@@ -1,6 +1,5 @@
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { adapters } from "../../../packages/extensions/adapters/src/index.js";
 import {
   coordination,
   rateLimiter,
@@ -21,23 +20,21 @@ const expected = {
     $jobs.cancel $jobs.changeAll $jobs.delete $jobs.pause $jobs.promote $jobs.resume $jobs.retry`,
   "read-write": `
     $jobs.complete $jobs.enqueue $jobs.poll $jobs.renew $jobs.sync
-    adapterClear adapterDecrement adapterExpire adapterIncrement adapterSet
     etcd.deleteTxn etcd.grantLease etcd.keepLeaseAlive etcd.revokeLease etcd.txn
     kvDelete kvDeletePage kvPut kvTransaction
     leaseGrant leaseKeepAlive leasePark leaseRevoke lockEnqueue
     rateLimit.a.reset rateLimit.a.take
-    topic.a.append topic.a.commit topic.a.seek
-    topic.adapterEvents.append topic.adapterEvents.commit topic.adapterEvents.seek`,
+    topic.a.append topic.a.commit topic.a.seek`,
   internal: `
     $access.deny $jobs.checkLease
     cronEnqueue cronTick
     etcd.clean etcd.compact etcd.compactOnSchedule etcd.expireLease etcd.setClientUrl
     leaseCheckpoint leaseExpire lockGrant
-    topic.a.trim topic.adapterEvents.trim`,
+    topic.a.trim`,
 };
 
 const limiter = rateLimiter("a", { limit: 1, intervalMs: 1_000 });
-const include = [coordination(), topic("a"), limiter, etcd(), adapters()];
+const include = [coordination(), topic("a"), limiter, etcd()];
 const store = withCron(defineStore({ name: "all", include }), {});
 
 it("gives every built-in and module command the listed access", () => {
