@@ -267,7 +267,7 @@ export interface IncomingRequest {
    * Sends the file at `path`, and resolves once the peer has verified and published it.
    * @param path - Not revealed to the peer. Symbolic links are followed.
    * @throws {LaneError} as `ShippingLane.sendFile`. If the file is missing, both sides get
-   *   `SOURCE_FAILED`.
+   *   `SOURCE_FAILED`, and a handler that passes it on causes no warning.
    */
   sendFile(path: string, options?: Omit<SendOptions, "name" | "metadata">): Promise<TransferResult>;
   /**

@@ -18,7 +18,7 @@ const namePattern = /^1-([0-9a-f]{32})-(\d+)-[0-9a-f]+$/;
 /** The file of an interrupted transfer. It is never written again. */
 export interface PartialFile {
   readonly path: string;
-  /** Identifies the sender and the destination name. */
+  /** Identifies the source and the destination name. */
   readonly key: string;
   /** Uses the wall clock, because a monotonic clock does not survive a restart. */
   readonly interruptedAt: number;
@@ -45,10 +45,15 @@ export class PartialFileStore {
   /**
    * Returns the key under which a transfer finds its partial file. To resume, the receiver sends
    * the digests of that file's chunks, which would let another peer test guesses of the content.
-   * The key therefore includes the peer.
+   * The key therefore includes the peer. Only the nodes of one cluster share a key, and only for
+   * content that this side has requested from them, so that one can continue where another failed.
+   * @param fetchedChecksum - The checksum that a fetch requires, if any.
    */
-  computeKey({ cluster, name, nodeId }: PeerIdentity, path: string): string {
-    const text = JSON.stringify([cluster, name, nodeId, baseName(path)]);
+  computeKey(peer: PeerIdentity, path: string, fetchedChecksum?: string): string {
+    const { cluster, name, nodeId } = peer;
+    const isShared = fetchedChecksum !== undefined && nodeId !== null;
+    const source = isShared ? [cluster, fetchedChecksum] : [cluster, name, nodeId];
+    const text = JSON.stringify([...source, baseName(path)]);
     return createHash("sha256").update(text).digest("hex").slice(0, 32);
   }
 

@@ -79,6 +79,7 @@ export class Receiver {
   #staged: StagedBatch | null = null;
   #workReportedAt = Number.NEGATIVE_INFINITY;
   #transfer: Promise<unknown> | null = null;
+  #fetchedChecksum: string | undefined;
 
   constructor(options: ReceiverOptions) {
     this.#options = options;
@@ -150,6 +151,7 @@ export class Receiver {
     const { noProgressTimeoutMs, ...saveOptions } = options;
     const peer = this.#options.peer.name;
     const unwatch = onAbort(signal, () => this.#abort(signal.reason));
+    this.#fetchedChecksum = options.checksum?.toLowerCase();
     // A fetch has no handler.
     this.#handlerWatchdog.close();
     // A peer that rejects the request sends its reason and closes the stream. Aborting on that
@@ -322,7 +324,13 @@ export class Receiver {
     const root = anchorPath(path, dependencies.fileSystem);
     const open = async (): Promise<Target> => {
       if (entries === undefined || directoryId === null)
-        return inbox.open(root, { replace, maxPermissions }, requester, offer);
+        return inbox.open(
+          root,
+          { replace, maxPermissions },
+          requester,
+          offer,
+          this.#fetchedChecksum,
+        );
       const isStaged = path.includes(directoryId);
       if (isStaged) await this.#enterStaging(directoryId, isLastBatch(entries));
       const batch = { root, entries, replace, links, maxPermissions, isStaged };

@@ -2,7 +2,7 @@ import { aPath, aString, checkArgument, checkOptions, onAbort } from "@octopii/c
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { createLocalError, getSystemCode, LaneError, withDetails } from "../errors.js";
+import { createLocalError, getSystemCode, isLaneError, LaneError, withDetails } from "../errors.js";
 import { findNameProblem, runsOnWindows } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
@@ -89,7 +89,9 @@ export class Responder {
       this.#handlerWatchdog.start();
       await Promise.race([handler(request), closed]);
     } catch (error) {
-      dependencies.logger.warn({ peer: peer.name, err: error }, "Incoming request failed");
+      // A missing file is normal, because a peer may search several holders. It gets the error.
+      const level = isMissingFile(error) ? "debug" : "warn";
+      dependencies.logger[level]({ peer: peer.name, err: error }, "Incoming request failed");
     }
     if (!this.#isDecided) {
       // The request stays undecided. A callback that accepts it later then gets a rejected promise,
@@ -185,6 +187,9 @@ export class Responder {
     this.#frames.finish(createAbortFrame(reason), toFailureNumber(reason));
   }
 }
+
+const isMissingFile = (error: unknown): boolean =>
+  isLaneError(error, "OCTOPII_LANE_SOURCE_FAILED") && getSystemCode(error.cause ?? {}) === "ENOENT";
 
 /** Sets the reason that the peer gets instead of the message, which contains the file's path. */
 function hideLocalPath(error: unknown): unknown {
