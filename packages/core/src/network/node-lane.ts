@@ -2,29 +2,27 @@ import {
   anAsyncIterable,
   anObject,
   aPath,
+  arrayOf,
   aString,
   aUint8Array,
   checkArgument,
+  createArgumentError,
   integer,
   stampBytes,
-  toAbortError,
   withSource,
 } from "@octopii/common";
 import type { Connection, FileSystem, NodeId } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server/internal";
-import {
-  type FetchOptions,
-  isLaneError,
-  type SendDirectoryOptions,
-  type SendOptions,
-  type ShippingLane,
-  type ShippingLaneStats,
-  type TransferResult,
+import type {
+  FetchOptions,
+  SendDirectoryOptions,
+  SendOptions,
+  ShippingLane,
+  ShippingLaneStats,
+  TransferResult,
 } from "@octopii/shipping-lane";
 import { anchorPath } from "@octopii/system";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError } from "../types/errors.js";
 import { copyMetadata } from "./copy-metadata.js";
+import type { LaneRoutes } from "./lane-routes.js";
 
 /** Options of {@link NodeLane.sendFile}. */
 export interface NodeSendOptions extends SendOptions {
@@ -75,11 +73,17 @@ export interface NodeLane {
   /**
    * Requests the file `name` from another member's `onRequest`. Resolves once it is verified and
    * durable at `path`, whose directory must exist.
-   * @throws {LaneError} as `ShippingLane.fetchFile`.
-   * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; nothing was requested.
+   * @param members - One member, or a list to try until one delivers the file. A list requires
+   *   `options.checksum`, and may include this node, which is skipped. Connected members are tried
+   *   first, in the list's order. All waits for the others share one `connectTimeoutMs`.
+   * @throws {LaneError} as `ShippingLane.fetchFile`. With a list, only for a problem on this node:
+   *   `STORAGE_FAILED`, `NAME_INVALID` or `EXISTS`.
+   * @throws {CoreError} `CLOSED`, or `UNAVAILABLE` if the member is not connected. With a list,
+   *   `UNAVAILABLE` means that no member delivered the file. The message has each member's reason,
+   *   and `details.errors` its error, by ID.
    */
   fetchFile(
-    member: NodeId,
+    members: NodeId | readonly NodeId[],
     name: string,
     path: string,
     options?: FetchOptions & Pick<NodeSendOptions, "connectTimeoutMs">,
@@ -92,32 +96,11 @@ export interface NodeLane {
   stats(): ShippingLaneStats;
 }
 
-/** Looks up the current connections to a member. */
-export type ConnectedPeers = Pick<RaftMember["peers"], "connectionTo" | "bulkTo">;
-
-/** Retries `find` until it returns and `member` is a member, or the deadline passes. */
-type Connect = <Found>(
-  member: NodeId,
-  find: (peers: ConnectedPeers) => Found,
-  options: CallOptions,
-) => Promise<Found>;
-
-/** The connections to a member. */
-interface Route {
-  /** The main connection, which also carries Raft's heartbeats. It normally uses QUIC. */
-  readonly shared: Connection;
-  /** A second connection over TCP, which is faster for large data. Null if there is none. */
-  readonly bulk: ReturnType<ConnectedPeers["bulkTo"]>;
-}
-
-/** How often a transfer resumes on a new shared connection before it fails. */
-const maxReroutes = 3;
-
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */
 export function createNodeLane(
   lane: ShippingLane,
   fileSystem: FileSystem,
-  connect: Connect,
+  routes: LaneRoutes,
 ): NodeLane {
   return {
     async sendFile(member, path, options = {}) {
@@ -126,7 +109,7 @@ export function createNodeLane(
       checkArgument("sendFile()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
       const file = anchorPath(path, fileSystem);
-      return send(connect, member, options, (over) => lane.sendFile(over, file, sendOptions));
+      return routes.run(member, options, (over) => lane.sendFile(over, file, sendOptions));
     },
     async sendDirectory(member, path, options = {}) {
       checkArgument("sendDirectory()", "member", member, integer(1));
@@ -134,7 +117,7 @@ export function createNodeLane(
       checkArgument("sendDirectory()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
       const root = anchorPath(path, fileSystem);
-      return send(connect, member, options, (over) => lane.sendDirectory(over, root, sendOptions));
+      return routes.run(member, options, (over) => lane.sendDirectory(over, root, sendOptions));
     },
     async sendBytes(member, bytes, options) {
       checkArgument("sendBytes()", "member", member, integer(1));
@@ -142,7 +125,7 @@ export function createNodeLane(
       checkArgument("sendBytes()", "options", options, anObject);
       const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
       const stamped = stampBytes(bytes);
-      return send(connect, member, options, (over) => lane.sendBytes(over, stamped, sendOptions));
+      return routes.run(member, options, (over) => lane.sendBytes(over, stamped, sendOptions));
     },
     async sendStream(member, source, options) {
       checkArgument("sendStream()", "source", source, anAsyncIterable);
@@ -152,73 +135,28 @@ export function createNodeLane(
         const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
         // A stream can be read only once, so it could not be sent again if the bulk TCP connection
         // failed. Send it on the member's main connection.
-        const { shared } = await findRoute(connect, member, options);
+        const { shared } = await routes.find(member, options);
         return lane.sendStream(shared, taken, sendOptions);
       });
     },
-    async fetchFile(member, name, path, options = {}) {
-      checkArgument("fetchFile()", "member", member, integer(1));
+    async fetchFile(members, name, path, options = {}) {
+      const expected = Array.isArray(members) ? arrayOf(integer(1)) : integer(1);
+      checkArgument("fetchFile()", "members", members, expected);
       checkArgument("fetchFile()", "name", name, aString);
       checkArgument("fetchFile()", "path", path, aPath);
       checkArgument("fetchFile()", "options", options, anObject);
       const { connectTimeoutMs, ...fetchOptions } = options;
       const file = anchorPath(path, fileSystem);
-      return send(connect, member, options, (over) =>
-        lane.fetchFile(over, name, file, fetchOptions),
-      );
+      const fetch = (over: Connection) => lane.fetchFile(over, name, file, fetchOptions);
+      if (typeof members === "number") return routes.run(members, options, fetch);
+      if (options.checksum === undefined)
+        throw createArgumentError(
+          "fetchFile()",
+          "options.checksum is required with a list of members, because one may have a stale copy",
+        );
+      return routes.fetchFromAny(members, name, options, fetch);
     },
     cleanUp: (directory) => lane.cleanUp(directory),
     stats: () => lane.stats(),
   };
 }
-
-/** Runs a transfer, and repeats it on another connection if its own fails. */
-async function send<Result>(
-  connect: Connect,
-  member: NodeId,
-  options: NodeSendOptions,
-  transfer: (connection: Connection) => Promise<Result>,
-): Promise<Result> {
-  let route = await findRoute(connect, member, options);
-  for (let reroutes = 0; ; reroutes += 1) {
-    const { shared, bulk } = route;
-    if (bulk === null) return transfer(shared);
-    try {
-      return await bulk.use(transfer, isRepeatable);
-    } catch (error) {
-      if (!isRepeatable(error) || reroutes === maxReroutes) throw error;
-      // A certificate alone does not show that the peer has this cluster's ID and the expected data
-      // directory. Members check that in a handshake on the shared connection only, so the bulk
-      // connection closes with it. If UDP becomes blocked, the transfer therefore fails although
-      // TCP works. Resume it once there is a new shared connection.
-      const next = await findRoute(connect, member, options).catch(() => null);
-      if (options.signal?.aborted) throw toAbortError(options.signal.reason);
-      if (next === null || next.shared === shared) throw error;
-      route = next;
-    }
-  }
-}
-
-function findRoute(
-  connect: Connect,
-  member: NodeId,
-  { connectTimeoutMs, signal }: NodeSendOptions,
-): Promise<Route> {
-  const options: CallOptions = {
-    ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
-    ...(signal !== undefined && { signal }),
-  };
-  return connect(
-    member,
-    (peers) => {
-      const shared = peers.connectionTo(member);
-      if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
-      const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
-      throw new CoreError("OCTOPII_UNAVAILABLE", message);
-    },
-    options,
-  );
-}
-
-const isRepeatable = (error: unknown): boolean =>
-  isLaneError(error, "OCTOPII_LANE_INTERRUPTED") && error.outcome === "failed";

@@ -3,7 +3,7 @@ import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Rpc } from "@octopii/rpc";
 import type { ClusterCreation } from "../cluster/membership/cluster-creation.js";
 import type { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
-import type { ConnectedPeers } from "../network/node-lane.js";
+import type { ConnectedPeers } from "../network/lane-routes.js";
 import type { ManagedTransport } from "../network/transport/managed-transport.js";
 import type { Permissions } from "../permissions/permissions.js";
 import type { MemberCalls } from "../protocol/member-calls.js";

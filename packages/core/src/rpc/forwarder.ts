@@ -1,7 +1,7 @@
 import type { NodeId, PeerIdentity, Timer } from "@octopii/interfaces";
 import { isRpcError, type Method, type RpcContext, type RpcMetadata } from "@octopii/rpc";
 import type { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
-import type { ConnectedPeers } from "../network/node-lane.js";
+import type { ConnectedPeers } from "../network/lane-routes.js";
 import type { Settings } from "../options/settings.js";
 import { attachedPeers } from "../permissions/attached-peers.js";
 import type { MemberCalls } from "../protocol/member-calls.js";

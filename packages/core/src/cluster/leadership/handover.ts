@@ -1,7 +1,7 @@
 import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
-import type { ConnectedPeers } from "../../network/node-lane.js";
+import type { ConnectedPeers } from "../../network/lane-routes.js";
 import type { Settings } from "../../options/settings.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
 import type { RaftGroup } from "../../replication/raft-group.js";

@@ -1,6 +1,6 @@
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { Rpc } from "@octopii/rpc";
-import type { ConnectedPeers } from "../../network/node-lane.js";
+import type { ConnectedPeers } from "../../network/lane-routes.js";
 import type { ManagedTransport } from "../../network/transport/managed-transport.js";
 import { encodeRevoke } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";

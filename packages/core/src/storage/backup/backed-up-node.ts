@@ -2,7 +2,7 @@ import { resolveRaftNodeOptions } from "@octopii/raft/internal";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import { readIdentity } from "@octopii/raft-server/internal";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
-import type { ConnectedPeers } from "../../network/node-lane.js";
+import type { ConnectedPeers } from "../../network/lane-routes.js";
 import { encodeNonce } from "../../protocol/envelope.js";
 import type { BackupReport } from "../../types/backup.js";
 import type { BackedUpNode } from "../../types/backup-extension.js";
