@@ -32,6 +32,7 @@ interface Project {
 /** Entry points that cannot be loaded without an optional peer dependency, or its types. */
 const entryPeers: Readonly<Record<string, readonly string[]>> = {
   "@octopii/rpc/opentelemetry": ["@opentelemetry/api"],
+  "@octopii/simulator/store": ["@octopii/store"],
   "@octopii/store/opentelemetry": ["@opentelemetry/api"],
 };
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { simulateStore, sometimes } from "@octopii/simulator";
+import { sometimes } from "@octopii/simulator";
+import { simulateStore } from "@octopii/simulator/store";
 import { type CommandContext, defineStore, type QueryContext, table } from "@octopii/store";
 import { selectShard } from "@octopii/test-helpers/select-shard";
 import { expect, it } from "vitest";

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { type StoreWorkloadContext, sometimes } from "@octopii/simulator";
+import { sometimes } from "@octopii/simulator";
+import type { StoreWorkloadContext } from "@octopii/simulator/store";
 import { isRejection, isStoreError } from "@octopii/store";
 import type { Backend } from "../../src/module/backend.js";
 import type { LeaseStatus, RequestOp } from "../../src/module/types.js";

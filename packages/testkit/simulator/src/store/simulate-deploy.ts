@@ -1,12 +1,12 @@
 import { aFunction, checkArgument, rule } from "@octopii/common";
 import type { Store, StoreDefinition } from "@octopii/store";
-import { listStages, listStrategies, Rollout, type Strategy } from "./cluster/rollout.js";
-import { deployProfile } from "./plan/profile.js";
-import type { ClusterRunResult } from "./run/options.js";
-import { findDeployWork, IndexChecker, isDeclared } from "./store/deploy-checks.js";
-import { HarmChecker } from "./store/harm-checker.js";
-import type { SimulateStoreOptions } from "./store/options.js";
-import { aStore, runSeed, runSeeds } from "./store/run-seeds.js";
+import { listStages, listStrategies, Rollout, type Strategy } from "../cluster/rollout.js";
+import { deployProfile } from "../plan/profile.js";
+import type { ClusterRunResult } from "../run/options.js";
+import { findDeployWork, IndexChecker, isDeclared } from "./deploy-checks.js";
+import { HarmChecker } from "./harm-checker.js";
+import type { SimulateStoreOptions } from "./options.js";
+import { aStore, runSeed, runSeeds } from "./run-seeds.js";
 
 /**
  * Options of {@link simulateDeploy}. `invariant` and `finalCheck` get the tables of the replica's

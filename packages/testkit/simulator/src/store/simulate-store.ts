@@ -1,9 +1,9 @@
 import { checkArgument } from "@octopii/common";
 import type { StoreDefinition } from "@octopii/store";
-import { storeProfile } from "./plan/profile.js";
-import type { ClusterRunResult } from "./run/options.js";
-import type { SimulateStoreOptions } from "./store/options.js";
-import { aStore, runSeed, runSeeds } from "./store/run-seeds.js";
+import { storeProfile } from "../plan/profile.js";
+import type { ClusterRunResult } from "../run/options.js";
+import type { SimulateStoreOptions } from "./options.js";
+import { aStore, runSeed, runSeeds } from "./run-seeds.js";
 
 /**
  * Runs a cluster of a store in one process and in virtual time, under the faults that each seed
