@@ -61,11 +61,11 @@ function readExamples(page: string) {
 it("runs the README's examples and the store's, and runs them again on their data", async () => {
   const examples = [
     ...readExamples("README.md"),
-    ...readExamples("docs/index.md").filter(({ code }) => code.includes("defineStore")),
+    ...readExamples("packages/extensions/store/README.md"),
   ];
   const outputs: string[] = [];
   for (const { code } of [...examples, ...examples]) outputs.push(await runScript(code));
-  const lines = [/^tea$/m, /Hello, Ada/, /^2$/m, /'A1'/, /^tea$/m, /Hello, Ada/, /^4$/m, /'A1'/];
+  const lines = [/^2$/m, /^tea$/m, /Hello, Ada/, /^1$/m, /^4$/m, /^tea$/m, /Hello, Ada/, /^2$/m];
   expect(outputs).toEqual(lines.map((line) => expect.stringMatching(line)));
 });
 
