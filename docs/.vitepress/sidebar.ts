@@ -29,9 +29,8 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "The framework",
     items: [
-      { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
       {
-        text: "Build your own node",
+        text: "Write an application",
         items: linkToGuides(
           "custom-state-machine",
           "state-machine-recipes",
@@ -39,6 +38,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
           "custom-transport",
         ),
       },
+      { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
       ...linkTo("migrate-from-rust"),
     ],
   },
@@ -92,7 +92,11 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Concepts",
     items: [
-      { text: "Guarantees", collapsed: true, items: linkTo(...listFolder("guarantees", "index")) },
+      {
+        text: "Guarantees",
+        collapsed: true,
+        items: linkTo(...listFolder("guarantees", "index", "core")),
+      },
       ...linkTo("known-limits"),
       ...linkTo("comparison", "scaling", "benchmarks", "compatibility", "bundling"),
     ],
