@@ -68,6 +68,11 @@ describe("the dashboard in Chromium", () => {
     await waitFor(page, "#lag .figure", new RegExp(`\\d{3}node ${leader}|Knode ${leader}`));
     expect(await page.locator("#events .accent").count()).toBeGreaterThanOrEqual(2);
     expect(await page.content()).not.toContain("hunter2");
+    await page.setViewportSize({ width: 960, height: 720 });
+    const state = await page.locator("tr.down .state").boundingBox();
+    const card = await page.locator(".scroll:has(#members)").boundingBox();
+    expect(state && state.x + state.width).toBeLessThanOrEqual(card ? card.x + card.width + 1 : 0);
+    await page.setViewportSize({ width: 1200, height: 720 });
     await saveScreenshots(page, "leader-killed");
     await page.getByRole("link", { name: "Tables" }).click();
     await waitFor(page, "#rows", "hunter2");

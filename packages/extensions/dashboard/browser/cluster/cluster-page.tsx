@@ -122,7 +122,10 @@ function Disk({ freeBytes, totalBytes, dataBytes, maxDataBytes }: NonNullable<Me
   return (
     <>
       {Math.round(share * 100)}% of {limit.name}
-      <small> · {formatBytes(Math.max(0, limit.free))} free</small>
+      <small class="free">
+        <span> · </span>
+        {formatBytes(Math.max(0, limit.free))} free
+      </small>
       <Bar share={share} tone={share >= 0.95 ? "bad" : share >= 0.8 ? "warn" : "accent"} />
     </>
   );
