@@ -58,7 +58,7 @@ async function createProject() {
   return { cwd, members, ports, send, call, issue };
 }
 
-it("runs three local nodes, and has the starter's deployment files", async () => {
+it("runs under octopii dev, and has the starter's deployment files", async () => {
   const { cwd, ports, send, issue } = await createProject();
   const read = (...path: string[]) => readFileSync(join(...path), "utf8");
   for (const file of ["Dockerfile", "compose.yaml", "create-service.sh"])
@@ -67,18 +67,31 @@ it("runs three local nodes, and has the starter's deployment files", async () =>
 
   const args = JSON.parse(read(cwd, "package.json")).scripts.dev.split(" ").slice(1);
   const env = { ...process.env, NODE_ENV: undefined };
-  const dev = spawn(process.execPath, [cli, ...args, `--port=${ports[0]}`, "--http=0"], {
-    cwd,
-    env,
-  });
+  // The type stripping of Node.js cannot run an enum, so this needs the project's tsx.
+  const interceptor = `enum Status { teapot = 418 }
+    export const intercept = (request: Request, response: any) =>
+      request.url === "/tea" && Boolean(response.writeHead(Status.teapot).end());`;
+  writeFileSync(join(cwd, "intercept.ts"), interceptor);
+  args.push("--intercept=intercept.ts", `--port=${ports[0]}`, "--http=0");
+  const dev = spawn(process.execPath, [cli, ...args], { cwd, env });
   const closed = once(dev, "close");
-  dev.stdout.resume();
+  let output = "";
+  dev.stdout.on("data", (chunk) => {
+    output += chunk;
+  });
   try {
     const headers = { "Licence-Key": JSON.parse((await issue("dev")).text).key };
     for (const id of [0, ...ids])
       await expect
         .poll(() => send(id, "GET", "/licence", headers), patiently)
         .toMatchObject({ status: 200 });
+    expect((await send(0, "GET", "/tea")).status).toBe(418);
+
+    const hint = /run: .*octopii (.+)/;
+    await expect.poll(() => output, patiently).toMatch(hint);
+    const suggested = hint.exec(output)?.[1]?.split(" ") ?? [];
+    const { stdout } = await promisify(execFile)(process.execPath, [cli, ...suggested], { cwd });
+    expect(stdout).toMatch(/command +activate/);
   } finally {
     dev.kill();
     await closed;

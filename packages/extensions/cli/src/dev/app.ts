@@ -39,31 +39,40 @@ process.channel?.unref();`;
 export function resolveAppArguments(script: string): string[] {
   const path = resolve(script);
   const preload = ["--import", `data:text/javascript,${encodeURIComponent(stopWithSupervisor)}`];
-  const loader = resolveLoaderArguments(path, "Name the script that calls startNode().");
+  const loader = resolveLoaderArguments(path, "Name the script that starts your node.");
   return [...preload, ...loader, path];
 }
 
 /**
- * Returns the options that Node.js needs to load the file at an absolute path. TypeScript runs
- * through the project's own tsx, or else through the type stripping of Node.js.
+ * Returns the options that Node.js needs to load the file at an absolute path.
+ * @throws as {@link findLoader}.
+ */
+export function resolveLoaderArguments(path: string, remedy: string): string[] {
+  const loader = findLoader(path, remedy);
+  return loader === null ? [] : ["--import", loader];
+}
+
+/**
+ * Returns the URL of the module to import before the file at an absolute path, or null if it needs
+ * none. TypeScript runs through the project's own tsx, or else through Node.js's type stripping.
  * @param remedy - Ends the message if the file does not exist.
  * @throws `OCTOPII_CLI_INVALID_INPUT` if the file does not exist or cannot be run.
  */
-export function resolveLoaderArguments(path: string, remedy: string): string[] {
+export function findLoader(path: string, remedy: string): string | null {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-    throw inputError(`The application ${path} is not a file. ${remedy}`);
+    throw inputError(`${path} is not a file. ${remedy}`);
   }
-  if (!/\.[cm]?tsx?$/.test(path)) return [];
+  if (!/\.[cm]?tsx?$/.test(path)) return null;
   try {
-    return ["--import", pathToFileURL(createRequire(path).resolve("tsx")).href];
+    return pathToFileURL(createRequire(path).resolve("tsx")).href;
   } catch (cause) {
-    if (Reflect.get(process.features, "typescript")) return [];
+    if (Reflect.get(process.features, "typescript")) return null;
     const message = `Node.js ${process.versions.node} cannot run ${path}. Install tsx in its project, or name a JavaScript file.`;
     throw inputError(message, { cause });
   }
 }
 
-/** Chooses the HTTP ports, and describes each node in the variables that `startNode` reads. */
+/** Chooses the HTTP ports, and describes each node in `OCTOPII_*` variables. */
 export async function prepareApp(
   args: readonly string[],
   layout: Layout,

@@ -34,12 +34,13 @@ stdin, prints one line per event, and runs until SIGINT or SIGTERM.
 You can add node options such as "tickMs" to DIR/node-N/config.json.
 Later runs keep them, and report any members or paths that they update.
 
-With --app, each node runs your script, which calls startNode() and may listen
-on 127.0.0.1 at $PORT. TypeScript runs through your project's tsx. Node options
-come from the script and from OCTOPII_* variables, not from config.json. The
-prompt has "deploy", a rolling restart, in place of put, get and del.
-With --schema, it runs "octopii schema check" first; "deploy force" skips that.
+With --app, each node runs your script, which may listen on 127.0.0.1 at $PORT.
+It starts the node of createNode(readEnvironment(), { stateMachine }), or calls
+a store's startNode(). Node options come from the script and from OCTOPII_*
+variables, not from config.json. TypeScript runs through your project's tsx.
+The prompt has "deploy", a rolling restart, in place of put, get and del.
 With --watch, saving a source file in that directory starts a deploy.
+A store's --schema is checked before each deploy; "deploy force" skips that.
 NODE_ENV is "development" unless you set it. Under a debugger, the default is
 one node in ${debugDirectory}, so that a breakpoint causes no failover.
 
@@ -48,8 +49,11 @@ plus N. If a node fails before it responds, a GET, a HEAD or a request with an
 Idempotency-Key header goes to another node. Any other receives status 502.
 
 Examples:
+  octopii dev --app src/server.ts --watch src
+  octopii call   # in another terminal: lists its commands and queries
+
+Examples without an application:
   octopii dev
-  octopii dev --app src/server.ts
   octopii dev --nodes 5 --directory /tmp/five
   printf 'put colour green\\nget colour\\nquit\\n' | octopii dev
   octopii kv get colour --config .octopii/dev/client.json
@@ -87,7 +91,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .command("dev")
     .description("Run a development cluster on this machine")
     .option("--app <script>", "run this application on each node", parsePath)
-    .option("--schema <module>", "check this definition before each deploy of --app", parsePath)
+    .option("--schema <module>", "check this store before each deploy of --app", parsePath)
     .option("--watch <dir>", "deploy --app when a source file in here is saved", parsePath)
     .option("--port <port>", 'port of --app, or "auto" (default: 3000, or a free port)', parsePort)
     .option("--intercept <module>", "pass requests to --port to this module first", parsePath)
@@ -379,18 +383,27 @@ class Stopper {
 }
 
 /** Prints the application's address, and a command line that lists its tables. */
-function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io): void {
+function printAppHint(cluster: DevCluster, view: View, { env }: Io): void {
   // Under a package manager, suggest npx: a locally installed `octopii` is on the PATH of package
   // scripts, but not on that of the user's shell.
   const command = env.OCTOPII_COMMAND ?? (env.npm_execpath ? "npx octopii" : "octopii");
-  const { config } = createLayout(directory).client;
+  const { config } = createLayout(cluster.directory).client;
   // With a secret in the variables, a command without `--config` would reach that other cluster.
   const isDefault =
     findSecretSource(undefined, env) === undefined &&
     config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
   const option = isDefault ? "" : ` --config ${quoteForShell(shortPath(config))}`;
-  view.printMessage(` The application is at ${appUrl}`);
-  view.print([` To see a store's data, run: ${command} data${option}`]);
+  view.printMessage(` The application is at ${cluster.appUrl}`);
+  const [subject, subcommand] = chooseHint(cluster);
+  view.print([` To see ${subject}, run: ${command} ${subcommand}${option}`]);
+}
+
+/** Chooses a command that works with the application's kind of state machine. */
+function chooseHint(cluster: DevCluster): [subject: string, subcommand: string] {
+  const status = cluster.report().find((node) => node.status !== null)?.status;
+  if (status?.isTyped) return ["its commands and queries", "call"];
+  if (status?.stateMachine?.startsWith("store/")) return ["its data", "data"];
+  return ["its nodes", "status"];
 }
 
 /** Prints a line of a node's log. Removes control characters, which stored values may contain. */
