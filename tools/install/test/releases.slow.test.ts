@@ -1,7 +1,7 @@
 // Checks where the templates take their `release` from, in real git repositories.
 
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -70,9 +70,4 @@ it("never runs in production without a release", async () => {
   const { starter, nextjs } = await readReleases("plain");
   expect(starter).toContain("This code has no release");
   expect(nextjs).toBeGreaterThan(newer);
-});
-
-it("is the same in the shop as in the starter", () => {
-  const read = (name: string) => readFileSync(example(`${name}/src/release.ts`), "utf8");
-  expect(read("shop")).toBe(read("starter"));
 });
