@@ -1,7 +1,7 @@
 import { toAbortError } from "@octopii/common";
 import type { Clock, Connection, NodeId } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
-import { isLaneError, type LaneErrorCode } from "@octopii/shipping-lane";
+import { isLaneError, type LaneError } from "@octopii/shipping-lane";
 import type { RetryContext } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
@@ -40,7 +40,7 @@ type Transfer<Result> = (connection: Connection) => Promise<Result>;
 const maxReroutes = 3;
 
 /** The errors of a fetch that another member cannot avoid. */
-const localCodes: readonly LaneErrorCode[] = [
+const localCodes: readonly LaneError["code"][] = [
   "OCTOPII_LANE_STORAGE_FAILED",
   "OCTOPII_LANE_NAME_INVALID",
 ];

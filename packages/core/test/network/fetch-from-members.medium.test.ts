@@ -1,5 +1,4 @@
 import { createHash, randomBytes } from "node:crypto";
-import type { IncomingRequest } from "@octopii/shipping-lane";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { keyValueStore, type Node } from "../../src/index.js";
@@ -21,7 +20,7 @@ describe.each([false, true])("fetchFile() with a list, and a second TCP link %s"
       size: 4,
       simulation: { transport: { hasTcp, idleTimeoutMs: 1_000 } },
       dependencies: (id) => ({
-        onRequest(request: IncomingRequest) {
+        onRequest(request) {
           requested.push(id);
           if (request.name === "private") return request.reject(`Not from ${id}.`);
           return request.sendFile("/file", { maxBytesPerSecond: 500_000 });
