@@ -40,7 +40,6 @@ async function createNodes(cluster: Cluster) {
   const locate = (id: number, ...path: string[]) => join(cluster.root, `node-${id}`, ...path);
   async function startEmpty(id: number): Promise<void> {
     fs.rmSync(locate(id), { recursive: true, force: true });
-    fs.mkdirSync(locate(id));
     await start(id);
   }
   async function start(id: number): Promise<void> {
@@ -50,7 +49,7 @@ async function createNodes(cluster: Cluster) {
       ...process.env,
       OCTOPII_ID: String(id),
       OCTOPII_CLUSTER: "test",
-      OCTOPII_DIRECTORY: "data",
+      OCTOPII_DIRECTORY: `node-${id}`,
       OCTOPII_TRANSPORT: "tcp",
       OCTOPII_JOIN: String(id === 4),
       OCTOPII_MEMBERS: members.map((member) => `${member.id}=${member.address}`).join(),
@@ -60,7 +59,7 @@ async function createNodes(cluster: Cluster) {
       OCTOPII_CREDENTIALS_AUTHORITIES: cluster.authority.certificate,
     };
     const script = pathToFileURL(join(cluster.root, "node.ts"));
-    const child = await cluster.fork(script, id, {}, { cwd: locate(id), env, stdio: "pipe" });
+    const child = await cluster.fork(script, id, {}, { cwd: cluster.root, env, stdio: "pipe" });
     logs.set(id, "");
     child.stderr?.on("data", (text) => logs.set(id, `${logs.get(id)}${text}`));
     children.set(id, child);
@@ -129,7 +128,7 @@ async function expectRefusals({ nodes, guide, client, state, connectAs, createFi
   const denied = /Permission denied/;
   await expect(state.add({ ...entry, epoch: await state.getEpoch() })).rejects.toThrow(denied);
   await expect(publish(entry, await connectAs("read-only"))).rejects.toThrow(denied);
-  await expect(publish({ ...entry, checksum: "../data/node.json" })).rejects.toMatchObject({
+  await expect(publish({ ...entry, checksum: "../node.json" })).rejects.toMatchObject({
     code: "OCTOPII_RPC_INVALID_ARGUMENT",
   });
   await expect(
