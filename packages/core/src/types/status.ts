@@ -56,7 +56,7 @@ export interface PeerProgress {
 
 /** A node's storage, measured about once a second; `directoryBytes` once a minute while idle. */
 export interface DiskUsage {
-  /** The size of the files in the data directory: the log, snapshots and on-disk state. */
+  /** The size of the log, snapshots and on-disk state. Omits the application's folder `files`. */
   readonly directoryBytes: number;
   /** The space left on the data directory's file system. Null if it cannot be measured. */
   readonly freeBytes: number | null;

@@ -1,4 +1,12 @@
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { continuousBackup, listBackups } from "@octopii/backup";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
@@ -176,6 +184,15 @@ it.each([
   const restored = await startNode(application, options);
   expect(await restored.commands.add(1)).toEqual(next);
   await restored.close();
+});
+
+it("restores into a directory that holds the application's folder, and keeps that", async () => {
+  const { file } = await prepareRestore();
+  const files = join(process.env.OCTOPII_DIRECTORY as string, "files");
+  mkdirSync(files, { recursive: true });
+  writeFileSync(join(files, "photo"), "photo");
+  expect(await octopii("restore", file)).toMatchObject({ code: 0 });
+  expect(readdirSync(files)).toEqual(["photo"]);
 });
 
 it("does not block a joining node, which cannot be restored", async () => {

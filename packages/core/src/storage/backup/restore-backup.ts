@@ -11,6 +11,7 @@ import { skipOwnState } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../../types/node-options.js";
+import { applicationFolder } from "../directory/application-folder.js";
 import { createDirectoryOwner } from "../directory/directory-owner.js";
 import {
   checkStorageDependencies,
@@ -62,14 +63,15 @@ export async function* readBackupState(
 /**
  * Fills an empty data directory from a backup, for one initial member of a new cluster. Call it for
  * each of them with the same backup, then start them as usual. The cluster name, IDs and addresses
- * may differ from the old ones.
+ * may differ from the old ones. The directory may hold the application's folder `files`, which is
+ * left as it is.
  *
  * The members bootstrap with a new cluster ID once all of them run. They reject nodes of the old
  * cluster, of another backup, and of an earlier restore of this backup.
  *
  * If the options are valid and the call fails, the node refuses to start until a restore succeeds.
  * `BACKUP_INVALID` and a directory that is not empty are reported before any data is written. After
- * any other failure or a crash, empty the directory and call this function again.
+ * any other failure or a crash, delete everything but `files`, and call this function again.
  *
  * The cluster ID is random. One derived from the backup would repeat in a second restore, and the
  * two logs could then be mixed.
@@ -135,7 +137,7 @@ function throwUnusable(directory: string, cause: unknown): never {
   throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause });
 }
 
-/** Throws if the data directory has an entry other than `own`, which the restore has created. */
+/** Throws if the data directory has a node's or foreign files. The restore has created `own`. */
 async function expectEmpty(
   { config, dependencies }: StorageContext,
   own: string[] = [],
@@ -143,8 +145,8 @@ async function expectEmpty(
   const names = await dependencies.fileSystem
     .readDirectory(config.directory)
     .catch(ifMissing<string[]>([]));
-  // The root of a new ext4 volume has this entry.
-  const allowed = ["lost+found", ...own];
+  // The root of a new ext4 volume has `lost+found`.
+  const allowed = ["lost+found", applicationFolder, ...own];
   const isMarked =
     names.includes("node.json") &&
     (await hasUnfinishedRestore(dependencies.fileSystem, config.directory));

@@ -9,6 +9,7 @@ import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 import { roundMs } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
+import { applicationFolder } from "../directory/application-folder.js";
 import { getMinFreeBytes } from "./expect-space.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
 
@@ -196,8 +197,8 @@ const maxDepth = 4;
 const maxEntries = 10_000;
 
 /**
- * Returns the total size of the files below `root`. Runs one operation at a time, so that it never
- * delays the log in the thread pool. Skips entries that are removed meanwhile or are unreadable.
+ * Returns the total size of the node's files below `root`. Runs one operation at a time, so that it
+ * never delays the log in the thread pool. Skips entries that are removed meanwhile or unreadable.
  * @throws the file system's error if `root` cannot be listed.
  */
 async function measureDirectory(fileSystem: FileSystem, root: string): Promise<number> {
@@ -205,6 +206,7 @@ async function measureDirectory(fileSystem: FileSystem, root: string): Promise<n
   const measure = async (directory: string, depth: number): Promise<number> => {
     let bytes = 0;
     for (const name of await fileSystem.readDirectory(directory)) {
+      if (depth === 1 && name === applicationFolder) continue;
       if (++entries > maxEntries) break;
       const path = `${directory}/${name}`;
       try {

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { mkdtemp, realpath, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -132,6 +132,8 @@ it("grows to three nodes with its data, as the operations guide describes", asyn
     await using node = await startNode(counter, { directory, worker: false });
     await node.backup("shop.backup");
   }
+  // The application's own folder does not prevent a restore.
+  mkdirSync(join(root, "node-1", "files"), { recursive: true });
   for (const options of hosts) await restoreNode(counter, "shop.backup", options);
   await expect(startNode(counter, { directory: join(root, "node-1") })).rejects.toThrow(
     "also set OCTOPII_ID",
