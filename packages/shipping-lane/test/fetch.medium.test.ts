@@ -67,6 +67,23 @@ describe("fetchFile", () => {
     expect(readCopy()).toBe(fingerprint(blob));
   });
 
+  it.each([
+    ["a node of the same cluster", { nodeId: 2 }, { checksum: sha256(blob) }, true],
+    ["such a node without a checksum", { nodeId: 2 }, {}, false],
+    ["a node of another cluster", { cluster: "other" }, { checksum: sha256(blob) }, false],
+    ["a client", { nodeId: null }, { checksum: sha256(blob) }, false],
+  ])("shares a node's partial file only safely: %s", async (_, change, options, isShared) => {
+    const { harness, connection, fetch } = await setUp(slow);
+    const peer = { name: "first", cluster: "test", nodeId: 1 };
+    const first = captureError(fetch("blob", options, Object.assign(connection, { peer })));
+    await harness.world.runFor(1_000);
+    connection.close(1, "cut");
+    await harness.wait(first);
+    const other = { peer: { ...peer, name: "second", ...change } };
+    const second = fetch("blob", options, Object.assign(await harness.connect(), other));
+    expect((await harness.wait(second)).resumedBytes > 0).toBe(isShared);
+  });
+
   it("times out if the handler hangs, and aborts the request's signal", async () => {
     const { harness, fetch } = await setUp();
     harness.receiver.onRequest = ({ signal }) =>

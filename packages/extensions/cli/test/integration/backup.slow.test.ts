@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { generateIdentity, identityToRecipient } from "age-encryption";
@@ -87,8 +87,11 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
   expect((await octopii("backup", "verify", path("a.backup"), "--at-revision", "1")).code).toBe(2);
   expect((await octopii("data", "watch", "kv", "--at-revision", "1", ...options)).code).toBe(2);
   const past = node.configure("past", { directory: "past" });
+  // The application's own folder does not prevent a restore.
+  mkdirSync(path("past/files"), { recursive: true });
   const moment = ["--at-revision", String(ranges[0].to.revision - 1)];
   expect((await octopii("restore", destination, ...moment, "--config", past)).code).toBe(0);
+  expect(readdirSync(path("past"))).toEqual(expect.arrayContaining(["files", "node.json"]));
   await startNode(past, /Node started/);
   expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
 });
