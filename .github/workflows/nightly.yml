@@ -55,8 +55,6 @@ jobs:
           - disk-errors-6
           - disk-errors-7
           - disk-errors-8
-          - etcd-sim-1
-          - etcd-sim-2
           - sequences-1
           - sequences-2
           - backup-1

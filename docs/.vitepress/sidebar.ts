@@ -71,7 +71,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
       {
         text: "Move to the store",
         collapsed: true,
-        items: linkToStore("import-data", "etcd"),
+        items: linkToStore("import-data"),
       },
       {
         text: "Run the store",

@@ -81,9 +81,6 @@ const tables: Record<string, Table> = {
       "cluster/embedded/put-64KiB-vs-etcd": "write 64 KiB, 32 at a time, to `startNode()`",
       "cluster/node/get-1000-in-flight-vs-etcd": "linearizable read, 1,000 at a time",
     },
-    "The store's etcd API": {
-      "cluster/etcd-api/put-256B-64-in-flight-vs-etcd": "write 256 B, 64 at a time",
-    },
     "`defineStore`": {
       "cluster/embedded/transfer-one-at-a-time-vs-redis": "transaction on two rows, one at a time",
       "cluster/embedded/transfer-one-at-a-time-vs-postgres":

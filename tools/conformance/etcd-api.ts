@@ -21,7 +21,10 @@ const parts: Readonly<Record<string, (context: PartContext) => Promise<void>>> =
   python: runPythonClient,
 };
 
-/** Runs other projects' programs against `@octopii/etcd`: the named parts, or all of them. */
+/**
+ * Runs other projects' programs against etcd-api/fixture, which implements on the store as much of
+ * etcd's API as they use. Runs the named parts, or all of them.
+ */
 export async function runParts(
   names: readonly string[],
   options: Pick<PartContext, "seed" | "rounds">,

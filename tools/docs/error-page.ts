@@ -19,7 +19,6 @@ const sections = {
   Store: "packages/extensions/store/",
   Coordination: "packages/extensions/coordination/",
   "Live queries": "packages/extensions/live/",
-  etcd: "packages/extensions/etcd/",
   HTTP: "packages/extensions/http/",
   CLI: "packages/extensions/cli/",
   Raft: "packages/raft/",

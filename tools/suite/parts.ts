@@ -134,7 +134,6 @@ function listLongModeParts(directory: string): Part[] {
     createPart("scenarios-1", scenarios, "--shard=1/2"),
     createPart("scenarios-2", scenarios, "--shard=2/2"),
     ...splitSeeds("disk-errors", 8, "packages/core/test/storage/disk-errors.slow.test.ts"),
-    ...splitSeeds("etcd-sim", 2, "packages/extensions/etcd/test/simulation"),
     ...splitSeeds("sequences", 2, "packages/extensions/store/test/open/sequences"),
     ...splitSeeds("backup", 2, "packages/extensions/backup/test/operators"),
     createPart("tutorial", "tools/docs/test/deploy-tutorial"),

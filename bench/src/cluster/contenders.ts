@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { withDirectory } from "../store/cluster.js";
-import { type Cluster, findFreePort, loopback, type Member } from "./cluster.js";
+import type { Cluster, Member } from "./cluster.js";
 import { findPostgresProgram, findVersion } from "./databases/programs.js";
 import { type Etcd, findEtcd, startEtcdCluster } from "./etcd-cluster.js";
 import type { Round, RoundResult } from "./load.js";
@@ -12,15 +12,14 @@ import { getProfileFlags, startOctopiiCluster } from "./octopii-cluster.js";
 
 /**
  * `node` is `octopii node`, and `embedded` calls `startNode()`, both with default options. `tcp` is
- * `node` with that transport, and `etcd-api` is `node` with `--etcd` and etcd's client. `typed` is
- * `createNode()` with a state machine of `defineStateMachine()`.
+ * `node` with that transport. `typed` is `createNode()` with a state machine of
+ * `defineStateMachine()`.
  */
 export const contenderNames = [
   "node",
   "embedded",
   "tcp",
   "typed",
-  "etcd-api",
   "etcd",
   "redis",
   "postgres",
@@ -47,7 +46,6 @@ export function findTitle(name: ContenderName): string | null {
     );
   if (name === "postgres") return label("PostgreSQL", findVersion(findPostgresProgram));
   if (name === "etcd") return label("etcd", findEtcd()?.version);
-  if (name === "etcd-api" && findEtcd() === null) return null;
   return name === "tcp" ? "Octopii on TCP" : "Octopii";
 }
 
@@ -77,13 +75,6 @@ async function startContender(name: ContenderName, directory: string): Promise<C
   if (name === "etcd") {
     const cluster = await startEtcdCluster(findEtcd() as Etcd, { directory });
     return startClient(name, cluster.getClientCommand("rounds"), cluster);
-  }
-  if (name === "etcd-api") {
-    const ports = await Promise.all(Array.from({ length: 3 }, findFreePort));
-    const etcdEndpoints = ports.map((port) => `${loopback.ip}:${port}`);
-    const cluster = await startOctopiiCluster({ directory, etcdEndpoints });
-    const command = [(findEtcd() as Etcd).client, "rounds", cluster.clientCertificates];
-    return startClient(name, [...command, ...etcdEndpoints], cluster);
   }
   const isTyped = name === "typed";
   const getCommand = (home: string): string[] =>

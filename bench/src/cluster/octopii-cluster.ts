@@ -27,8 +27,6 @@ export interface OctopiiOptions extends ClusterOptions {
   readonly getCommand?: ((home: string) => string[]) | undefined;
   /** The port of each node's `--http`. Default: none, so the nodes record no metrics. */
   readonly httpPorts?: readonly number[] | undefined;
-  /** The address of each node's `--etcd`. Default: none. */
-  readonly etcdEndpoints?: readonly string[] | undefined;
 }
 
 export interface OctopiiCluster extends Cluster {
@@ -83,10 +81,9 @@ export function getProfileFlags(name: string): string[] {
 }
 
 async function configureMembers(
-  { directory, size = 3, hosts, httpPorts, getCommand, ...options }: OctopiiOptions,
+  { directory, size = 3, hosts, httpPorts, getCommand, transport }: OctopiiOptions,
   authority: IssuedCertificate,
 ): Promise<Member[]> {
-  const { transport, etcdEndpoints } = options;
   const nodes = [];
   for (let id = 1; id <= size; id++) {
     const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
@@ -96,11 +93,10 @@ async function configureMembers(
   }
   const members = nodes.map(({ id, address }) => ({ id, address }));
   return Promise.all(
-    nodes.map(async ({ id, ip, address, commandPrefix }) => {
+    nodes.map(async ({ id, address, commandPrefix }) => {
       const name = `node-${id}`;
       const home = join(directory, name);
-      const subject = { cluster, nodeId: id, name, ...(etcdEndpoints && { hosts: [ip] }) };
-      const issued = await issueNodeCertificate(authority, subject);
+      const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
       writeCertificates(home, authority, issued);
       const files = { certificate: "tls.crt", privateKey: "tls.key", authorities: "ca.crt" };
       const network = { listenAddress: address, transport };
@@ -111,7 +107,6 @@ async function configureMembers(
       const cliCommand = [process.execPath, ...flags, cli, "node", "--config", configFile];
       const command = getCommand?.(home) ?? cliCommand;
       if (httpPorts !== undefined) command.push("--http", String(httpPorts[id - 1]));
-      if (etcdEndpoints !== undefined) command.push("--etcd", String(etcdEndpoints[id - 1]));
       return new Member(address, [...commandPrefix, ...command], join(home, "log"));
     }),
   );

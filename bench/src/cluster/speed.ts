@@ -42,7 +42,6 @@ const workloads: readonly Workload[] = [
   { name: "put-8KiB", load: createLargePuts(8), ...againstEtcd, goalRatio: 1.15 },
   { name: "put-64KiB", load: createLargePuts(64), ...againstEtcd, goalRatio: 1.25 },
   { name: "put-64KiB", load: createLargePuts(64), ours: "embedded", peer: "etcd", goalRatio: 0.9 },
-  { name: "put-256B-64-in-flight", load: createSmallPuts(64), ours: "etcd-api", peer: "etcd" },
   { name: "put-map-of-100", load: createMapPuts(100), ours: "typed", peer: "etcd" },
   { name: "transfer-64-in-flight", load: createTransfers(64), ours: "embedded", peer: "redis" },
   { name: "transfer-one-at-a-time", load: createTransfers(1), ours: "embedded", peer: "redis" },

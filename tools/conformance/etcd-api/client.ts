@@ -1,10 +1,5 @@
 import { createRequire } from "node:module";
-import {
-  type ChannelCredentials,
-  Client,
-  type ClientDuplexStream,
-  credentials,
-} from "@grpc/grpc-js";
+import { Client, type ClientDuplexStream, credentials } from "@grpc/grpc-js";
 import { loadSync, type MethodDefinition, type ServiceDefinition } from "@grpc/proto-loader";
 
 /** A message with the field names of the .proto files. Its 64-bit numbers are strings. */
@@ -31,11 +26,9 @@ function getMethod(name: string): MethodDefinition<Message, Message> {
 export class EtcdClient {
   readonly #client: Client;
 
-  constructor(address: string, security: ChannelCredentials = credentials.createInsecure()) {
-    this.#client = new Client(address, security, {
+  constructor(address: string) {
+    this.#client = new Client(address, credentials.createInsecure(), {
       "grpc.max_receive_message_length": -1,
-      // TLS does not allow an IP address as the server name. Every node certificate has this one.
-      "grpc.ssl_target_name_override": "node.octopii.internal",
       "grpc.enable_http_proxy": 0,
       "grpc.initial_reconnect_backoff_ms": 100,
       "grpc.max_reconnect_backoff_ms": 100,

@@ -10,7 +10,7 @@ import { type PartContext, runProgram } from "./part.js";
 import { createCluster, retry, type Server, withServers } from "./servers.js";
 
 async function withNode(directory: string, use: (address: string) => Promise<void>): Promise<void> {
-  const servers = await createCluster(directory, ["memory"], { hasTls: false });
+  const servers = await createCluster(directory, ["memory"]);
   await withServers(servers, () => use((servers[0] as Server).address));
 }
 

@@ -22,7 +22,7 @@ export async function runDifferential(context: PartContext): Promise<void> {
     return context.skip("etcd 3.6 or later is not installed. Run .ci/install-tools --long.");
   const servers = [await createEtcd(etcd.program, directory)];
   for (const engine of ["memory", "lmdb"] as const)
-    servers.push(...(await createCluster(join(directory, engine), [engine], { hasTls: false })));
+    servers.push(...(await createCluster(join(directory, engine), [engine])));
   const random = createRandom(seed);
   const comparison = new Comparison(servers, new Requests(random));
   await withServers(servers, async () => {

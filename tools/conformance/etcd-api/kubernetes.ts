@@ -25,21 +25,18 @@ const definition = {
   },
 };
 
-/** Runs kube-apiserver on three nodes with TLS, while they fail and restart. */
+/** Runs kube-apiserver on three nodes, while they fail and restart. */
 export async function runKubernetes(context: PartContext): Promise<void> {
   const { directory } = context;
   const missing = ["kube-apiserver", "kubectl"].find((name) => !findProgram(name));
   if (missing) return context.skip(`${missing} is not installed. Run .ci/install-tools.`);
-  const servers = await createCluster(directory, ["memory", "lmdb", "memory"], { hasTls: true });
+  const servers = await createCluster(directory, ["memory", "lmdb", "memory"]);
   await withServers(servers, async () => {
     const api = await startApiServer(
       { apiServer: findProgram("kube-apiserver") ?? "" },
       directory,
       [
-        `--etcd-servers=${servers.map(({ address }) => `https://${address}`).join(",")}`,
-        "--etcd-cafile=ca.crt",
-        "--etcd-certfile=client.crt",
-        "--etcd-keyfile=client.key",
+        `--etcd-servers=${servers.map(({ address }) => `http://${address}`).join(",")}`,
         "--etcd-compaction-interval=4s",
         // Pages and watches of ConfigMaps reach the nodes. Those of widgets use the cache.
         "--watch-cache-sizes=configmaps#0",

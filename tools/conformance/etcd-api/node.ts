@@ -1,16 +1,17 @@
 /** One node that serves the etcd API. The argument is its {@link NodeConfig} as JSON. */
 import { createServer } from "node:http";
 import type * as Core from "../../../packages/core/src/index.js";
-import type * as Etcd from "../../../packages/extensions/etcd/src/index.js";
-import type * as Store from "../../../packages/extensions/store/src/index.js";
 import type * as Lmdb from "../../../packages/extensions/store-lmdb/src/index.js";
+import { etcd } from "./fixture/module/etcd.js";
+import { serveEtcd } from "./fixture/server/serve-etcd.js";
+import { defineStore, type StartOptions, startNode } from "./fixture/store.js";
 import { loadPackage } from "./load-package.js";
 import { recordWrites } from "./record-writes.js";
 
 export interface NodeConfig {
-  readonly options: Store.StartOptions;
+  readonly options: StartOptions;
   readonly usesLmdb: boolean;
-  readonly server: NonNullable<Parameters<typeof Etcd.serveEtcd>[1]>;
+  readonly port: number;
   /**
    * An HTTP port. `/writes` returns the committed writes, and `/partition?1,2` cuts the links to
    * exactly those members.
@@ -19,15 +20,13 @@ export interface NodeConfig {
 }
 
 const { createNetworkFaults } = await loadPackage<typeof Core>("core");
-const { etcd, serveEtcd } = await loadPackage<typeof Etcd>("etcd");
-const { defineStore, startNode } = await loadPackage<typeof Store>("store");
 
 const config: NodeConfig = JSON.parse(process.argv[2] ?? "");
 const { options, usesLmdb, controlPort } = config;
 const lmdb = usesLmdb && (await loadPackage<typeof Lmdb>("store-lmdb"));
 const faults = createNetworkFaults();
 const node = await startNode(
-  defineStore({ name: "etcd", include: [controlPort ? recordWrites(etcd()) : etcd()] }),
+  defineStore({ name: "etcd", include: [controlPort ? recordWrites(etcd) : etcd] }),
   { ...options, ...(lmdb && { engine: lmdb.lmdbEngine() }) },
   controlPort ? { faults } : {},
 );
@@ -43,10 +42,10 @@ if (controlPort)
   createServer(({ url }, response) => {
     void control(url).then((body) => response.end(body));
   }).listen(controlPort, "127.0.0.1");
-const server = await serveEtcd(node, config.server);
+const server = await serveEtcd(node, config.port);
 
 async function stop(): Promise<void> {
-  await server.close();
+  server.close();
   await node.close();
   process.exit(0);
 }

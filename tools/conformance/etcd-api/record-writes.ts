@@ -1,11 +1,8 @@
-import type { Etcd as EtcdModule } from "../../../packages/extensions/etcd/src/index.js";
-import type * as Etcd from "../../../packages/extensions/etcd/src/module/types.js";
-import type * as Store from "../../../packages/extensions/store/src/index.js";
-import { loadPackage } from "./load-package.js";
+import type { etcd } from "./fixture/module/etcd.js";
+import type * as Etcd from "./fixture/module/types.js";
+import { type CommandContext, type TableDefinition, table } from "./fixture/store.js";
 
-const { table } = await loadPackage<typeof Store>("store");
-
-type Context = Store.CommandContext<{ writes: Store.TableDefinition<string, number> }>;
+type Context = CommandContext<{ writes: TableDefinition<string, number> }>;
 type Command = { run(context: Context, input: unknown): unknown };
 
 const toText = (bytes: Etcd.Bytes = ""): string => Buffer.from(bytes).toString();
@@ -39,7 +36,6 @@ const toTxn = ({ compare = [], success = [], failure = [] }: Etcd.TxnRequest): o
 /** For each command, converts its input to the type `EtcdRequest` of etcd's model. */
 const converters: Record<string, (input: never, result: never) => object> = {
   "etcd.txn": toTxn,
-  "etcd.deleteTxn": toTxn,
   "etcd.compact": (Revision: number) => ({ Type: "compact", Compact: { Revision } }),
   "etcd.grantLease": (_, { id }: { id: bigint }) => ({
     Type: "leaseGrant",
@@ -55,7 +51,7 @@ const converters: Record<string, (input: never, result: never) => object> = {
  * Makes each write of the module also append its request to a table. The row commits with the
  * write, so the query `writes` returns exactly the committed requests, in order, as JSON.
  */
-export function recordWrites(module: EtcdModule): EtcdModule {
+export function recordWrites(module: typeof etcd): typeof etcd {
   const commands = { ...module.commands } as unknown as Record<string, Command>;
   for (const [name, convert] of Object.entries(converters)) {
     const command = commands[name] as Command;

@@ -31,8 +31,7 @@ export async function runRobustness({ directory, check, note, skip }: PartContex
   const program = await buildGoProgram("robustness", "./robustness");
   for (const [traffic, engines] of Object.entries(traffics)) {
     const controlPorts = await reservePorts(engines.length);
-    const options = { hasTls: false, controlPorts };
-    const servers = await createCluster(join(directory, traffic), engines, options);
+    const servers = await createCluster(join(directory, traffic), engines, controlPorts);
     const controls = controlPorts.map((port) => `http://127.0.0.1:${port}`);
     await withServers(servers, async () => {
       const args = [traffic, `${controls[0]}/writes`, ...servers.map(({ address }) => address)];

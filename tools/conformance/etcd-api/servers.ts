@@ -1,37 +1,24 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { Member } from "../../../bench/src/cluster/cluster.js";
-import {
-  createAuthority,
-  type IssuedCertificate,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from "../../../packages/certificates/src/index.js";
+import { createAuthority, issueNodeCertificate } from "../../../packages/certificates/src/index.js";
 import { scriptCommand } from "../../shared/run.js";
 import { EtcdClient, timeoutMs } from "./client.js";
 import type { NodeConfig } from "./node.js";
 
 const cluster = "conformance";
-const hosts = ["127.0.0.1"];
 
 /** A process that serves the etcd API, and a connection to it. */
 export class Server extends Member {
   readonly name: string;
   readonly client: EtcdClient;
 
-  constructor(
-    name: string,
-    address: string,
-    command: readonly string[],
-    directory: string,
-    security?: ChannelCredentials,
-  ) {
+  constructor(name: string, address: string, command: readonly string[], directory: string) {
     super(address, command, join(directory, `${name}.log`));
     this.name = name;
-    this.client = new EtcdClient(address, security);
+    this.client = new EtcdClient(address);
   }
 
   /** Waits until a linearizable read succeeds. */
@@ -104,25 +91,21 @@ export async function createEtcd(program: string, directory: string): Promise<Se
   return new Server("etcd", address, command, directory);
 }
 
-/**
- * Configures a cluster with one node for each of `engines`. With TLS, `directory` gets a client's
- * `ca.crt`, `client.crt` and `client.key`.
- */
+/** Configures a cluster with one node for each of `engines`. */
 export async function createCluster(
   directory: string,
   engines: readonly ("memory" | "lmdb")[],
-  { hasTls, controlPorts }: { readonly hasTls: boolean; readonly controlPorts?: readonly number[] },
+  controlPorts?: readonly number[],
 ): Promise<Server[]> {
   mkdirSync(directory, { recursive: true });
   const authority = await createAuthority({ cluster });
-  const security = hasTls ? await writeClientCertificate(directory, authority) : undefined;
   const addresses = (await reservePorts(2 * engines.length)).map((port) => `127.0.0.1:${port}`);
   const members = engines.map((_, at) => ({ id: at + 1, address: addresses.pop() as string }));
   const servers: Server[] = [];
   for (const [at, engine] of engines.entries()) {
     const [id, address] = [at + 1, addresses[at] as string];
     const name = `${engine}-node-${id}`;
-    const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name, hosts });
+    const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
     const { certificate, privateKey } = issued;
     const config: NodeConfig = {
       options: {
@@ -137,26 +120,10 @@ export async function createCluster(
       },
       controlPort: controlPorts?.[at],
       usesLmdb: engine === "lmdb",
-      server: { address, insecure: !hasTls },
+      port: Number(address.split(":")[1]),
     };
     const node = scriptCommand("tools/conformance/etcd-api/node.ts", JSON.stringify(config));
-    servers.push(new Server(name, address, node.flat(), directory, security));
+    servers.push(new Server(name, address, node.flat(), directory));
   }
   return servers;
-}
-
-async function writeClientCertificate(
-  directory: string,
-  authority: IssuedCertificate,
-): Promise<ChannelCredentials> {
-  const client = await issueClientCertificate(authority, { cluster, name: "client" });
-  function write(name: string, text: string): Buffer {
-    writeFileSync(join(directory, name), text);
-    return Buffer.from(text);
-  }
-  return credentials.createSsl(
-    write("ca.crt", authority.certificate),
-    write("client.key", client.privateKey),
-    write("client.crt", client.certificate),
-  );
 }

@@ -11,11 +11,11 @@ import {
 } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
-import type * as Etcd from "../../../packages/extensions/etcd/src/index.js";
-import type * as Store from "../../../packages/extensions/store/src/index.js";
 import { run } from "../../shared/run.js";
+import { etcd } from "./fixture/module/etcd.js";
+import { serveEtcd } from "./fixture/server/serve-etcd.js";
+import { defineStore, startNode } from "./fixture/store.js";
 import { downloadModules, goCache, goModule, runGo } from "./go-module.js";
-import { loadPackage } from "./load-package.js";
 import { type PartContext, runProgram } from "./part.js";
 
 const testPackage = "./pkg/storage/etcd3";
@@ -124,19 +124,13 @@ async function runTests(program: string, names: readonly string[], env: NodeJS.P
 async function serveTest(socket: Socket, directory: string): Promise<void> {
   const closed = new Promise((resolve) => socket.on("error", resolve).on("close", resolve));
   const [line] = await once(socket, "data");
-  const { etcd, serveEtcd } = await loadPackage<typeof Etcd>("etcd");
-  const { defineStore, startNode } = await loadPackage<typeof Store>("store");
-  const node = await startNode(defineStore({ name: "etcd", include: [etcd()] }), {
+  const node = await startNode(defineStore({ name: "etcd", include: [etcd] }), {
     directory: mkdtempSync(join(directory, "node")),
     listenAddress: "127.0.0.1:0",
   });
-  const server = await serveEtcd(node, {
-    address: "127.0.0.1:0",
-    insecure: true,
-    progressIntervalMs: Number(String(line)),
-  });
+  const server = await serveEtcd(node, 0, Number(String(line)));
   socket.write(`${server.url}\n`);
   await closed;
-  await server.close();
+  server.close();
   await node.close();
 }

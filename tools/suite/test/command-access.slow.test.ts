@@ -6,7 +6,6 @@ import {
   topic,
   withCron,
 } from "../../../packages/extensions/coordination/src/index.js";
-import { etcd } from "../../../packages/extensions/etcd/src/index.js";
 import { Handlers } from "../../../packages/extensions/store/src/execution/executor/handlers.js";
 import { defineStore } from "../../../packages/extensions/store/src/index.js";
 import { getAccess } from "../../../packages/extensions/store/src/remote/rpc/authorize-calls.js";
@@ -20,7 +19,6 @@ const expected = {
     $jobs.cancel $jobs.changeAll $jobs.delete $jobs.pause $jobs.promote $jobs.resume $jobs.retry`,
   "read-write": `
     $jobs.complete $jobs.enqueue $jobs.poll $jobs.renew $jobs.sync
-    etcd.deleteTxn etcd.grantLease etcd.keepLeaseAlive etcd.revokeLease etcd.txn
     kvDelete kvDeletePage kvPut kvTransaction
     leaseGrant leaseKeepAlive leasePark leaseRevoke lockEnqueue
     rateLimit.a.reset rateLimit.a.take
@@ -28,13 +26,12 @@ const expected = {
   internal: `
     $access.deny $jobs.checkLease
     cronEnqueue cronTick
-    etcd.clean etcd.compact etcd.compactOnSchedule etcd.expireLease etcd.setClientUrl
     leaseCheckpoint leaseExpire lockGrant
     topic.a.trim`,
 };
 
 const limiter = rateLimiter("a", { limit: 1, intervalMs: 1_000 });
-const include = [coordination(), topic("a"), limiter, etcd()];
+const include = [coordination(), topic("a"), limiter];
 const store = withCron(defineStore({ name: "all", include }), {});
 
 it("gives every built-in and module command the listed access", () => {

@@ -7,7 +7,7 @@ import { tiers } from "../parts.js";
 
 const parts = tiers.long?.("counts") ?? [];
 
-it.for(["disk-errors", "etcd-sim", "sequences", "backup", "mutation"])(
+it.for(["disk-errors", "sequences", "backup", "mutation"])(
   "runs each item in exactly one shard of %s",
   (prefix) => {
     const items = [..."abcdefghijklm"];

@@ -2,7 +2,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { coordination, topic } from "@octopii/coordination";
-import { etcd } from "@octopii/etcd";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exportCluster } from "../src/data/export.js";
@@ -16,7 +15,7 @@ let app: RunningApplication;
 let client: AdminClient;
 
 beforeAll(async () => {
-  app = await startApplication(join(directory, "node"), [coordination(), topic("events"), etcd()]);
+  app = await startApplication(join(directory, "node"), [coordination(), topic("events")]);
   client = connectAdmin({ addresses: [`${app.admin[1]}`], certificates: `${app.admin[3]}` });
   await client.command("kvPut", { key: "color", value: "green" });
   await client.command("leaseGrant", 3_600_000);
@@ -36,12 +35,9 @@ const parseLines = (text: string) =>
     .map((line) => JSON.parse(line));
 
 describe("the tables of modules", () => {
-  it.for(["kv", "topic.events", "topic.events.state", "etcd.keys"])(
-    "rejects an edit of %s",
-    async (table) => {
-      expect(await data("set", table, "color", '"red"')).toMatchObject(failure(2, "of a module"));
-    },
-  );
+  it.for(["kv", "topic.events", "topic.events.state"])("rejects an edit of %s", async (table) => {
+    expect(await data("set", table, "color", '"red"')).toMatchObject(failure(2, "of a module"));
+  });
 
   it("names them in the list of tables", async () => {
     const { stdout } = await data();

@@ -1,11 +1,9 @@
 import { expect, it } from "vitest";
 import { getNodeRelease } from "../src/node/release.js";
 
-it("orders the releases of octopii node by --etcd, then by version", () => {
+it("orders the releases of octopii node by version", () => {
   const versions = ["0.0.0", "0.0.9", "0.0.10", "0.1.0-rc.1", "0.10.0", "1.0.0"];
-  const releases = [false, true].flatMap((hasEtcd) =>
-    versions.map((version) => getNodeRelease(version, hasEtcd)),
-  );
+  const releases = versions.map(getNodeRelease);
   for (const [index, release] of releases.entries()) {
     expect(Number.isSafeInteger(release)).toBe(true);
     expect(release).toBeGreaterThan(releases[index - 1] ?? 0);

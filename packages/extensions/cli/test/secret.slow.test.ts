@@ -2,14 +2,13 @@ import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
-import { loadSecret, readCertificate } from "@octopii/certificates";
+import { loadSecret } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
 import { createTransport } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { connect, type StartOptions, startNode } from "@octopii/store";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { addEtcdHosts } from "../src/config/etcd-settings.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { openTransport } from "../src/lane/endpoint.js";
 import { temporaryDirectory } from "./support/directories.js";
@@ -142,15 +141,9 @@ it("keeps a client's role, and says that a revocation leaves the secret valid", 
   expect((await octopii("kv", "get", "a", ...web)).stderr).toContain("revoked");
 }, 120_000);
 
-it("names etcd's hosts in the node's certificate, and connects a sender of files", async () => {
+it("connects a sender of files", async () => {
   const { address } = await setVariables("hosts");
-  vi.stubEnv("OCTOPII_CERTIFICATE_HOSTS", "balancer, 10.0.0.9");
-  const etcd = { etcd: "0.0.0.0:2379", advertiseClientUrls: ["https://db1.example.com:2379"] };
-  await using node = await start(addEtcdHosts(readNodeConfig(undefined), etcd));
-  expect(readCertificate(node.cluster.credentials?.certificate ?? "")).toMatchObject({
-    dnsNames: ["node.octopii.internal", "balancer", "db1.example.com", "localhost"],
-    ipAddresses: ["127.0.0.1", "10.0.0.9", "0:0:0:0:0:0:0:1"],
-  });
+  await using _node = await start(readNodeConfig(undefined));
   const sender = await openTransport(undefined, undefined);
   onTestFinished(() => sender.close());
   expect((await sender.connect(address)).peer.nodeId).toBe(1);

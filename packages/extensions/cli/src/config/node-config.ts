@@ -15,7 +15,6 @@ import { suggest } from "../command/suggest.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError } from "./config-file.js";
-import { etcdFields } from "./etcd-settings.js";
 import { hasSecret, readSecretSource } from "./secret-config.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
@@ -34,11 +33,9 @@ const singleNode = {
   members: [{ id: 1, address: "127.0.0.1:7001" }],
 };
 /** All fields allowed in a node configuration. */
-export const nodeConfigFields: readonly string[] = [
-  ...nodeOptionNames,
-  ...paths,
-  ...etcdFields,
-].filter((name) => name !== "credentials");
+export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths].filter(
+  (name) => name !== "credentials",
+);
 
 /**
  * Reads the configuration of `octopii node` from a file. Options that the file omits come from the
@@ -74,7 +71,7 @@ export function readNodeOptions(
 ): NodeOptions {
   const plain = Object.fromEntries(
     file.names
-      .filter((name) => ![...paths, ...etcdFields, "credentials"].includes(name))
+      .filter((name) => ![...paths, "credentials"].includes(name))
       .map((name) => [name, file.get(name)]),
   );
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
@@ -114,7 +111,7 @@ export function openNodeConfig(path: string | undefined): ConfigFile {
  * @param extraNames - More options to accept without a warning.
  */
 export function readNodeVariables(extraNames: readonly string[] = []): Record<string, unknown> {
-  const names = [...paths, ...etcdFields, ...extraNames];
+  const names = [...paths, ...extraNames];
   const defaults: Record<string, unknown> = readEnvironment({ names });
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));

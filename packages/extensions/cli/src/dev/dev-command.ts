@@ -71,9 +71,6 @@ interface DevOptions {
   readonly intercept?: string;
   readonly port?: number | "auto";
   readonly fresh?: boolean;
-  /** The etcd port of node 1, or true if `--etcd` was given without a port. */
-  readonly etcd?: number | true;
-  readonly etcdInsecure?: true;
   readonly http?: string;
   readonly once?: boolean;
   readonly json?: boolean;
@@ -108,12 +105,6 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
       "PORT or HOST:PORT of the dashboard (default: 7700, or a free port)",
       parseHttpAddress,
     )
-    .option(
-      "--etcd [port]",
-      "serve the etcd API from this port on (default: 2379)",
-      integerParser(1, 65_536 - maxNodes),
-    )
-    .option("--etcd-insecure", "serve --etcd without TLS or authentication")
     .option("--once", "wait for a leader, print the status, stop the nodes and exit")
     .option("--json", "with --once, print the status as JSON")
     .addHelpText("after", help)
@@ -123,12 +114,6 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
       for (const name of ["port", "schema", "watch", "intercept"] as const)
         if (options[name] !== undefined && options.app === undefined)
           throw usageError(`--${name} requires --app`);
-      if (options.etcd && options.app)
-        throw usageError(
-          "--etcd cannot be combined with --app. Call serveEtcd() in the application",
-        );
-      if (options.etcdInsecure && !options.etcd)
-        throw usageError("--etcd-insecure requires --etcd");
       if (typeof basePort === "number" && basePort + nodes > 65_536)
         throw usageError(`--base-port must be at most ${65_536 - nodes}, not ${basePort}`);
       const { watch, ...rest } = options;
@@ -154,7 +139,7 @@ function adaptToDebugger(options: DevOptions, io: Io): DevOptions {
 }
 
 async function runDev(options: DevOptions, commands: CommandQueue, io: Io): Promise<void> {
-  const { once, json, http, etcd, etcdInsecure, schema, intercept, ...clusterOptions } = options;
+  const { once, json, http, schema, intercept, ...clusterOptions } = options;
   let cluster: DevCluster | null = null;
   let dashboard: HttpServer | null = null;
   const stopper = new Stopper(() => cluster?.killAll());
@@ -182,7 +167,6 @@ async function runDev(options: DevOptions, commands: CommandQueue, io: Io): Prom
     cluster = await openDevCluster({
       ...clusterOptions,
       ...(intercept && { intercept: await loadInterceptor(intercept) }),
-      ...(etcd && { getNodeArguments: (id) => toEtcdArguments(etcd, id, etcdInsecure) }),
       onUpdate,
       ...(clusterOptions.app &&
         view && { onOutput: (id, line) => printNodeOutput(view, id, line) }),
@@ -191,7 +175,6 @@ async function runDev(options: DevOptions, commands: CommandQueue, io: Io): Prom
     });
     if (view === null) return await showOnce(cluster, json === true, stopper.signal, io);
     if (cluster.appUrl !== null) printAppHint(cluster, view, io);
-    if (etcd) printEtcdHint(cluster, etcd, etcdInsecure, view);
     dashboard = await serveDashboard(cluster, http);
     view.printMessage(` The dashboard is at ${dashboard.url}`);
     await serve(cluster, view, commands, stopper, interactive ? null : io.stdin, schema);
@@ -414,33 +397,4 @@ function printNodeOutput(view: View, id: number, line: string): void {
 
 function quoteForShell(path: string): string {
   return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-}
-
-const defaultEtcdPort = 2379;
-
-/** @param firstPort - The port of node 1, or true for the default. */
-const getEtcdAddress = (firstPort: number | true, id: number): string =>
-  `127.0.0.1:${(firstPort === true ? defaultEtcdPort : firstPort) + id - 1}`;
-
-const toEtcdArguments = (firstPort: number | true, id: number, isInsecure = false): string[] => [
-  ...["--etcd", getEtcdAddress(firstPort, id)],
-  ...(isInsecure ? ["--etcd-insecure"] : []),
-];
-
-/** Prints an etcdctl command line with the endpoints and certificates of this cluster. */
-function printEtcdHint(
-  cluster: DevCluster,
-  firstPort: number | true,
-  isInsecure: boolean | undefined,
-  view: View,
-): void {
-  const { authority, client } = createLayout(cluster.directory);
-  const endpoints = cluster.members.map(({ id }) => getEtcdAddress(firstPort, id));
-  const files = { cacert: authority.certificate, cert: client.certificate, key: client.privateKey };
-  const flags = Object.entries(isInsecure ? {} : files).map(
-    ([name, path]) => ` --${name} ${quoteForShell(shortPath(path))}`,
-  );
-  view.printMessage(
-    ` Try: etcdctl --endpoints ${endpoints.join()}${flags.join("")} endpoint status`,
-  );
 }

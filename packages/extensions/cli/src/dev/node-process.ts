@@ -27,7 +27,7 @@ export const supervisedVariable = "OCTOPII_SUPERVISED";
  * would give all nodes the same address, certificates or backup directory, or production's secret.
  */
 const deploymentVariable =
-  /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|SECRET|CERTIFICATE_HOSTS|CERTIFICATES|HTTP|ETCD|ADVERTISE|BACKUP)/;
+  /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|SECRET|CERTIFICATES|HTTP|BACKUP)/;
 
 /**
  * The state of a node's process.
