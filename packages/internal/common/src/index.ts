@@ -92,7 +92,6 @@ export {
 export { runContained } from "./io/run-contained.js";
 export { watchAsyncContext } from "./io/watch-async-context.js";
 export { isObject, objectOrEmpty } from "./is-object.js";
-export { JsonScanner } from "./json-scanner.js";
 export { keepWrite, type WriteKeeper } from "./keep-write.js";
 export { keyCountKey } from "./key-count.js";
 export {

@@ -23,11 +23,6 @@ export class RejectionLog {
   /** @param remote - the peer's address. The port is ignored because it changes with each dial. */
   record(remote: string, reason: string): void {
     const key = `${remote.replace(/:\d+$/, "")} ${reason}`;
-    this.warn(key, { remote, reason }, "Peer identity rejected");
-  }
-
-  /** Logs any other event that a peer can repeat at will. Events with one `key` are repetitions. */
-  warn(key: string, fields: Readonly<Record<string, unknown>>, message: string): void {
     const now = this.#clock.now();
     for (const [oldest, warnedAt] of this.#warnedAt) {
       if (now - warnedAt < warnIntervalMs) break;
@@ -35,6 +30,6 @@ export class RejectionLog {
     }
     const shouldWarn = !this.#warnedAt.has(key) && this.#warnedAt.size < maxEntries;
     if (shouldWarn) this.#warnedAt.set(key, now);
-    this.#logger[shouldWarn ? "warn" : "debug"](fields, message);
+    this.#logger[shouldWarn ? "warn" : "debug"]({ remote, reason }, "Peer identity rejected");
   }
 }

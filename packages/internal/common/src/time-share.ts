@@ -47,13 +47,6 @@ export class TimeShare {
     return this.#steppedAt < this.#sliceEndsAt ? null : turn.then(this.#resume);
   }
 
-  /** Runs one step now if the slice has time left, or else after the steps that already wait. */
-  run(work: () => void): void {
-    const turn = this.step();
-    if (turn === null) work();
-    else void turn.then(() => this.run(work));
-  }
-
   /** Of several pieces of work that wait together, the first starts the slice for all. */
   readonly #resume = (): void => {
     if (this.#turn === null) void this.#startSlice();

@@ -26,10 +26,9 @@ export {
   logLevels,
   readLogSettings,
 } from "./line-logger.js";
-export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";
+export { selectEvicted } from "./listeners/admit-connection.js";
 export { HandshakeQueue } from "./listeners/handshake-queue.js";
 export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.js";
-export { InputPacer } from "./listeners/input-pacer.js";
 export { QueuedSocket, type RawSocket } from "./listeners/queued-socket.js";
 export { systemMeasureMemory } from "./memory.js";
 export { onExit } from "./on-exit.js";

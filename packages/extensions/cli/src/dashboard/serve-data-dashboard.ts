@@ -1,12 +1,13 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
-import { getErrorMessage, isLoopback, JsonScanner, parseListenAddress } from "@octopii/common";
+import { getErrorMessage, isLoopback, parseListenAddress } from "@octopii/common";
 import { getDataPage } from "@octopii/dashboard";
 import { type HttpServer, isHttpError, serveHttp } from "@octopii/http";
 import type { AdminClient } from "@octopii/store/admin";
 import { readBody } from "@octopii/system";
 import { usageError } from "../command/command.js";
 import { createReads, createWrites } from "./data-api.js";
+import { validateJsonSize } from "./validate-json-size.js";
 
 const defaultPort = 7700;
 const maxBodyBytes = 8 * 1024 * 1024;
@@ -119,6 +120,6 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
   const body = await readBody(request, maxBodyBytes);
   if (body === null)
     throw new Error(`The request exceeds ${maxBodyBytes} bytes. Use "octopii data" for this row.`);
-  new JsonScanner(maxBodyBytes / 4).scan(body);
+  validateJsonSize(body, maxBodyBytes / 4);
   return JSON.parse(body.toString());
 }

@@ -8,16 +8,13 @@ import type { InputQueue, QueuedSocket } from "./queued-socket.js";
 export class InputPacer implements InputQueue {
   readonly maxBytes: number;
   readonly isHandshake = false;
-  readonly #step: () => Promise<void>;
   /** These two take turns, so that a short request does not wait for every flooding socket. */
   readonly #short = new Set<QueuedSocket>();
   readonly #backlogged = new Set<QueuedSocket>();
   #isRunning = false;
 
-  /** @param step - Awaited before each slice. Default: one slice in each turn. */
-  constructor(sliceBytes: number, step: () => Promise<void> = nextTurn) {
+  constructor(sliceBytes: number) {
     this.maxBytes = sliceBytes;
-    this.#step = step;
   }
 
   add(socket: QueuedSocket): void {
@@ -35,11 +32,9 @@ export class InputPacer implements InputQueue {
     while (this.#short.size + this.#backlogged.size > 0)
       for (const [socket] of [this.#short, this.#backlogged]) {
         if (socket === undefined) continue;
-        await this.#step();
+        await nextTurn();
         this.delete(socket);
-        // Parsers defer work to later ticks. Wait for those, so that the next step counts them.
-        process.nextTick(() => socket.advance());
-        await new Promise((resolve) => process.nextTick(resolve));
+        socket.advance();
       }
     this.#isRunning = false;
   }

@@ -41,14 +41,10 @@ export class QueuedSocket extends Duplex {
     });
   }
 
-  /**
-   * Lifts the handshake's limits, once the peer has proved that it has a trusted certificate.
-   * @param queue - Paces the rest of the input. Default: none.
-   */
-  open(queue?: InputQueue): void {
+  /** Lifts the handshake's limits, once the peer has proved that it has a trusted certificate. */
+  open(): void {
     const { tcp } = this;
-    this.#queue = queue;
-    if (queue !== undefined) return;
+    this.#queue = undefined;
     tcp.off("readable", this.#enqueue);
     tcp.on("data", (bytes: Buffer) => {
       if (!this.push(bytes)) tcp.pause();
