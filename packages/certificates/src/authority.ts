@@ -72,7 +72,7 @@ export async function createAuthority(
 
 /**
  * Issues a key pair and a certificate for a node. The certificate is valid for server and client
- * authentication, and contains the `hosts` and the DNS name `node.octopii.internal`. Transports
+ * authentication, and contains the DNS name `node.octopii.internal`. Transports
  * verify that fixed name by default, so that a node can be reached at any address.
  *
  * @throws RangeError if an option is invalid.
@@ -85,13 +85,13 @@ export async function issueNodeCertificate(
 ): Promise<IssuedCertificate> {
   checkArgument("issueNodeCertificate()", "authority", authority, anAuthority);
   checkDependencies("issueNodeCertificate()", dependencies);
-  const { cluster, nodeId, name, hosts, validityDays } = resolveOptions(
+  const { cluster, nodeId, name, validityDays } = resolveOptions(
     "node certificate",
     nodeTable,
     options,
   );
   const subject = { kind: "node", cluster, nodeId } as const;
-  return sign(authority, name, subject, validityDays, dependencies, hosts);
+  return sign(authority, name, subject, validityDays, dependencies);
 }
 
 /**
@@ -123,7 +123,6 @@ function sign(
   subject: CertificateSubject,
   days: number,
   dependencies: CertificateDependencies,
-  hosts: readonly string[] = [],
 ): Promise<IssuedCertificate> {
   const { cluster } = subject;
   const info = readCertificate(authority.certificate);
@@ -142,7 +141,7 @@ function sign(
   const wanted = createValidity(days, dependencies);
   const notBeforeMs = Math.max(wanted.notBeforeMs, info.notBeforeMs);
   const notAfterMs = Math.min(wanted.notAfterMs, info.notAfterMs);
-  return issue({ ...wanted, commonName, subject, hosts, notBeforeMs, notAfterMs }, authority);
+  return issue({ ...wanted, commonName, subject, notBeforeMs, notAfterMs }, authority);
 }
 
 function checkKey(authority: IssuedCertificate): void {

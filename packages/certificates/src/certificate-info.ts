@@ -32,7 +32,6 @@ export interface CertificateInfo {
   /** The SHA-256 hash of the DER encoding, as colon-separated hexadecimal bytes. */
   readonly fingerprint: string;
   readonly dnsNames: readonly string[];
-  readonly ipAddresses: readonly string[];
   readonly uris: readonly string[];
   /** Whether the extended key usage includes `serverAuth`. */
   readonly serverUse: boolean;
@@ -100,7 +99,6 @@ function describe(certificate: X509Certificate): CertificateInfo {
     notAfterMs: parseValidity(certificate.validTo),
     fingerprint: certificate.fingerprint256,
     dnsNames: parseAlternativeNames(certificate.subjectAltName, "DNS:"),
-    ipAddresses: parseAlternativeNames(certificate.subjectAltName, "IP Address:"),
     uris,
     serverUse: usages.includes(serverAuthOid),
     clientUse: usages.includes(clientAuthOid),

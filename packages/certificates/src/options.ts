@@ -1,6 +1,5 @@
 import { integer, positive, rule } from "@octopii/common";
 import type { ClientRole, OptionTable } from "@octopii/interfaces";
-import { isHost } from "./io/issue.js";
 import { isClientRole, isClusterName, isName } from "./names.js";
 
 /** Options of {@link createAuthority}. */
@@ -22,11 +21,6 @@ export interface NodeCertificateOptions {
    * or digit at both ends.
    */
   readonly name: string;
-  /**
-   * DNS names and IP addresses for clients that verify the host that they connect to, such as those
-   * of etcd. Octopii's own clients need none. Default: none.
-   */
-  readonly hosts?: readonly string[];
   /** The lifetime in days, capped at the authority's expiry. Default: 365. */
   readonly validityDays?: number;
 }
@@ -46,10 +40,6 @@ export interface ClientCertificateOptions {
 const ends = "with a letter or digit at both ends";
 const aCluster = rule(`1 to 63 of a-z, 0-9 and '-', ${ends}`, isClusterName);
 const aName = rule(`1 to 63 letters, digits, '.', '_' or '-', ${ends}`, isName);
-const hosts = rule(
-  "an array of DNS names and IP addresses, without ports",
-  (value) => Array.isArray(value) && value.every(isHost),
-);
 const days = positive(36_500);
 
 export const authorityTable: OptionTable<Required<AuthorityOptions>> = {
@@ -62,7 +52,6 @@ export const nodeTable: OptionTable<Required<NodeCertificateOptions>> = {
   cluster: [undefined, aCluster],
   name: [undefined, aName],
   nodeId: [undefined, integer(1)],
-  hosts: [[], hosts],
   // Limits how long a leaked key is usable.
   validityDays: [365, days],
 };

@@ -2,7 +2,6 @@ import {
   anObject,
   anything,
   aPath,
-  arrayOf,
   aString,
   checkArgument,
   checkDependencies,
@@ -16,7 +15,7 @@ import { type CertificateDependencies, createSerialNumber } from "./authority.js
 import { optionRules, readText } from "./certificate-directory.js";
 import { parseCertificate, readCertificate } from "./certificate-info.js";
 import { CertificatesError } from "./errors.js";
-import { type CertificateRequest, type IssuedCertificate, isHost, issue } from "./io/issue.js";
+import { type CertificateRequest, type IssuedCertificate, issue } from "./io/issue.js";
 import { type AuthorityOptions, authorityTable, clientTable, nodeTable } from "./options.js";
 import { decodeSecret, encodeSecret, type SecretContents } from "./secret-format.js";
 
@@ -42,14 +41,9 @@ export interface ClusterSecret {
   readonly authorities: string;
   /**
    * Issues a node's credentials for a transport.
-   * @param options - `hosts` are for clients that verify the host that they dial, such as etcd's.
-   *   One that a certificate cannot hold, such as an IPv6 address with a zone, is left out.
    * @throws RangeError if an option is invalid.
    */
-  issueNodeCredentials(options: {
-    readonly nodeId: NodeId;
-    readonly hosts?: readonly string[];
-  }): Promise<TlsCredentials>;
+  issueNodeCredentials(options: { readonly nodeId: NodeId }): Promise<TlsCredentials>;
   /**
    * Issues a client's credentials for a transport. The default role is `read-write`.
    * @throws RangeError if an option is invalid.
@@ -129,7 +123,7 @@ function createClusterSecret({ authority, trusted }: SecretContents): ClusterSec
     throw new CertificatesError("OCTOPII_CERTIFICATES_UNREADABLE", message);
   }
   const authorities = [authority.certificate, ...trusted].join("");
-  const sign = async (names: Pick<CertificateRequest, "commonName" | "subject" | "hosts">) => {
+  const sign = async (names: Pick<CertificateRequest, "commonName" | "subject">) => {
     const request = { ...names, ...unlimitedValidity, serialNumber: createSerialNumber({}) };
     return { ...(await issue(request, authority)), authorities };
   };
@@ -137,13 +131,13 @@ function createClusterSecret({ authority, trusted }: SecretContents): ClusterSec
     cluster,
     authorities,
     async issueNodeCredentials(options) {
-      const { nodeId, hosts } = resolveOptions<Required<typeof options>>(
+      const { nodeId } = resolveOptions<Required<typeof options>>(
         "node certificate",
-        { nodeId: nodeTable.nodeId, hosts: [[], arrayOf(aString)] },
+        { nodeId: nodeTable.nodeId },
         options,
       );
       const subject = { kind: "node", cluster, nodeId } as const;
-      return sign({ commonName: `node-${nodeId}`, subject, hosts: hosts.filter(isHost) });
+      return sign({ commonName: `node-${nodeId}`, subject });
     },
     async issueClientCredentials(options) {
       const { name, role } = resolveOptions<Required<typeof options>>(

@@ -68,28 +68,6 @@ describe("certificates", () => {
     });
   });
 
-  it("names the hosts of a node, for clients that verify them", async () => {
-    const options = { cluster: "reef", nodeId: 7, name: "alpha" };
-    const hosts = ["db.example.com", "10.0.0.7", "fd00::7"];
-    const issued = await issueNodeCertificate(authority, { ...options, hosts });
-    const parsed = new X509Certificate(issued.certificate);
-    const found = [
-      parsed.checkHost("db.example.com"),
-      ...hosts.slice(1).map((ip) => parsed.checkIP(ip)),
-    ];
-    expect(found).toEqual(hosts);
-    const { dnsNames, ipAddresses } = readCertificate(issued.certificate);
-    const renewal = { ...options, hosts: [...dnsNames, ...ipAddresses] };
-    const renewed = new X509Certificate(
-      (await issueNodeCertificate(authority, renewal)).certificate,
-    );
-    expect(renewed.subjectAltName).toBe(parsed.subjectAltName);
-    for (const host of ["db:2379", "10.0.0.256", "a, URI:octopii://reef/admin/a"])
-      await expect(issueNodeCertificate(authority, { ...options, hosts: [host] })).rejects.toThrow(
-        "hosts",
-      );
-  });
-
   it.each(["admin", "read-write", "read-only"] as const)("identifies the role %s", async (role) => {
     const issued = await issueClientCertificate(authority, { cluster: "reef", name: "ada", role });
     expect(identifyForCluster({ cluster: "reef" })([der(issued)])).toEqual({

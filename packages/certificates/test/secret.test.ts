@@ -27,12 +27,11 @@ it("is one line that needs no quotes, and survives an editor's BOM and CRLF", as
 });
 
 it("issues credentials with a key of their own", async () => {
-  const node = await secret.issueNodeCredentials({ nodeId: 2, hosts: ["db", "fe80::1%eth0"] });
+  const node = await secret.issueNodeCredentials({ nodeId: 2 });
   expect(readCertificate(node.certificate)).toMatchObject({
     cluster,
     nodeId: 2,
-    dnsNames: ["node.octopii.internal", "db"],
-    ipAddresses: [],
+    dnsNames: ["node.octopii.internal"],
   });
   const { publicKey } = new X509Certificate(node.authorities);
   expect(new X509Certificate(node.certificate).verify(publicKey)).toBe(true);

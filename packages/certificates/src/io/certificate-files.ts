@@ -66,7 +66,7 @@ export async function loadDevCertificates(
 async function issueDevPem(dependencies: CertificateDependencies): Promise<string> {
   const cluster = "development";
   const authority = await createAuthority({ cluster }, dependencies);
-  const options = { cluster, nodeId: 1, name: "developer", hosts: ["localhost", "127.0.0.1"] };
+  const options = { cluster, nodeId: 1, name: "developer" };
   const own = await issueNodeCertificate(authority, options, dependencies);
   return [own.certificate, authority.certificate, own.privateKey].join("\n");
 }

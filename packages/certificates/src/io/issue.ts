@@ -1,5 +1,4 @@
 import { createPrivateKey, webcrypto } from "node:crypto";
-import { isIP } from "node:net";
 import { type CertificateSubject, formatSubject, nodeServerName } from "../names.js";
 
 /** The fields of a certificate to issue. */
@@ -8,8 +7,6 @@ export interface CertificateRequest {
   readonly commonName: string;
   /** The identity to encode in the subject alternative name. It also selects the key usage. */
   readonly subject: CertificateSubject;
-  /** Further DNS names and IP addresses. */
-  readonly hosts?: readonly string[];
   /** 16 random bytes. The sign bit is cleared before use. */
   readonly serialNumber: Uint8Array;
   readonly notBeforeMs: number;
@@ -26,12 +23,6 @@ const algorithm = { name: "ECDSA", namedCurve: "P-256" };
 const signingAlgorithm = { name: "ECDSA", hash: "SHA-256" };
 
 type X509 = typeof import("@peculiar/x509");
-
-/** Returns whether `text` is an IP address or a DNS name, whose first label may be `*`. */
-export const isHost = (text: unknown): boolean =>
-  typeof text === "string" &&
-  (/^(\*\.)?([\w-]{1,63}\.)*(?!\d+$)[\w-]{1,63}$/.test(text) ||
-    (isIP(text) !== 0 && !text.includes("%")));
 
 /**
  * Loads the X.509 library lazily, because it needs a global Reflect polyfill that reading
@@ -61,12 +52,10 @@ async function createExtensions(
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
   const { kind } = request.subject;
   const isAuthority = kind === "authority";
-  const alternatives: { type: "url" | "dns" | "ip"; value: string }[] = [
+  const alternatives: { type: "url" | "dns"; value: string }[] = [
     { type: "url", value: formatSubject(request.subject) },
   ];
   if (kind === "node") alternatives.push({ type: "dns", value: nodeServerName });
-  for (const value of new Set(request.hosts))
-    if (value !== nodeServerName) alternatives.push({ type: isIP(value) ? "ip" : "dns", value });
   // A node both accepts and dials connections. A client must not be able to act as a server.
   const usages = kind === "node" ? [serverAuth, clientAuth] : [clientAuth];
   return [

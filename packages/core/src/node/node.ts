@@ -191,11 +191,6 @@ export interface Node extends ClusterAdmin {
   /** Bulk transfer to other members. */
   readonly shippingLane: NodeLane;
   /**
-   * The TLS credentials in use, including the private key, for another server with this node's
-   * identity. Null before `start()`, and if a transport was passed in.
-   */
-  readonly credentials: TlsCredentials | null;
-  /**
    * Rotates the TLS credentials without a restart. New connections, dialed or accepted, use them;
    * an open connection ends when its certificate expires or loses its authority.
    * @throws {CoreError} `CONFIGURATION_INVALID` if they are not valid for this node, or if a

@@ -43,9 +43,8 @@ describe("octopii certs", () => {
       code: 0,
     });
     expectMode(join(authority, "authority.key"), 0o600);
-    const hosts = ["--host", "db.example.com", "--host", "10.0.0.3"];
     expect(
-      await certs("issue", "--node", "3", ...hosts, "--authority", authority, "--out", directory),
+      await certs("issue", "--node", "3", "--authority", authority, "--out", directory),
     ).toMatchObject({ code: 0 });
     expect(
       await certs("issue", "--client", "laptop", "--authority", authority, "--out", directory),
@@ -79,7 +78,6 @@ describe("octopii certs", () => {
     const after = readCertificate(readFileSync(path, "utf8"));
     expect(after).toMatchObject({ kind: "node", cluster: "reef", nodeId: 3, name: "node-3" });
     expect(after.serialNumber).not.toBe(before.serialNumber);
-    expect([after.dnsNames.at(-1), after.ipAddresses]).toEqual(["db.example.com", ["10.0.0.3"]]);
     await certs("rotate", "--offline", "--config", config, "--authority", authority);
     const again = readCertificate(readFileSync(path, "utf8"));
     expect(again.serialNumber).not.toBe(after.serialNumber);

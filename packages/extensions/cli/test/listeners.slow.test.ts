@@ -1,20 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { request as requestHttp } from "node:http";
-import { request as requestHttps } from "node:https";
+import { request } from "node:http";
 import { connect, type Socket } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
-import { etcd, serveEtcd } from "@octopii/etcd";
 import { serveHttp } from "@octopii/http";
 import type { Logger, TlsCredentials } from "@octopii/interfaces";
-import { defineStore, startNode } from "@octopii/store";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
@@ -25,36 +19,18 @@ import { serveAppProxy } from "../src/dev/app-proxy.js";
 const cluster = "test";
 const host = "127.0.0.1";
 const address = `${host}:0`;
-const directory = mkdtempSync(join(tmpdir(), "octopii-listeners-"));
 const authority = await createAuthority({ cluster });
 
 async function issue(issuer: typeof authority): Promise<TlsCredentials> {
-  const subject = { cluster, nodeId: 1, name: "n", hosts: [host] };
+  const subject = { cluster, nodeId: 1, name: "n" };
   return { ...(await issueNodeCertificate(issuer, subject)), authorities: authority.certificate };
 }
 
 const trusted = await issue(authority);
 const untrusted = await issue(await createAuthority({ cluster }));
-const members = [{ id: 1, address: `${host}:1` }];
-const node = await startNode(
-  defineStore({ name: "test", include: [etcd()] }),
-  {
-    id: 1,
-    cluster,
-    directory,
-    members,
-    transport: "tcp",
-    listenAddress: address,
-    credentials: trusted,
-  },
-  { logger: noopLogger },
-);
 const application = await serveHttp((_, response) => response.end(), 0);
 
-afterAll(async () => {
-  await Promise.all([node.close(), application.close()]);
-  rmSync(directory, { recursive: true });
-});
+afterAll(() => application.close());
 
 interface Started {
   readonly url: string;
@@ -84,15 +60,13 @@ const toTls = ({ certificate, privateKey, authorities }: TlsCredentials) => ({
 });
 
 async function send(url: string, options: object = {}, body?: string) {
-  const request = url.startsWith("https") ? requestHttps : requestHttp;
-  const outgoing = request(url, { agent: false, ...toTls(trusted), ...options });
+  const outgoing = request(url, { agent: false, ...options });
   const [response] = await once(outgoing.on("error", () => undefined).end(body), "response");
   return { status: response.statusCode, body: await text(response) };
 }
 
-function withProbe(server: Omit<Started, "probe">, path = ""): Started {
-  const probe = async (credentials = trusted) =>
-    expect((await send(server.url + path, toTls(credentials))).status).toBe(200);
+function withProbe(server: Omit<Started, "probe">): Started {
+  const probe = async () => expect((await send(server.url)).status).toBe(200);
   return { ...server, probe };
 }
 
@@ -113,15 +87,6 @@ const startTransport =
     return { url: `octopii://${bound.address}`, probe, close: () => server.close() };
   };
 
-const etcdPort = (insecure: boolean) =>
-  ({
-    start: async (logger: Logger) =>
-      withProbe(await serveEtcd(node, { address, insecure }, { logger }), "/version"),
-    isHttp: true,
-    maxSilent: 512,
-    jsonPath: "/v3/kv/range",
-  }) as const;
-
 const listeners: readonly ListenerCase[] = [
   {
     name: "the TCP transport",
@@ -130,8 +95,6 @@ const listeners: readonly ListenerCase[] = [
     maxSilent: 128,
   },
   { name: "the QUIC transport", start: startTransport(createQuicTransport), isUdp: true },
-  { name: "the etcd port", ...etcdPort(false), alpn: "h2" },
-  { name: "the etcd port without TLS", ...etcdPort(true) },
   {
     name: "serveHttp()",
     start: async () => withProbe(await serveHttp((_, response) => response.end(), 0)),
@@ -241,8 +204,7 @@ describe.each(listeners)("$name", (listener) => {
       ["wide", `[${"0,".repeat(1_100_000)}0]`],
     ])("rejects %s JSON before it parses it", async ([, value], context) => {
       const { url } = await start(listener, context);
-      const origin = jsonPath.startsWith("api") && { origin: new URL(url).origin };
-      const headers = { ...origin, connection: "keep-alive" };
+      const headers = { origin: new URL(url).origin, connection: "keep-alive" };
       const body = `{"key":"AA==","x":${value}}`;
       expect(await send(url + jsonPath, { method: "POST", headers }, body)).toEqual({
         status: 400,

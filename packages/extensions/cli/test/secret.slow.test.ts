@@ -2,7 +2,7 @@ import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
-import { loadSecret } from "@octopii/certificates";
+import { loadSecret, readCertificateDirectory } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
 import { createTransport } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
@@ -212,7 +212,11 @@ it("trusts the previous step from certificates to a secret, to another and back"
     const previous = used.at(-1);
     if (previous) await dial(previous);
     if (excluded) await expect(dial(excluded)).rejects.toThrow(/certificate/);
-    const credentials = node.cluster.credentials as TlsCredentials;
+    const credentials = identity.secretFile
+      ? await (await loadSecret({ secretFile: identity.secretFile })).issueNodeCredentials({
+          nodeId: 1,
+        })
+      : await readCertificateDirectory(identity.certificates as string, { nodeId: 1 });
     used.push(credentials);
     return credentials;
   };

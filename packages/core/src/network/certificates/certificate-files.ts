@@ -6,7 +6,7 @@ import {
   readCertificateDirectory,
   readCertificateFiles,
 } from "@octopii/certificates";
-import { getErrorMessage, parseAddress } from "@octopii/common";
+import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, Timer, TlsCredentials } from "@octopii/interfaces";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
@@ -62,10 +62,7 @@ async function issueOwnCredentials(
     throw new Error(
       `the secret is for cluster ${secret.cluster}, not ${config.cluster} (use the secret of this cluster)`,
     );
-  const addresses = [config.address, config.discovery?.name ?? config.address];
-  const own = addresses.flatMap((address) => parseAddress(address, { minPort: 0 })?.host ?? []);
-  const hosts = [...own, ...config.certificateHosts, "localhost", "127.0.0.1", "::1"];
-  return secret.issueNodeCredentials({ nodeId: config.id, hosts });
+  return secret.issueNodeCredentials({ nodeId: config.id });
 }
 
 /** Checks a certificate now and then periodically, and warns before and after it expires. */

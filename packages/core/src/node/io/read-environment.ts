@@ -96,7 +96,6 @@ const toCamelCase = (path: string): string =>
 function parseValue(path: string, text: string): unknown {
   if (path !== "SECRET" && containsSecret(text))
     throw configurationError([`${prefix}${path} ${misplacedSecretReason}`]);
-  if (path === "CERTIFICATE_HOSTS") return text.split(",").map((host) => host.trim());
   if (path === "MEMBERS") return text.split(",").map(parseMember);
   if ((path === "ID" || path === "MIN_FREE_BYTES") && !/^[1-9]\d*$/.test(text))
     throw configurationError([`${prefix}${path} must be a positive integer, not "${text}"`]);

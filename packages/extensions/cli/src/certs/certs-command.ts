@@ -65,15 +65,8 @@ interface IssueOptions {
   readonly authority?: string;
   readonly secretFile?: string;
   readonly days?: number;
-  readonly host?: readonly string[];
   readonly json?: true;
 }
-
-const createHostOption = (byDefault: string): Option =>
-  new Option(
-    "--host <hosts...>",
-    `a node's DNS names and IP addresses, for etcd clients (default: ${byDefault})`,
-  );
 
 export function addCertsCommand(program: Command, context: CommandContext): void {
   const { io } = context;
@@ -115,7 +108,6 @@ export function addCertsCommand(program: Command, context: CommandContext): void
         .choices(["admin", "read-write", "read-only"])
         .conflicts("node"),
     )
-    .addOption(createHostOption("none").conflicts("client"))
     .option("--out <dir>", "output directory", ".")
     .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
   defineRotate(addSubcommand("rotate", "as many as before"), io);
@@ -139,7 +131,6 @@ function defineRotate(subcommand: Command, io: Io): void {
         "certificates",
       ),
     )
-    .addOption(createHostOption("the same as before"))
     .option(
       "--addresses <list>",
       "the nodes (default: those in --config or the variables)",
@@ -234,7 +225,7 @@ async function rotate(
   const issued = await issueCertificate(
     authority,
     { cluster, name, nodeId, role },
-    { host: [...old.dnsNames, ...old.ipAddresses], ...options, days },
+    { ...options, days },
   );
   writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
   writeFileAtomic(paths.certificate, issued.certificate, 0o644);
@@ -255,7 +246,7 @@ function issueCertificate(
   return withUsageErrors(() =>
     nodeId === null
       ? issueClientCertificate(authority, { ...request, ...(role !== null && { role }) })
-      : issueNodeCertificate(authority, { ...request, nodeId, hosts: options.host ?? [] }),
+      : issueNodeCertificate(authority, { ...request, nodeId }),
   );
 }
 

@@ -64,7 +64,7 @@ export function readStoppedNodeConfig(path: string | undefined): NodeOptions {
 }
 
 /** Like {@link readNodeConfig}, for a file that is already open. */
-export function readNodeOptions(
+function readNodeOptions(
   file: ConfigFile,
   transport?: TransportChoice,
   isSingle = false,
@@ -97,7 +97,7 @@ function readIdentity(file: ConfigFile): Partial<NodeOptions> {
   return hasSecret(file) ? readSecretSource(file) : { certificates: readCertificatesOption(file) };
 }
 
-export function openNodeConfig(path: string | undefined): ConfigFile {
+function openNodeConfig(path: string | undefined): ConfigFile {
   const defaults = readNodeVariables();
   if (path === undefined && Object.keys(defaults).length === 0)
     throw usageError("pass --config <file>, or set the OCTOPII_* variables");

@@ -10,8 +10,6 @@ import { inputError } from "../errors.js";
 import { readIfExists, writeFileAtomic } from "../files/files.js";
 import type { KeyPairPaths, Layout } from "./layout.js";
 
-const hosts = ["localhost", "127.0.0.1"];
-
 /**
  * Ensures that a development cluster has an authority and a valid certificate for each node and the
  * client. Keeps valid certificates, and reissues those that are invalid or about to expire.
@@ -30,7 +28,7 @@ export async function prepareCertificates(
   );
   for (const id of ids) {
     await renew(layout.node(id), issuer, () =>
-      issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}`, hosts }),
+      issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` }),
     );
   }
 }

@@ -49,7 +49,6 @@ const optionRules: Rules<DevClusterOptions> = {
   port: aPort,
   intercept: aFunction,
   fresh: boolean,
-  getNodeArguments: aFunction,
   onOutput: aFunction,
   onChange: aFunction,
   onUpdate: aFunction,
@@ -100,8 +99,6 @@ export interface DevClusterOptions {
   ) => boolean | Promise<boolean>;
   /** Deletes the nodes' data before they start. Default: false. */
   readonly fresh?: boolean;
-  /** Returns further arguments for the `octopii node` of a node. Default: none. */
-  readonly getNodeArguments?: (id: number) => readonly string[];
   /** Called with each line that a node logs. Must not throw. */
   readonly onOutput?: (id: number, line: string) => void;
   /** Called when the state or status of a node may have changed. Must not throw. */
@@ -199,7 +196,6 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
         layout.node(id),
         app?.launches.get(id) ?? program,
       );
-      process.nodeArguments = options.getNodeArguments?.(id) ?? [];
       if (onOutput) process.onOutput = (line) => onOutput(id, line);
       return new NodeWatch(process, clientConfig, onChange);
     });

@@ -74,8 +74,6 @@ export class NodeProcess {
   onChange: (() => void) | null = null;
   /** Called with each line that the process logs. */
   onOutput: ((line: string) => void) | null = null;
-  /** Further arguments of `octopii node`. */
-  nodeArguments: readonly string[] = [];
   readonly #program: string | AppLaunch;
   #onStarted: () => void = () => undefined;
   #state: ProcessState = "down";
@@ -132,7 +130,7 @@ export class NodeProcess {
     const { args, env: own } =
       typeof this.#program === "string"
         ? {
-            args: [this.#program, "node", "--config", this.paths.config, ...this.nodeArguments],
+            args: [this.#program, "node", "--config", this.paths.config],
             env: {},
           }
         : this.#program;
