@@ -72,8 +72,8 @@ export async function createAuthority(
 
 /**
  * Issues a key pair and a certificate for a node. The certificate is valid for server and client
- * authentication, and contains the DNS name `node.octopii.internal`. Transports
- * verify that fixed name by default, so that a node can be reached at any address.
+ * authentication, and contains the DNS name `node.octopii.internal`. Transports verify that fixed
+ * name by default, so that a node can be reached at any address.
  *
  * @throws RangeError if an option is invalid.
  * @throws {CertificatesError} if `authority` cannot sign it; see {@link CertificatesErrorCode}.
