@@ -211,6 +211,8 @@ export interface Connection {
   readonly peer: PeerIdentity;
   /** The peer's address, for logging. */
   readonly remoteAddress: string;
+  /** The name of the transport, such as `quic` or `tcp`, which a node shows in its status. */
+  readonly transportName?: string;
   /**
    * Opens a stream without waiting for the peer. A stream beyond the peer's stream limit buffers
    * its writes until the peer grants credit.

@@ -88,6 +88,7 @@ function toMemberStatuses(
       address: group.addressBook.getAddress(id),
       membership,
       matchIndex: peer?.matchIndex ?? null,
+      transports: links.listTransports(id),
       connectionError: links.getConnectionError(id),
       ...(waitsFor !== undefined && {
         pendingVote: {

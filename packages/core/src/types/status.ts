@@ -20,6 +20,13 @@ export interface MemberStatus {
   /** The highest index replicated to the member. Null unless this node is the leader. */
   readonly matchIndex: number | null;
   /**
+   * The transports over which this node now sends to the member: `quic`, `tcp`, or the
+   * `transportName` of your own connections, if they have one. The first carries the heartbeats.
+   * With `auto`, `tcp` follows `quic` while it carries bulk data. Empty for this node itself, and
+   * for a member that is not connected.
+   */
+  readonly transports: readonly string[];
+  /**
    * Why this node cannot reach the member, such as a DNS failure, a timeout or a rejected
    * certificate. Null while they are connected, and until the first dial has failed.
    */

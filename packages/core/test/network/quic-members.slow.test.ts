@@ -71,3 +71,26 @@ it("admits only current members to QUIC, and lets a node join over TCP", async (
   });
   await dial(admin, "auto");
 });
+
+it.each([
+  ["auto", ["quic"], ["quic", "tcp"]],
+  ["quic", ["quic"], ["quic"]],
+  ["tcp", ["tcp"], ["tcp"]],
+] as const)("reports whether a link uses QUIC or TCP with %s", async (transport, quiet, loaded) => {
+  const real = await createRealCluster({ size: 2 });
+  const [node, other] = (await real.start((options) =>
+    createNode({ ...options, transport }, { stateMachine: keyValueStore() }),
+  )) as [Node, Node];
+  const listTransports = () => node.membership().map(({ transports }) => transports);
+  await waitFor(() => expect(listTransports()).toEqual([[], quiet]));
+
+  await waitFor(async () => {
+    // The member refuses the offer, which has opened the bulk connection by then.
+    const sent = node.shippingLane.sendBytes(2, new Uint8Array(1), { name: "a" });
+    await expect(sent).rejects.toThrow();
+    expect(listTransports()).toEqual([[], loaded]);
+  });
+
+  await other.close();
+  await waitFor(() => expect(listTransports()).toEqual([[], []]));
+});

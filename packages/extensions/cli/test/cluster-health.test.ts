@@ -13,6 +13,7 @@ const member = (id: number, fields: Partial<MemberStatus> = {}): MemberStatus =>
   address: `n:${id}`,
   membership: "voter",
   matchIndex: 9,
+  transports: [],
   connectionError: null,
   ...fields,
 });

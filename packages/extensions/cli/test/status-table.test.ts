@@ -227,7 +227,7 @@ describe("cluster health", () => {
 it("shows what a vote waits for, also if the member's address does not respond", () => {
   const pendingVote = { waitsFor: "address", message: "Why." } as const;
   const member = { id: 2, address: null, matchIndex: 5, connectionError: null, pendingVote };
-  const members = [{ ...member, membership: "voter" } as const];
+  const members = [{ ...member, membership: "voter", transports: [] } as const];
   const both = [row(1, "up", { ...status(1, "leader", 1, 5), members }), row(2, "down", null)];
   expect(both.map((one) => describeFailures(one, both))).toEqual([[], ["Why."]]);
   expect(toStatusJson("dev", both).nodes[1]?.pendingVote).toEqual(pendingVote);

@@ -52,6 +52,7 @@ export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
   implements FramedStreamsOwner, ReceiverOwner
 {
+  readonly transportName = "tcp";
   readonly receiver: TcpFrameReceiver;
   readonly #socket: TlsSocket;
   readonly #owner: TcpConnectionOwner;

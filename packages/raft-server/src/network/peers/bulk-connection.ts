@@ -100,6 +100,11 @@ export class BulkConnection {
     this.#dependencies = dependencies;
   }
 
+  /** The connection, or null unless it is ready for use. Reading it starts no dial. */
+  get current(): Connection | null {
+    return this.#connection;
+  }
+
   /** Returns the connection for a message of `bytes`, or null to use the shared one. */
   select(bytes: number): Connection | null {
     this.#idleMs = 0;

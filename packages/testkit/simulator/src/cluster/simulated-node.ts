@@ -2,7 +2,7 @@ import type { MemberStatus, Node, NodeStatus } from "@octopii/core";
 import type { RaftNode } from "@octopii/raft";
 
 /** One member, as seen by a {@link SimulatedNode}. */
-export type ListedMember = Omit<MemberStatus, "connectionError">;
+export type ListedMember = Omit<MemberStatus, "transports" | "connectionError">;
 
 /** The part of a node's status that the simulator reads. Only core has `alarms`. */
 export interface SimulatedStatus
