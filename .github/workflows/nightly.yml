@@ -66,7 +66,6 @@ jobs:
           - frameworks
           - upgrade
           - model
-          - demo
           - windows
           - etcd-api
           - mutation-1

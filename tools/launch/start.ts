@@ -2,7 +2,7 @@
 import { buildJavaScript } from "../build/build-javascript.js";
 import { watchLaunchers } from "./launchers.js";
 
-await buildJavaScript("@octopii/cli", "@octopii/live");
+await buildJavaScript("@octopii/cli");
 // Run in this process, so that only one process handles the terminal and its signals.
 const { run } = await import("../../packages/extensions/cli/dist/index.js");
 const { stdin, stdout, stderr } = process;

@@ -86,7 +86,6 @@ function listLongParts(directory: string): Part[] {
     createVitestPart(directory, "upgrade", ["--project=long", "--maxWorkers=1", "compatibility/"]),
     createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "slow-links", ["--project=long", "slow-links.long"]),
-    createVitestPart(directory, "demo", ["--project=long", "demo.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),

@@ -7,14 +7,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { DevCluster } from "@octopii/cli";
 import { getMimeType } from "hono/utils/mime";
 
-/** The files that the panel needs while no node can serve them, by URL path. */
-const files = new Map([
-  ["/demo/main.js", "main.js"],
-  ["/demo/panel.js", "panel.js"],
-  ["/demo/panel.css", "panel.css"],
-  ["/style.css", "../public/style.css"],
-  ["/icon.svg", "../public/icon.svg"],
-]);
+/** The page must load while no node can serve it, so that the visitor can start one. */
+const pageFiles = ["index.html", "page.js", "panel.js", "style.css", "icon.svg"];
 
 const headers = {
   // Another site could hide this page in a frame, and lead the visitor to click its buttons. Those
@@ -23,8 +17,6 @@ const headers = {
   "X-Content-Type-Options": "nosniff",
   "Cache-Control": "no-store",
 };
-
-const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
 
 /** Responds to a request of the demonstration. Returns false to leave a request to the nodes. */
 export async function intercept(
@@ -65,20 +57,12 @@ async function controlNode(request: IncomingMessage, path: string, cluster: DevC
 }
 
 function findContent(path: string, cluster: DevCluster) {
-  if (path === "/") return { type: "text/html; charset=utf-8", body: renderPage() };
   if (path === "/demo/nodes")
     return { type: "application/json", body: JSON.stringify(listNodes(cluster)) };
-  const file = files.get(path);
-  if (file === undefined) return undefined;
-  return { type: getMimeType(file), body: read(file) };
-}
-
-/** Returns the shop's page with the panel. `main.js` loads the shop's own script later. */
-function renderPage(): string {
-  return read("../public/index.html")
-    .replace('src="/page.js"', 'src="/demo/main.js"')
-    .replace("</head>", '<link rel="stylesheet" href="/demo/panel.css" /></head>')
-    .replace("<body>", `<body>${read("panel.html")}`);
+  const file = path === "/" ? "index.html" : path.slice(1);
+  if (!pageFiles.includes(file)) return undefined;
+  const body = readFileSync(new URL(`../public/${file}`, import.meta.url));
+  return { type: getMimeType(file), body };
 }
 
 function listNodes(cluster: DevCluster) {
@@ -89,5 +73,6 @@ function listNodes(cluster: DevCluster) {
     isRunning: pid !== null,
     isLeader: id === leader,
     appliedIndex: status?.appliedIndex ?? null,
+    transports: [...new Set(status?.members.flatMap((member) => member.transports))].sort(),
   }));
 }

@@ -1,152 +1,140 @@
-import { createLiveClient } from "@octopii/live/client";
-
-const live = createLiveClient({ url: "/api/live" });
-const byId = (id) => document.getElementById(id);
+export const byId = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const money = (cents) => (cents / 100).toLocaleString("en", { style: "currency", currency: "USD" });
-const messages = {
-  EMAIL_TAKEN: "That email already has an account.",
-  WRONG_PASSWORD: "The email or the password is wrong.",
-  RATE_LIMITED: "Too many requests. Try again later.",
-  ORDER_CLOSED: "That order is already closed.",
-};
+const rejections = { SOLD_OUT: "Not enough is left in stock." };
 
-/** Creates an element. A string becomes a text node, so no stored value is parsed as HTML. */
-function h(tag, properties, ...children) {
-  const element = Object.assign(document.createElement(tag), properties);
-  element.append(...children);
-  return element;
+export function say(text, { isError = false } = {}) {
+  byId("message").textContent = text;
+  byId("message").classList.toggle("failed", isError);
 }
 
-/** Calls the API. A request with a key takes effect once, so it is repeated after a failure. */
-async function call(method, path, body, key) {
-  const headers = { "Content-Type": "application/json" };
-  if (key) headers["Idempotency-Key"] = key;
-  for (let attempt = 1; ; attempt++) {
-    const request = { method, headers, body: JSON.stringify(body) };
-    const response = await fetch(`/api/${path}`, request).catch(() => Response.error());
+/**
+ * Sends a request until a node accepts or refuses it. Repeating is safe: an order has a key, and a
+ * second upload of a photo stores the same file.
+ */
+async function send(method, path, body, key) {
+  const request = { method, body, headers: { "Idempotency-Key": key } };
+  for (;;) {
+    const response = await fetch(path, request).catch(() => Response.error());
     const result = await response.json().catch(() => null);
     if (response.ok && result) return result;
     const isRefused = response.status >= 400 && response.status < 500;
-    if (!key || attempt === 5 || isRefused) {
-      const message = messages[result?.code] ?? result?.message ?? "The shop did not respond.";
-      const error = new Error(message);
-      error.code = result?.code;
-      throw error;
-    }
-    await sleep(500 * attempt);
+    if (isRefused) throw new Error(rejections[result?.code] ?? result?.message ?? "Refused.");
+    say("The shop has not confirmed that yet. Retrying…");
+    await sleep(500);
   }
 }
 
-/** Wraps an event handler: disables its button while it runs, and shows its error. */
-const handle = (action) => async (event) => {
-  event.preventDefault();
-  const button = event.submitter ?? event.target;
+/** Disables a button while `action` runs, and shows its error. */
+async function run(button, action) {
   button.disabled = true;
-  byId("error").textContent = "";
-  try {
-    const fields = event.submitter ? new FormData(event.target) : [];
-    await action(Object.fromEntries(fields));
-  } catch (error) {
-    byId("error").textContent = error.message;
-  }
+  await action().catch((error) => say(error.message, { isError: true }));
   button.disabled = false;
-};
-
-function renderOrder(order) {
-  const { number, customer, product, quantity, totalCents, status, webhook } = order;
-  const link = (text, onclick) => h("button", { className: "plain", onclick }, text);
-  const badge = (text) => (text ? h("span", { className: `badge ${text}` }, text) : "");
-  const set = (status) =>
-    handle(() => call("PATCH", `orders/${number}`, { status }, crypto.randomUUID()));
-  const cells = [
-    [number],
-    [link(customer, () => showCustomer(customer))],
-    [`${quantity} × ${product}`],
-    [money(totalCents)],
-    [badge(status)],
-    [badge(webhook)],
-    status === "placed" ? [link("Ship", set("shipped")), link("Cancel", set("cancelled"))] : [],
-  ];
-  return h("tr", {}, ...cells.map((children) => h("td", {}, ...children)));
 }
 
-function showCustomer(customer) {
-  const value = String(new URLSearchParams({ customer }));
-  Object.assign(byId("by-customer"), { value, text: customer, hidden: false, selected: true });
-  showOrders();
+async function placeOrder(order, key) {
+  const { number, isRepeat } = await send("POST", "/api/orders", JSON.stringify(order), key);
+  say(`Order ${number} ${isRepeat ? "arrived twice, and was placed once" : "is placed"}.`);
 }
 
-let unsubscribe;
-
-/** Shows one page live. `cursors` has the cursor of each page so far, except the first. */
-function showOrders(cursors = []) {
-  const query = new URLSearchParams(byId("filter").value);
-  if (cursors.length > 0) query.set("cursor", cursors.at(-1));
-  unsubscribe?.();
-  unsubscribe = live.orders.subscribe(Object.fromEntries(query), ({ result, error }) => {
-    byId("live").textContent = error ? "reconnecting" : "live";
-    // The client retries by itself, unless the session has ended.
-    if (error?.isFinal) loadLater();
-    if (error) return;
-    const { orders, cursor } = result;
-    byId("orders").replaceChildren(...orders.map(renderOrder));
-    byId("newer").disabled = cursors.length === 0;
-    byId("newer").onclick = () => showOrders(cursors.slice(0, -1));
-    byId("older").disabled = !cursor;
-    byId("older").onclick = () => showOrders([...cursors, cursor]);
-  });
+async function uploadPhoto(product, file) {
+  // The server enforces this limit too. Checking here saves sending a file that it would refuse.
+  if (file.size > 10_000_000) throw new Error("The file is too large. The limit is 10 MB.");
+  // The server checks only the first bytes, so only the browser can notice a damaged image.
+  const image = await createImageBitmap(file).catch(() => null);
+  if (image === null) throw new Error("The file is not a PNG, JPEG or WebP image.");
+  image.close();
+  say(`Copying ${(file.size / 1e6).toFixed(1)} MB to a second node…`);
+  // Read the file now. If it changed on disk, every retry would fail.
+  const bytes = await file.arrayBuffer();
+  const path = `/api/products/${product}/photo`;
+  const { nodeId } = await send("PUT", path, bytes, crypto.randomUUID());
+  say(`The photo is on node ${nodeId} and on a second node.`);
 }
 
-const loadLater = () => void setTimeout(() => void load(), 1_000);
+function addProduct(name) {
+  byId("order").product.add(new Option(name));
+  const card = byId("product").content.firstElementChild.cloneNode(true);
+  card.id = `product-${name}`;
+  const button = card.querySelector("button");
+  const input = card.querySelector("input");
+  button.setAttribute("aria-label", `Upload photo of ${name}`);
+  button.onclick = () => input.click();
+  input.onchange = async () => {
+    const [file] = input.files;
+    if (file) await run(button, () => uploadPhoto(name, file));
+    input.value = "";
+  };
+  // Loading fails if the node that serves the picture is stopped. Another node then serves it.
+  const image = card.querySelector("img");
+  image.onerror = () =>
+    setTimeout(() => image.setAttribute("src", image.getAttribute("src")), 1_000);
+  byId("products").append(card);
+  return card;
+}
 
-async function load() {
-  unsubscribe?.();
-  let account;
-  try {
-    account = await call("GET", "account");
-  } catch (error) {
-    if (error.code !== "UNAUTHENTICATED") return loadLater();
+function showProduct(name, { cents, stock, photo }) {
+  const card = byId(`product-${name}`) ?? addProduct(name);
+  card.querySelector("h2").textContent = `${name} ${money(cents)}`;
+  card.querySelector(".stock").textContent = `${stock.toLocaleString("en")} left`;
+  const image = card.querySelector("img");
+  const source = photo ? `/api/photos/${photo}` : `/products/${name}.svg`;
+  if (image.getAttribute("src") !== source) image.setAttribute("src", source);
+}
+
+function showOrder({ number, customer, product, quantity, shippedBy }, products) {
+  const badge = document.createElement("span");
+  badge.className = shippedBy ? "badge shipped" : "badge placed";
+  badge.textContent = shippedBy ? `shipped by node ${shippedBy}` : "placed";
+  const total = money(quantity * products[product].cents);
+  const row = byId("orders").insertRow();
+  // `append` turns a string into a text node, so no customer's name is parsed as HTML.
+  for (const content of [number, customer, `${quantity} × ${product}`, total, badge])
+    row.insertCell().append(content);
+}
+
+/** Follows the live query. If its node stops, the next connection reaches another. */
+function follow() {
+  const events = new EventSource("/api/live");
+  events.onmessage = ({ data }) => {
+    const { products, orders } = JSON.parse(data);
+    byId("live").textContent = "live";
+    for (const [name, product] of Object.entries(products)) showProduct(name, product);
+    byId("orders").replaceChildren();
+    for (const order of orders) showOrder(order, products);
+  };
+  // An EventSource reconnects by itself only after some seconds, and never after a status of 502.
+  events.onerror = () => {
+    byId("live").textContent = "reconnecting";
+    events.close();
+    setTimeout(follow, 300);
+  };
+}
+
+async function keepOrdering() {
+  if (byId("keep-ordering").checked) {
+    const order = { customer: "Robot", product: "tea", quantity: 1 };
+    await placeOrder(order, crypto.randomUUID()).catch(({ message }) =>
+      say(message, { isError: true }),
+    );
   }
-  const isLoggedIn = account !== undefined;
-  byId("welcome").hidden = isLoggedIn;
-  byId("shop").hidden = !isLoggedIn;
-  byId("log-out").hidden = !isLoggedIn;
-  byId("title").textContent = isLoggedIn ? account.name : "Shop";
-  if (!isLoggedIn) return;
-  byId("webhook").url.value = account.webhook?.url ?? "";
-  byId("secret").textContent = account.webhook ? `Signing secret: ${account.webhook.secret}` : "";
-  const renderReport = ({ day, orders, totalCents }) =>
-    h("li", {}, `${day}: ${orders} orders, ${money(totalCents)}`);
-  byId("reports").replaceChildren(...account.reports.map(renderReport));
-  showOrders();
+  setTimeout(() => void keepOrdering(), 1_000);
 }
 
-// The key stays until the order is placed or edited, so a second click places no second order.
-let orderKey;
-byId("order").oninput = () => {
-  orderKey = undefined;
+// The cluster can respond between the two clicks of a double click. `detail` counts the clicks, so
+// the second one keeps the key of the first, and the shop recognizes the order.
+let orderKey = crypto.randomUUID();
+const orderButton = byId("order").querySelector("button");
+orderButton.onclick = ({ detail }) => {
+  if (detail < 2) orderKey = crypto.randomUUID();
 };
-byId("order").onsubmit = handle(async (fields) => {
-  orderKey ??= crypto.randomUUID();
-  await call("POST", "orders", { ...fields, quantity: Number(fields.quantity) }, orderKey);
-  orderKey = undefined;
-});
-byId("sign-up").onsubmit = handle(async (fields) => {
-  await call("POST", "tenants", fields);
-  location.reload();
-});
-byId("log-in").onsubmit = handle(async (fields) => {
-  await call("POST", "session", fields);
-  location.reload();
-});
-byId("log-out").onclick = handle(async () => {
-  await call("DELETE", "session");
-  location.reload();
-});
-byId("webhook").onsubmit = handle(async (fields) => {
-  await call("PUT", "webhook", fields);
-  await load();
-});
-byId("filter").onchange = () => showOrders();
-await load();
+byId("order").onsubmit = (event) => {
+  event.preventDefault();
+  const { customer, product, quantity } = Object.fromEntries(new FormData(event.target));
+  void run(orderButton, () =>
+    placeOrder({ customer, product, quantity: Number(quantity) }, orderKey),
+  );
+};
+
+follow();
+void keepOrdering();

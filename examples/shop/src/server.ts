@@ -1,48 +1,79 @@
-import { readFileSync } from "node:fs";
+/** One node of the shop. `octopii dev` runs this file three times, with the OCTOPII_* variables. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { serve } from "@hono/node-server";
-import { createHttpHandler, serveHttp } from "@octopii/http";
-import { closeOnSignal, startNode } from "@octopii/store";
-import { build, stop } from "esbuild";
+import { serveStatic } from "@hono/node-server/serve-static";
+import { closeOnSignal, createNode, readEnvironment } from "@octopii/core";
+import { createHttpHandler, toErrorResponse, toEventStream } from "@octopii/http";
 import { Hono } from "hono";
+import { bodyLimit } from "hono/body-limit";
 import { secureHeaders } from "hono/secure-headers";
-import { getMimeType } from "hono/utils/mime";
-import { createApi } from "./api.js";
-import { readRelease } from "./release.js";
-import { shop } from "./store.js";
+import { createPhotos, onRequest } from "./photos.js";
+import { shop } from "./shop.js";
 
-// The page imports a package, so it needs a bundler. A larger application would run it in its
-// build.
-const locate = (name: string) => fileURLToPath(new URL(`../public/${name}`, import.meta.url));
-const entryPoints = [locate("page.js")];
-const bundle = await build({ entryPoints, bundle: true, format: "esm", write: false });
-const [script] = bundle.outputFiles;
-await stop();
+const node = createNode(readEnvironment(), { stateMachine: shop.create(), onRequest });
+const client = shop.client(node);
+const photos = createPhotos(node);
+await node.start();
+void photos.catchUp();
 
-// The OCTOPII_* variables describe the cluster.
-const node = await startNode({ ...shop, release: readRelease() });
+// Only the leader ships. If it stops, the next leader finds the same orders in the state.
+node.whileLeader(async (signal) => {
+  for await (const numbers of shop.live(node, "listUnshipped", undefined, { signal })) {
+    if (numbers.length === 0) continue;
+    await sleep(1_000, undefined, { signal }); // A real shop would call its carrier here.
+    await client.ship({ numbers, nodeId: node.id });
+  }
+});
+
+const refuse = (status: number, message: string) => Response.json({ message }, { status });
 
 const app = new Hono();
-app.use(secureHeaders({ contentSecurityPolicy: { defaultSrc: ["'self'"] } }));
-app.route("/api", createApi(node));
-for (const name of ["index.html", "page.js", "style.css", "icon.svg"]) {
-  const text = name === "page.js" && script ? script.text : readFileSync(locate(name), "utf8");
-  const headers = { "Content-Type": String(getMimeType(name)) };
-  const path = name === "index.html" ? "/" : `/${name}`;
-  app.get(path, (c) => c.body(text, 200, headers));
-}
+app.onError((error) => toErrorResponse(error, { NO_SUCH_PRODUCT: 404 }));
+app.use(secureHeaders());
+app.use(bodyLimit({ maxSize: 10_000_000, onError: () => refuse(413, "The limit is 10 MB.") }));
 
-// The dashboard, the metrics and the text of a failed health check describe the cluster, and have
-// no authentication. The public port therefore serves only the status of each health check.
-const ops = createHttpHandler(node, { basePath: "/ops" });
-app.on("GET", ["/ops/livez", "/ops/readyz"], async (c) => {
-  const { status } = await ops.fetch(c.req.raw);
-  return new Response(null, { status, headers: { "Cache-Control": "no-store" } });
+app.get("/api/live", () => toEventStream(shop.live(node, "getPage")));
+
+app.post("/api/orders", async (c) => {
+  const order = { ...(await c.req.json()), key: c.req.header("Idempotency-Key") };
+  return c.json(await client.placeOrder(order));
 });
-const allowedHosts = process.env.OCTOPII_HTTP_HOSTS?.match(/[^\s,]+/g) ?? [];
-if (process.env.OCTOPII_HTTP) await serveHttp(ops, process.env.OCTOPII_HTTP, { allowedHosts });
 
-const hostname = process.env.HTTP_HOST ?? "127.0.0.1";
-const port = Number(process.env.PORT ?? 3000);
-const server = serve({ fetch: app.fetch, hostname, port });
+app.put("/api/products/:product/photo", async (c) => {
+  const bytes = Buffer.from(await c.req.arrayBuffer());
+  if (!findImageType(bytes)) return refuse(415, "The file is not a PNG, JPEG or WebP image.");
+  const checksum = await photos.save(bytes).catch(console.warn);
+  if (!checksum) return refuse(503, "The photo could not be stored on two nodes.");
+  await client.setPhoto({ product: c.req.param("product"), checksum });
+  return c.json({ checksum, nodeId: node.id });
+});
+
+app.get("/api/photos/:checksum{[0-9a-f]{64}}", async (c) => {
+  const bytes = await photos.read(c.req.param("checksum")).catch(console.warn);
+  if (!bytes) return refuse(404, "No running node has this photo.");
+  return c.body(bytes, 200, { "Content-Type": findImageType(bytes) ?? "application/octet-stream" });
+});
+
+app.get("/api/nodes/:id{[1-9]}/photos", async (c) =>
+  c.json(await photos.getProgress(Number(c.req.param("id")))),
+);
+
+app.mount("/dashboard", createHttpHandler(node).fetch);
+app.use(serveStatic({ root: fileURLToPath(new URL("../public", import.meta.url)) }));
+
+// The shop has no login, so only this machine may reach it.
+const server = serve({ fetch: app.fetch, hostname: "127.0.0.1", port: Number(process.env.PORT) });
 closeOnSignal(node, { server });
+
+/**
+ * Returns the media type that a file's first bytes show. The type that the uploader claims is never
+ * used, because a browser would run the scripts in a file that is served as HTML or SVG.
+ */
+function findImageType(bytes: Buffer): string | undefined {
+  const start = bytes.toString("latin1", 0, 12);
+  if (start.startsWith("\x89PNG\r\n\x1a\n")) return "image/png";
+  if (start.startsWith("\xff\xd8\xff")) return "image/jpeg";
+  if (start.startsWith("RIFF") && start.slice(8) === "WEBP") return "image/webp";
+  return undefined;
+}

@@ -1,117 +1,181 @@
-// Runs a copy of the shop on three nodes. Saves screenshots to `.cache/screenshots`.
+// Saves screenshots to `.cache/screenshots`. The README's picture is a copy of `demo.png`.
 
-import { execFileSync, spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { createServer, request as sendRequest } from "node:http";
+import type { AddressInfo } from "node:net";
+import { delimiter, join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { cache, cli, example, executablePath, startShop, waitLimit } from "./start-shop.js";
+import { example, hash, startShop, waitLimit } from "./start-shop.js";
 
-/** Opens a shop in the page. From then on, collects every request that fails. */
-async function signUp(page: Page, url: string): Promise<string[]> {
-  await page.goto(url);
-  await page.fill("#sign-up [name=name]", "Tea & Sympathy");
-  await page.fill("#sign-up [name=email]", "ada@example.com");
-  await page.fill("#sign-up [name=password]", "correct horse");
-  await page.click("#sign-up button");
-  await page.locator("#live", { hasText: "live" }).waitFor();
-  const failures: string[] = [];
-  page.on("pageerror", (error) => failures.push(error.message));
-  page.on("response", (reply) => reply.ok() || failures.push(`${reply.status()} ${reply.url()}`));
-  page.on("requestfailed", (request) => {
-    // The page itself closes its event stream when it shows other orders.
-    const reason = request.failure()?.errorText;
-    if (!request.url().endsWith("/api/live") || reason !== "net::ERR_ABORTED")
-      failures.push(`${reason} ${request.url()}`);
+const cache = join(example, "../../.cache");
+const executablePath = [...(process.env.PATH ?? "").split(delimiter), join(cache, "tools/bin")]
+  .flatMap((folder) =>
+    ["chromium", "chromium-browser", "google-chrome"].map((name) => join(folder, name)),
+  )
+  .find((path) => existsSync(path));
+
+/** Uses `node:http`, because `fetch` cannot set `Host`. */
+async function readStatus(method: string, url: string, headers: Record<string, string>) {
+  const request = sendRequest(url, { method, headers, agent: false }).end();
+  const [response] = await once(request, "response");
+  response.resume();
+  return response.statusCode;
+}
+
+async function expectControlsToBeLocal(url: string, attacker: Page): Promise<void> {
+  const stop = `${url}/demo/nodes/1/stop`;
+  expect(await readStatus("POST", stop, {})).toBe(403);
+  for (const origin of ["http://evil.example", "http://127.0.0.1:1", "null"])
+    expect(await readStatus("POST", stop, { origin })).toBe(403);
+  expect(await readStatus("GET", stop, { origin: url })).toBe(404);
+  expect(await readStatus("POST", `${url}/demo/nodes/4/stop`, { origin: url })).toBe(404);
+
+  // After DNS rebinding, the origin matches the host. These requests reach a node, so they also
+  // show that the shop itself has no controls.
+  const host = `localhost.evil.example:${new URL(url).port}`;
+  expect(await readStatus("POST", stop, { host, origin: `http://${host}` })).toBe(404);
+  expect(await readStatus("GET", `${url}/demo/nodes`, { host })).toBe(404);
+
+  const site = createServer((_, response) => {
+    response.setHeader("Content-Type", "text/html");
+    response.end(`<iframe src="${url}"></iframe>`);
   });
-  return failures;
+  onTestFinished(() => void site.close());
+  await once(site.listen(0, "127.0.0.1"), "listening");
+  const { port } = site.address() as AddressInfo;
+  const refusal = attacker.waitForEvent("requestfailed", (request) => request.url() === `${url}/`);
+  await attacker.goto(`http://127.0.0.1:${port}`);
+  expect((await refusal).failure()?.errorText).toBe("net::ERR_BLOCKED_BY_RESPONSE");
+  await attacker.close();
 }
 
-async function placeOrder(page: Page, customer: string): Promise<void> {
-  await page.fill("#order [name=customer]", customer);
-  await page.click("#order button");
-  await page.locator("#orders tr:first-child", { hasText: customer }).waitFor();
-  // The row can appear before the response, which a reload would then abort.
-  await page.locator("#order button:enabled").waitFor();
+/** Returns the picture of a product as a PNG of some megabytes, with the grain of a photo. */
+async function takePhoto(page: Page, product: string): Promise<Buffer> {
+  const url = await page.evaluate<string>(`{
+    const canvas = Object.assign(document.createElement("canvas"), { width: 2400, height: 975 });
+    const context = canvas.getContext("2d");
+    context.drawImage(document.querySelector("#product-${product} img"), 0, 0, 2400, 975);
+    const image = context.getImageData(0, 0, 2400, 975);
+    image.data.forEach((value, at) => (image.data[at] = value + 16 * Math.random()));
+    context.putImageData(image, 0, 0);
+    canvas.toDataURL();
+  }`);
+  return Buffer.from(url.slice(url.indexOf(",") + 1), "base64");
 }
 
-/** Reads the customer of every order, oldest first, by paging through the table. */
-async function listCustomers(page: Page): Promise<string[]> {
-  const customers: string[] = [];
-  for (;;) {
-    const shown = await page.locator("#orders td:nth-child(2)").allTextContents();
-    customers.push(...shown);
-    if (await page.isDisabled("#older")) return customers.reverse();
-    await page.click("#older");
-    await page.getByText(shown[0] ?? "", { exact: true }).waitFor({ state: "detached" });
-  }
-}
-
-test("loses no order and fails no request while the leader is killed and release 2 is deployed", {
+test("takes orders and photos in a browser, and only its own page stops and starts the nodes", {
   timeout: 600_000,
 }, async ({ skip }) => {
   if (executablePath === undefined) {
     console.warn("Skipped the browser test of the shop: Chromium is not installed.");
     return skip("Chromium is not installed");
   }
-  skip(spawnSync("git", ["--version"]).status !== 0, "git is not installed.");
-  const { cwd, type } = startShop();
-  const url = await type("help", /application is at (\S+).*show this help/s);
+  const shop = await startShop();
+  onTestFinished(() => shop.close());
   const browser = await chromium.launch({ executablePath });
   onTestFinished(() => browser.close());
-  const page = await browser.newPage({ viewport: { width: 1000, height: 800 } });
-  page.setDefaultTimeout(waitLimit.timeout);
-  const failures = await signUp(page, url);
+  const context = await browser.newContext({ viewport: { width: 960, height: 880 } });
+  context.setDefaultTimeout(waitLimit.timeout);
+  const page = await context.newPage();
+  const pageErrors: Error[] = [];
+  page.on("pageerror", (error) => pageErrors.push(error));
+  const click = (name: string) => page.getByRole("button", { name }).click();
+  const waitForText = (text: string) => page.getByText(text).first().waitFor();
+  const waitForOrders = (count: number) =>
+    expect.poll(() => page.locator("#orders tr").count(), waitLimit).toBe(count);
+  const waitForPictures = () =>
+    expect
+      .poll(() => page.evaluate("[...document.images].every((one) => one.naturalWidth)"), waitLimit)
+      .toBe(true);
+  const readApplied = async (id: number) => Number(await page.textContent(`#node-${id} .applied`));
+  const upload = (buffer: Buffer) =>
+    page.setInputFiles("#product-tea input", { name: "a.png", mimeType: "image/png", buffer });
 
-  const placed = ["<img src=x onerror=alert(1)>"];
-  await placeOrder(page, placed[0] ?? "");
-  /** Places orders until `event` has ended, and one more. */
-  async function orderDuring(event: Promise<unknown>): Promise<void> {
-    let hasEnded = false;
-    const ended = event.finally(() => {
-      hasEnded = true;
-    });
-    for (let isLast = false; !isLast; await page.waitForTimeout(200)) {
-      isLast = hasEnded;
-      placed.push(`Customer ${placed.length}`);
-      await placeOrder(page, placed.at(-1) ?? "");
-    }
-    await ended;
-  }
+  await page.goto(shop.url);
+  await waitForOrders(3);
+  await waitForPictures();
+  await page
+    .locator(".links", { hasText: /Links: (QUIC|TCP)/ })
+    .nth(2)
+    .waitFor();
+  await expectControlsToBeLocal(shop.url, await context.newPage());
 
-  // On a busy machine, another node can become the leader just before the kill.
-  for (;;) {
-    const leader = await type("status", /(\d) +leader/);
-    const killed = page
-      .waitForRequest("**/api/orders")
-      .then(() => type(`kill ${leader}`, /(, the leader)?, pid \d+, was killed/));
-    await orderDuring(killed);
-    if (await killed) break;
-    await type(`restart ${leader}`, /is up/);
-  }
+  const opened = context.waitForEvent("page");
+  await page.getByRole("link", { name: "Dashboard" }).click();
+  const dashboard = await opened;
+  await dashboard.getByText("follower").first().waitFor();
+  await dashboard.close();
 
-  // A release that cannot start takes down no other node.
-  const server = join(cwd, "src/server.ts");
-  const working = readFileSync(server);
-  writeFileSync(server, 'throw new Error("A broken release");');
-  await orderDuring(type("deploy", /failed to start: Error: A broken release.*has stopped/s));
-  writeFileSync(server, working);
+  // The second click of this double click follows the response to the first.
+  await click("Place order");
+  await waitForText("Order 4 is placed.");
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  await waitForText("Order 4 arrived twice, and was placed once.");
+  await page.locator("#orders tr:first-child", { hasText: "shipped by node" }).waitFor();
 
-  execFileSync("git", ["apply", "-p3", join(example, "release-2.patch")], { cwd });
-  await orderDuring(type("deploy", /deployed to all nodes/));
+  await upload(Buffer.alloc(10_000_001));
+  await waitForText("The file is too large.");
+  await upload(Buffer.from('<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>'));
+  await waitForText("The file is not a PNG, JPEG or WebP image.");
 
+  // On a busy machine, the leader can change before the click. No step below depends on that.
+  const leaderName = await page.textContent("[data-role=leader] strong");
+  const first = Number(leaderName?.replace("Node ", ""));
+  const second = (first % 3) + 1;
+  const third = (second % 3) + 1;
+  await click(`Stop node ${first}`);
+  await waitForText("2 of 3 nodes up, and node");
+  const appliedAtStop = await readApplied(first);
+  await click("Place order");
+  await waitForOrders(5);
+  await expect.poll(() => readApplied(second), waitLimit).toBeGreaterThan(appliedAtStop);
+
+  const photo = await takePhoto(page, "tea");
+  await upload(photo);
+  await page.locator('progress[value^="0."]').first().waitFor();
+  await page.screenshot({ path: join(cache, "screenshots/demo.png") });
+  await waitForText("and on a second node.");
+  await page.locator(`#product-tea img[src$="${hash(photo)}"]`).waitFor();
+  await waitForPictures();
+
+  // The response to this order is lost, so the page sends it again.
+  await page.route(
+    "**/api/orders",
+    async (route) => {
+      await route.fetch();
+      await route.abort();
+    },
+    { times: 1 },
+  );
+  const markup = "<img src=x onerror=alert(1)>";
+  await page.fill("#order [name=customer]", markup);
+  await click("Place order");
+  await waitForText("Order 6 arrived twice, and was placed once.");
+  await page.locator("#orders tr:first-child", { hasText: markup }).waitFor();
+
+  await page.setViewportSize({ width: 360, height: 740 });
+  await click(`Stop node ${second}`);
+  await page.locator("#outage", { hasText: "no quorum" }).waitFor();
+  expect(await page.isVisible("#live")).toBe(false);
+  expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(360);
+  await page.screenshot({ path: join(cache, "screenshots/demo-phone.png"), fullPage: true });
+
+  // The page loads without any node, and the orders return with the quorum.
+  await click(`Stop node ${third}`);
+  await waitForText("No quorum: 0 of 3");
   await page.reload();
-  await page.check("#order [name=express]");
-  await placeOrder(page, "Grace Hopper");
-  await page.getByText("Ship", { exact: true }).nth(1).click();
-  await page.locator("#orders .shipped").waitFor();
-  await page.screenshot({ path: join(cache, "screenshots/shop.png"), fullPage: true });
-  expect(await listCustomers(page)).toEqual([...placed, "Grace Hopper"]);
-  await page.selectOption("#filter", "Express");
-  await expect
-    .poll(() => page.locator("#orders td:nth-child(2)").allTextContents())
-    .toEqual(["Grace Hopper"]);
-  expect(failures).toEqual([]);
-  const tables = execFileSync(process.execPath, [cli, "data"], { cwd, encoding: "utf8" });
-  expect(tables).toMatch(new RegExp(`orders +express +${placed.length + 1} `));
+  await click(`Start node ${first}`);
+  await click(`Start node ${second}`);
+  await waitForOrders(6);
+  await waitForPictures();
+  await page.locator("#live", { hasText: "live" }).waitFor();
+  await page.locator(`#node-${first} progress[value="1"]`).waitFor();
+  await expect.poll(() => readApplied(first), waitLimit).toBeGreaterThan(appliedAtStop);
+
+  await page.check("#keep-ordering");
+  await waitForText("Order 8 is placed.");
+  expect(pageErrors).toEqual([]);
 });

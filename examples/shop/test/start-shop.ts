@@ -1,52 +1,91 @@
 import { spawn } from "node:child_process";
+import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, onTestFinished } from "vitest";
+import { expect, vi } from "vitest";
 
 export const example = fileURLToPath(new URL("..", import.meta.url));
-export const cli = join(example, "node_modules/@octopii/cli/dist/main.js");
-export const cache = join(example, "../../.cache");
-export const executablePath = [
-  ...(process.env.PATH ?? "").split(delimiter),
-  join(cache, "tools/bin"),
-]
-  .flatMap((folder) =>
-    ["chromium", "chromium-browser", "google-chrome"].map((name) => join(folder, name)),
-  )
-  .find((path) => existsSync(path));
 export const waitLimit = { timeout: 120_000 };
+export const nodeIds = [1, 2, 3];
 
-/** Runs a copy of the shop until the test ends, with further options of `octopii dev`. */
-export function startShop(...options: string[]) {
-  const cwd = mkdtempSync(join(tmpdir(), "shop-"));
-  for (const name of ["package.json", "src", "public", "demo"])
-    cpSync(join(example, name), join(cwd, name), { recursive: true });
-  symlinkSync(join(example, "node_modules"), join(cwd, "node_modules"));
-  const args = [cli, "dev", "--app=src/server.ts", "--port=auto", "--http=0"];
-  const dev = spawn(process.execPath, ["--import=tsx", ...args, ...options], {
-    cwd,
-    env: { ...process.env, NODE_ENV: "development" },
-  });
+export const hash = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
+
+/** Returns random bytes that start like a JPEG image, which is all that the server checks. */
+export const createPhoto = (size: number) =>
+  Buffer.concat([Buffer.from([0xff, 0xd8, 0xff]), randomBytes(size - 3)]);
+
+/** The value of the shop's live query. */
+export interface Page {
+  products: Record<string, { stock: number; photo?: string }>;
+  orders: { number: number; customer: string; shippedBy?: number }[];
+}
+
+export type Shop = Awaited<ReturnType<typeof startShop>>;
+
+/** Runs the shop as `pnpm start` does, but with free ports and a temporary directory. */
+export async function startShop() {
+  const directory = mkdtempSync(join(tmpdir(), "shop-"));
+  const args = ["node_modules/@octopii/cli/dist/main.js", "dev", `--directory=${directory}`];
+  args.push("--app=src/server.ts", "--intercept=demo/intercept.ts", "--port=auto", "--http=0");
+  const dev = spawn(process.execPath, args, { cwd: example });
   const closed = once(dev, "close");
   let output = "";
   for (const stream of [dev.stdout, dev.stderr])
     stream.on("data", (chunk) => {
       output += chunk;
     });
-  onTestFinished(async () => {
-    dev.kill();
-    await closed;
-    rmSync(cwd, { recursive: true });
-  });
-  /** Types a line at the prompt, and returns the first group of `reply` in the later output. */
-  async function type(line: string, reply: RegExp): Promise<string> {
-    const start = output.length;
-    dev.stdin.write(`${line}\n`);
-    await expect.poll(() => output.slice(start), waitLimit).toMatch(reply);
-    return reply.exec(output.slice(start))?.[1] ?? "";
+  const ready = /application is at (\S+).*follower/s;
+  await vi.waitUntil(() => ready.test(output) || dev.exitCode !== null, waitLimit);
+  expect(output).toMatch(ready);
+  const url = String(ready.exec(output)?.[1]);
+
+  async function findLeader(): Promise<number | undefined> {
+    const nodes = (await (await fetch(`${url}/demo/nodes`)).json()) as Record<string, number>[];
+    return nodes.find(({ isLeader }) => isLeader)?.id;
   }
-  return { cwd, type };
+  return {
+    /** The address of the proxy, which forwards each request to any running node. */
+    url,
+    getNodeUrl: (id: number) => `http://127.0.0.1:${Number(new URL(url).port) + id}`,
+    findLeader,
+    async control(id: number, action: "stop" | "start") {
+      const request = { method: "POST", headers: { origin: url } };
+      expect((await fetch(`${url}/demo/nodes/${id}/${action}`, request)).status).toBe(204);
+    },
+    /** Returns the checksum of a node's copy of a photo, or undefined if it has none. */
+    hashCopy(id: number, checksum: string) {
+      const path = join(directory, `node-${id}`, "data", "files", checksum);
+      return existsSync(path) ? hash(readFileSync(path)) : undefined;
+    },
+    async close() {
+      dev.kill();
+      await closed;
+      rmSync(directory, { recursive: true });
+    },
+  };
+}
+
+export function postOrder(url: string, order: object, key: string = randomUUID()) {
+  const body = JSON.stringify({ customer: "Eve", product: "tea", quantity: 1, ...order });
+  return fetch(`${url}/api/orders`, { method: "POST", headers: { "Idempotency-Key": key }, body });
+}
+
+export function putPhoto(url: string, product: string, bytes: Uint8Array, type = "image/jpeg") {
+  const request = { method: "PUT", headers: { "Content-Type": type }, body: Buffer.from(bytes) };
+  return fetch(`${url}/api/products/${product}/photo`, request);
+}
+
+/** Returns the first value of the live query. */
+export async function readPage(url: string): Promise<Page> {
+  const { body } = await fetch(`${url}/api/live`);
+  let text = "";
+  for await (const chunk of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += chunk;
+    const data = /^data: (.*)\n\n/m.exec(text)?.[1];
+    if (data !== undefined) return JSON.parse(data);
+  }
+  throw new Error("The event stream ended without an event.");
 }

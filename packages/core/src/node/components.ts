@@ -20,7 +20,10 @@ export interface Components
   /** Null if a transport was passed in. */
   readonly managedTransport: ManagedTransport | null;
   readonly peers: ConnectedPeers;
-  readonly links: Pick<RaftMember["peers"], "listTransports" | "getConnectionError" | "describeUnreachable">;
+  readonly links: Pick<
+    RaftMember["peers"],
+    "listTransports" | "getConnectionError" | "describeUnreachable"
+  >;
   readonly rpc: Rpc;
   readonly memberCalls: MemberCalls;
   readonly group: RaftGroup;

@@ -117,7 +117,12 @@ export interface RaftMember<Opened extends Replica = Replica> {
   readonly bootstrap: MemberBootstrap;
   readonly peers: Pick<
     Peers,
-    "connectionTo" | "bulkTo" | "listTransports" | "getConnectionError" | "describeUnreachable" | "accept"
+    | "connectionTo"
+    | "bulkTo"
+    | "listTransports"
+    | "getConnectionError"
+    | "describeUnreachable"
+    | "accept"
   >;
   /** The bound address, with the actual port. */
   readonly listenAddress: string;

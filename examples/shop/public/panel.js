@@ -1,12 +1,5 @@
-const byId = (id) => document.getElementById(id);
-
-// A node without a quorum keeps its event streams open, so the shop's own badge would still say
-// "live". This badge takes its place during an outage.
-const outageBadge = document.createElement("span");
-outageBadge.id = "outage";
-outageBadge.className = "badge failed";
-outageBadge.hidden = true;
-byId("live").after(outageBadge);
+// The panel of nodes. Its routes under /demo are in demo/intercept.ts.
+import { byId, say } from "./page.js";
 
 /** Leaves equal text alone, so that a screen reader does not announce it after every poll. */
 function setText(element, text) {
@@ -24,7 +17,7 @@ function describeCluster(nodes) {
   }
   const leader = nodes.find((node) => node.isLeader);
   if (!leader) return { outage: "no leader", summary: `${count}. They are electing a leader…` };
-  const rule = `An order is confirmed once it is on ${quorum} of their disks.`;
+  const rule = `An order or a photo is confirmed once it is on ${quorum} of their disks.`;
   return { summary: `${count}, and node ${leader.id} leads. ${rule}` };
 }
 
@@ -37,10 +30,9 @@ function describeRole(node, outage) {
 }
 
 async function controlNode(id, action) {
-  byId("error").textContent = "";
   const url = `/demo/nodes/${id}/${action}`;
   const response = await fetch(url, { method: "POST" }).catch(() => Response.error());
-  if (!response.ok) byId("error").textContent = `Node ${id} did not ${action}. See the terminal.`;
+  if (!response.ok) say(`Node ${id} did not ${action}. See the terminal.`, { isError: true });
 }
 
 function addCard(id) {
@@ -59,6 +51,8 @@ function showNode(node, outage) {
   setText(card.querySelector(".badge"), role);
   // A stopped node keeps its last figure, which shows how far it falls behind.
   if (node.appliedIndex !== null) setText(card.querySelector(".applied"), `${node.appliedIndex}`);
+  const links = node.transports.join(" and ").replace(/quic|tcp/g, (name) => name.toUpperCase());
+  setText(card.querySelector(".links"), links ? `Links: ${links}` : "No links");
 
   const button = card.querySelector("button");
   const label = node.isRunning ? "Stop" : "Start";
@@ -67,26 +61,47 @@ function showNode(node, outage) {
   button.onclick = () => controlNode(node.id, label.toLowerCase());
 }
 
+/** Shows a bar for each photo that the node has or is fetching. */
+async function showCopies(id) {
+  const response = await fetch(`/api/nodes/${id}/photos`, { signal: AbortSignal.timeout(1_000) });
+  if (!response.ok) return;
+  const shares = await response.json();
+  const bars = shares.map((value) => Object.assign(document.createElement("progress"), { value }));
+  const label = bars.length > 0 ? "Photos" : "No photos yet";
+  byId(`node-${id}`)
+    .querySelector(".copies")
+    .replaceChildren(label, ...bars);
+}
+
 function showSummary({ summary, outage }) {
   const hasOutage = outage !== undefined;
   setText(byId("summary"), summary);
   byId("summary").classList.toggle("failed", hasOutage);
-  setText(outageBadge, outage ?? "");
-  outageBadge.hidden = !hasOutage;
+  // A node without a quorum keeps its event streams open, so the badge of the orders would still
+  // say "live". Another badge takes its place during an outage.
+  setText(byId("outage"), outage ?? "");
+  byId("outage").hidden = !hasOutage;
   byId("live").hidden = hasOutage;
 }
 
-/** Shows the state of the nodes, and keeps it current. */
-export async function watchCluster() {
+async function watchCluster() {
   try {
     const response = await fetch("/demo/nodes");
+    // Only `pnpm start` adds these routes. Without them, the shop has no panel.
+    byId("cluster").hidden = response.status === 404;
+    if (response.status === 404) return;
     const nodes = await response.json();
     const description = describeCluster(nodes);
     for (const node of nodes) showNode(node, description.outage);
     showSummary(description);
+    const responding = nodes.filter(({ appliedIndex }) => appliedIndex !== null);
+    // A node that stops meanwhile keeps its last bars.
+    await Promise.allSettled(responding.map(({ id }) => showCopies(id)));
   } catch {
     byId("nodes").replaceChildren();
     showSummary({ outage: "offline", summary: "The demonstration has ended. Run it again." });
   }
-  setTimeout(() => void watchCluster(), 300);
+  setTimeout(() => void watchCluster(), 250);
 }
+
+await watchCluster();

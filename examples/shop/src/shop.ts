@@ -1,0 +1,88 @@
+/** The state machine: the shop's data, and the functions that change and read it. */
+import { defineStateMachine, listKeys, Rejection } from "@octopii/core";
+import { z } from "zod";
+
+/** `photo` is the checksum of a file that the nodes keep beside their state. */
+type Product = { cents: number; stock: number; photo?: string };
+type Order = { customer: string; product: string; quantity: number; shippedBy?: number };
+
+export const shop = defineStateMachine({
+  name: "shop",
+  state: {
+    products: new Map<string, Product>([
+      ["tea", { cents: 450, stock: 10_000 }],
+      ["coffee", { cents: 900, stock: 500 }],
+      ["cocoa", { cents: 625, stock: 3 }],
+    ]),
+    orders: new Map<number, Order>([
+      [1, { customer: "Grace", product: "coffee", quantity: 2 }],
+      [2, { customer: "Leslie", product: "cocoa", quantity: 1 }],
+      [3, { customer: "Barbara", product: "tea", quantity: 4 }],
+    ]),
+    unshipped: new Set([1, 2, 3]),
+    numberByKey: new Map<string, number>(),
+  },
+
+  // Commands run one at a time, and resolve once two of the three nodes have the change on disk.
+  commands: {
+    placeOrder: {
+      input: z.object({
+        key: z.uuid(),
+        customer: z.string().min(1).max(80),
+        product: z.string(),
+        quantity: z.int().min(1).max(99),
+      }),
+      run({ products, orders, unshipped, numberByKey }, { key, ...order }) {
+        // A double click or an HTTP retry repeats the key, on whichever node it arrives.
+        const earlier = numberByKey.get(key);
+        if (earlier !== undefined) return { number: earlier, isRepeat: true };
+
+        const product = findProduct(products, order.product);
+        if (product.stock < order.quantity)
+          throw new Rejection("The stock is too low.", { code: "SOLD_OUT" });
+        product.stock -= order.quantity;
+        const number = orders.size + 1;
+        orders.set(number, order);
+        unshipped.add(number);
+        numberByKey.set(key, number);
+        return { number, isRepeat: false };
+      },
+    },
+    ship: {
+      access: "internal", // Only the nodes may call it, and no remote client.
+      run({ orders, unshipped }, { numbers, nodeId }: { numbers: number[]; nodeId: number }) {
+        for (const number of numbers) {
+          const order = orders.get(number);
+          // The tasks of an old and a new leader can overlap, so the order may have been shipped.
+          if (order === undefined || !unshipped.has(number)) continue;
+          order.shippedBy = nodeId;
+          unshipped.delete(number);
+        }
+      },
+    },
+    setPhoto: {
+      access: "internal",
+      run({ products }, { product, checksum }: { product: string; checksum: string }) {
+        findProduct(products, product).photo = checksum;
+      },
+    },
+  },
+
+  queries: {
+    getPage({ products, orders }) {
+      const newest = listKeys(orders, { reverse: true, limit: 6 });
+      return {
+        products: Object.fromEntries(products),
+        orders: newest.map((number) => ({ number, ...orders.get(number) })),
+      };
+    },
+    listUnshipped: ({ unshipped }) => listKeys(unshipped, { limit: 100 }),
+    listPhotos: ({ products }) => [...products.values()].flatMap(({ photo }) => photo ?? []),
+  },
+});
+
+function findProduct(products: Map<string, Product>, name: string): Product {
+  const product = products.get(name);
+  if (product === undefined) throw new Rejection("No such product.", { code: "NO_SUCH_PRODUCT" });
+  return product;
+}
