@@ -11,13 +11,15 @@ import { defineService, unary } from "@octopii/rpc";
 import { z } from "zod";
 import { shop } from "./shop.js";
 
+const dataDirectory = readEnvironment().directory;
+if (!dataDirectory) throw new Error("OCTOPII_DIRECTORY is not set. Run the shop with pnpm start.");
 // The folder `files` in a node's data directory belongs to the application.
-const directory = join(readEnvironment().directory, "files");
+const directory = join(dataDirectory, "files");
 await mkdir(directory, { recursive: true, mode: 0o700 });
 const getPath = (checksum: string) => join(directory, z.hash("sha256").parse(checksum));
 
 /** Sends a photo to another node. The rate is limited only so that you can watch the transfer. */
-export const onRequest: NodeDependencies["onRequest"] = (request) =>
+export const onRequest: NonNullable<NodeDependencies["onRequest"]> = (request) =>
   request.sendFile(getPath(request.name), { maxBytesPerSecond: 2_000_000 });
 
 /** The calls between the nodes. */
