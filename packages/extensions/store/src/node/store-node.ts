@@ -1,6 +1,6 @@
 import type { ContinuousBackupOptions } from "@octopii/backup";
 import type { Instrumentation, Node, NodeDependencies, NodeOptions } from "@octopii/core";
-import type { EmbeddedNode, EmbeddedStateMachine } from "@octopii/core/internal";
+import type { EmbeddedStateMachine } from "@octopii/core/internal";
 import type { Metrics } from "@octopii/interfaces";
 import type { Engine } from "../data/engine/engine.js";
 import type { ModuleDefinition } from "../definition/definition.js";
@@ -69,8 +69,7 @@ export interface StoreNodeDependencies
 /** A cluster member that runs a store inside your process. */
 export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extends Store<D> {
   /** The underlying node, for status, events and membership changes. */
-  readonly cluster: Node &
-    Pick<EmbeddedNode, "getNoSpaceReason" | "authorizeCommand" | "listenAddress">;
+  readonly cluster: Node;
   /** Whether this node is the leader and is ready for commands. */
   readonly isExecuting: boolean;
   /** Like `instrument()` of `core`'s node, and adds the store's metrics. */
