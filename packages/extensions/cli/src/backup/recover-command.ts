@@ -60,7 +60,7 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
   const rejoin =
     discovery === undefined
       ? "To add nodes, list it and all of them in members, on this node and on each new one. Start it, and have them join with empty directories and new IDs"
-      : "Stop every other replica and empty its directory, even if it was just replaced. Then start all replicas";
+      : 'Stop every other replica, even if it was just replaced, and empty its directory, except for the folder "files". Then start all replicas';
   const claim = backup
     ? ' It uploads no backup, and raises an alarm, until you run "octopii backup claim".'
     : "";
