@@ -76,7 +76,7 @@ export function createPhotos(node: Node) {
       await download(checksum);
       return readFile(getPath(checksum));
     },
-    /** Fetches the photos that this node lacks, for example because it was down, until it closes. */
+    /** Fetches the photos that this node lacks, for example after a crash, until it closes. */
     async catchUp() {
       const downloadAll = () => Promise.all(committed.map(download)).catch(console.warn);
       const retries = setInterval(downloadAll, 5_000);
