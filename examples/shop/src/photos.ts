@@ -76,13 +76,13 @@ export function createPhotos(node: Node) {
       await download(checksum);
       return readFile(getPath(checksum));
     },
-    /** Fetches the photos that this node lacks, for example after a crash, until it closes. */
+    /** Keeps fetching the photos that this node lacks, for example because it was down. */
     async catchUp() {
-      const downloadAll = () => Promise.all(committed.map(download)).catch(console.warn);
+      const downloadAll = () => void Promise.all(committed.map(download)).catch(console.warn);
       const retries = setInterval(downloadAll, 5_000);
       for await (const checksums of shop.live(node, "listPhotos")) {
         committed = checksums;
-        void downloadAll();
+        downloadAll();
       }
       clearInterval(retries);
     },
@@ -99,5 +99,9 @@ async function writeDurably(path: string, bytes: Uint8Array) {
   await rename(temporary, path);
   if (process.platform === "win32") return; // Windows cannot fsync a directory.
   const handle = await open(directory);
-  await handle.sync().finally(() => handle.close());
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
 }

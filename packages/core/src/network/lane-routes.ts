@@ -2,12 +2,17 @@ import { toAbortError } from "@octopii/common";
 import type { Clock, Connection, NodeId } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import { isLaneError, type LaneError } from "@octopii/shipping-lane";
-import type { RetryContext } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 
 /** Looks up the current connections to a member. */
 export type ConnectedPeers = Pick<RaftMember["peers"], "connectionTo" | "bulkTo">;
+
+/** Repeats an attempt while it fails with `UNAVAILABLE`, until the timeout or an abort. */
+interface RetryContext {
+  readonly limits: { readonly timeoutMs: number };
+  run<Result>(attempt: () => Promise<Result>): Promise<Result>;
+}
 
 /** The node, as {@link LaneRoutes} sees it. */
 interface LaneRoutesOwner {

@@ -147,7 +147,13 @@ export {
   openMessages,
   takeMessages,
 } from "./take-messages.js";
-export { anAsyncIterable, callSucceeded, claimOnce, openSource, withSource } from "./take-source.js";
+export {
+  anAsyncIterable,
+  callSucceeded,
+  claimOnce,
+  openSource,
+  withSource,
+} from "./take-source.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
 export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";
