@@ -27,7 +27,7 @@ export interface Group {
 export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
   const ids = [1, 2, 3];
   const hub = new MemoryHub();
-  const configuration = {
+  const initialConfiguration = {
     voters: ids,
     votersOutgoing: [],
     learners: [],
@@ -45,7 +45,7 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
       scheduler,
       random,
     };
-    nodes.push(await openRaftNode({ id, configuration }, dependencies, options));
+    nodes.push(await openRaftNode({ id, initialConfiguration }, dependencies, options));
   }
   const [leader] = nodes;
   if (leader === undefined) throw new Error("no node");

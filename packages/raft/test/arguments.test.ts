@@ -7,7 +7,7 @@ import {
   openRaftNode,
 } from "../src/index.js";
 
-const identity = { id: 1, configuration: emptyConfiguration };
+const identity = { id: 1, initialConfiguration: emptyConfiguration };
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;

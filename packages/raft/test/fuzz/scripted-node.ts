@@ -152,7 +152,7 @@ export async function openScriptedNode(
       return () => undefined;
     },
   };
-  const configuration: Configuration = {
+  const initialConfiguration: Configuration = {
     voters: [1, 2, 3],
     votersOutgoing: [],
     learners: [],
@@ -169,7 +169,7 @@ export async function openScriptedNode(
     scheduler,
     random: createRandom(1),
   };
-  const node = await openRaftNode({ id: 1, configuration }, dependencies, {
+  const node = await openRaftNode({ id: 1, initialConfiguration }, dependencies, {
     tickMs: 10,
     snapshotThreshold: 0,
     snapshotBytes: 0,

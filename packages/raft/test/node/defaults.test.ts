@@ -13,7 +13,7 @@ describe("optional dependencies", () => {
     };
     const stateMachine = createMemoryKeyValue();
     const node = await openRaftNode(
-      { id: 1, configuration: withVoters(1) },
+      { id: 1, initialConfiguration: withVoters(1) },
       {
         storage: createMemoryLogStorage(),
         network: createMemoryNetwork({ scheduler }).connect(1),

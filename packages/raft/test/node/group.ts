@@ -109,7 +109,7 @@ export class Member {
   }
 
   async open(
-    configuration: Configuration,
+    initialConfiguration: Configuration,
     options: Partial<RaftNodeConfig>,
     change: OverrideDependencies,
   ): Promise<void> {
@@ -125,7 +125,7 @@ export class Member {
     };
     const all = { ...dependencies, ...change(dependencies) };
     this.#node = await openRaftNode(
-      { id: this.id, group: this.#group, configuration, ...this.identity },
+      { id: this.id, group: this.#group, initialConfiguration, ...this.identity },
       all,
       hideRaftLimits(options),
       (event) => this.events.push(event),

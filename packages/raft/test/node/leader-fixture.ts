@@ -119,7 +119,7 @@ export async function openLeadingNode(
   const apply = (commands: readonly Entry[]): null[] => commands.map(() => null);
   const stateMachine =
     snapshot === undefined ? { apply } : { apply, snapshot, restore: () => Promise.resolve() };
-  const configuration = {
+  const initialConfiguration = {
     voters: [1, 2],
     votersOutgoing: [],
     learners: [],
@@ -135,7 +135,7 @@ export async function openLeadingNode(
     scheduler: time.scheduler,
     random: createRandom(1),
   };
-  const node = await openRaftNode<null>({ id: 1, configuration }, dependencies, {
+  const node = await openRaftNode<null>({ id: 1, initialConfiguration }, dependencies, {
     tickMs: 10,
     electionTicks: 100,
     preVote: false,

@@ -104,7 +104,7 @@ async function setUp(
 ): Promise<Setup> {
   const time = createManualTime();
   const network = new TestNetwork();
-  const configuration = {
+  const initialConfiguration = {
     voters,
     votersOutgoing: [],
     learners: [],
@@ -119,7 +119,7 @@ async function setUp(
     scheduler: time.scheduler,
     random: createRandom(1),
   };
-  const node = await openRaftNode<string>({ id: 1, configuration }, dependencies, {
+  const node = await openRaftNode<string>({ id: 1, initialConfiguration }, dependencies, {
     tickMs: 10,
     ...options,
   });

@@ -8,7 +8,7 @@ it("accepts a state machine again after a failed open, but not after a node has 
   const stateMachine = createMemoryKeyValue();
   const open = (storage = createMemoryLogStorage()) =>
     openRaftNode(
-      { id: 1, configuration: withVoters(1) },
+      { id: 1, initialConfiguration: withVoters(1) },
       { storage, network: createMemoryNetwork().connect(1), stateMachine },
     );
   const broken = createMemoryLogStorage();

@@ -52,7 +52,9 @@ it("applies nothing until a generator has read the live state", async () => {
       scheduler,
       random: createRandom(1),
     };
-    return openRaftNode({ id: 1, configuration: withVoters(1) }, dependencies, { tickMs: 10 });
+    return openRaftNode({ id: 1, initialConfiguration: withVoters(1) }, dependencies, {
+      tickMs: 10,
+    });
   };
   const advance = async (milliseconds: number): Promise<void> => {
     for (let passed = 0; passed < milliseconds; passed++) {

@@ -28,7 +28,7 @@ describe("argument validation", () => {
   });
 
   it("rejects an incomplete identity or dependency by name before reading storage", async () => {
-    const configuration = withVoters(1);
+    const initialConfiguration = withVoters(1);
     const valid = {
       storage: createMemoryLogStorage(),
       network: createMemoryNetwork().connect(1),
@@ -38,22 +38,26 @@ describe("argument validation", () => {
       catchError(
         openRaftNode(identity as RaftNodeIdentity, dependencies as RaftNodeDependencies<unknown>),
       );
-    for (const identity of [{}, { configuration: null }, { configuration: { voters: [1] } }]) {
+    for (const identity of [
+      {},
+      { initialConfiguration: null },
+      { initialConfiguration: { voters: [1] } },
+    ]) {
       expect(String(await open({ id: 1, ...identity }, valid))).toMatch(
-        /^TypeError: .*identity.configuration must be .*emptyConfiguration/,
+        /^TypeError: .*identity.initialConfiguration must be .*emptyConfiguration/,
       );
     }
     for (const name of ["storage", "network", "stateMachine"]) {
       const dependencies = { ...valid, [name]: undefined };
-      expect(String(await open({ id: 1, configuration }, dependencies))).toMatch(
+      expect(String(await open({ id: 1, initialConfiguration }, dependencies))).toMatch(
         `TypeError: openRaftNode(): dependencies.${name} must be`,
       );
     }
-    expect(String(await open({ id: 1, configuration, recoverIfEmpty: "true" }, valid))).toMatch(
-      /^TypeError: .*recoverIfEmpty must be/,
-    );
+    expect(
+      String(await open({ id: 1, initialConfiguration, recoverIfEmpty: "true" }, valid)),
+    ).toMatch(/^TypeError: .*recoverIfEmpty must be/);
     const halfDone = { ...valid, snapshots: { list: () => [] } };
-    expect(String(await open({ id: 1, configuration }, halfDone))).toMatch(
+    expect(String(await open({ id: 1, initialConfiguration }, halfDone))).toMatch(
       "dependencies.snapshots must be a snapshot storage with list(), create(), read(), removeBelow()",
     );
   });
