@@ -54,7 +54,7 @@ describe("a node with a storage ID", () => {
   it.each([
     { storageId: 0 },
     { storageId: 2 ** 53 },
-    { configuration: { ...withVoters(1), storageIds: { 1: 1 } } },
+    { initialConfiguration: { ...withVoters(1), storageIds: { 1: 1 } } },
   ])("does not open with %j", async (identity) => {
     await expect(Group.open({ identity: () => identity })).rejects.toThrow(/storageId/);
   });
