@@ -20,7 +20,8 @@ const readCount = 190 * 1_024;
 
 const readers = {
   async batches(log: Walrus): Promise<void> {
-    for (let next = 1; next <= readCount; ) next += (await log.read("a", next)).length;
+    const limits = { maxEntries: 1_024, maxBytes: 1_048_576 };
+    for (let next = 1; next <= readCount; ) next += (await log.read("a", next, limits)).length;
   },
   async entries(log: Walrus): Promise<void> {
     for await (const { index } of log.tail("a", 1)) if (index === readCount) return;

@@ -57,11 +57,15 @@ export interface AppendOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The limits of one read. */
+/**
+ * The limits of one read. Only those that are given apply. Without any, `read()` and
+ * `readReverse()` return all entries, and a cursor's `consume()` and `peek()` return up to 1,024
+ * entries or 1 MiB. An iterator reads ahead by that much, unless these options replace a number.
+ */
 export interface ReadOptions {
-  /** At most this many entries. Default 1,024. */
+  /** At most this many entries. */
   readonly maxEntries?: number | undefined;
-  /** At most this many payload bytes, but always at least one entry. Default 1 MiB. */
+  /** At most this many payload bytes, but always at least one entry. */
   readonly maxBytes?: number | undefined;
 }
 
@@ -264,9 +268,12 @@ export interface Walrus extends WriteAheadLog {
    */
   get(topic: string, index: number): Promise<WalrusEntry | null>;
   /**
-   * Reads entries starting at `from`, oldest first, and verifies their checksums. Returns at least
-   * one entry if any exists. If `repairWalrus()` may have lost entries of the topic, a read from
-   * that point or before it reports data loss until a repair with `acceptLoss`.
+   * Reads entries starting at `from`, oldest first, and verifies their checksums. Without limits,
+   * it loads the rest of the topic into memory; `entries()` does not. Returns at least one entry if
+   * any exists.
+   *
+   * If `repairWalrus()` may have lost entries of the topic, a read from that point or before it
+   * reports data loss until a repair with `acceptLoss`.
    * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if `from` is below the topic's first,
    *   `OCTOPII_WALRUS_CORRUPT`, `_DATA_LOSS`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
    */

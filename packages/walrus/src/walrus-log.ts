@@ -13,7 +13,7 @@ import { deletedError, ioError, WalrusError } from "./errors.js";
 import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
 import { iterateEntries } from "./read/iterate-entries.js";
-import { LogReader } from "./read/log-reader.js";
+import { LogReader, limitBatch } from "./read/log-reader.js";
 import { SegmentFiles } from "./read/segment-files.js";
 import { ChangeNotifier, TailIterator } from "./read/tail-iterator.js";
 import { Reclaimer } from "./reclaim/reclaimer.js";
@@ -306,7 +306,7 @@ export class WalrusLog implements Walrus {
     const read = async (from: number, options: ReadOptions): Promise<WalrusEntry[]> => {
       this.#checkOpen();
       if (isDeleted()) throw deletedError(topic, from, this.bounds(topic).first);
-      return admission.isDeleting(topic) ? [] : this.read(topic, from, options);
+      return admission.isDeleting(topic) ? [] : this.read(topic, from, limitBatch(options));
     };
     const getIndex = () =>
       isDeleted() || admission.isDeleting(topic) ? undefined : state.topic(topic);
@@ -329,8 +329,7 @@ export class WalrusLog implements Walrus {
     const { state } = this.#context;
     const { isDeleted, read, getIndex, bounds } = this.#bindTopic(topic);
     const source = {
-      read: (next: number, { maxEntries, maxBytes }: TailOptions) =>
-        read(next, { maxEntries, maxBytes }),
+      read,
       until: (isDue: () => boolean, signal: AbortSignal) => this.#changes.until(isDue, signal),
       isClosed: () => this.#closing !== null,
       hasFailed: () => this.#writer.failure !== null || isDeleted(),

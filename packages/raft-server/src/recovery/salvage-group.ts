@@ -142,7 +142,7 @@ async function findTopics(log: LogContents) {
     for (const candidate of unnamed) {
       const ranges = getRanges(candidate.name);
       const { name, first } = ranges[0] ?? candidate;
-      const sample = await log.read(name, first);
+      const sample = await log.read(name, first, { maxEntries: 1_024, maxBytes: 1_048_576 });
       if (sample.length === 0 || !sample.every(({ payload }) => fits(payload))) continue;
       unnamed.delete(candidate);
       return ranges;
@@ -190,6 +190,7 @@ async function readNewest<Value>(
   decode: (bytes: Uint8Array) => Value,
 ): Promise<Value | null> {
   const range = ranges.findLast(({ first, next }) => first < next);
-  const [record] = range === undefined ? [] : await log.read(range.name, range.next - 1);
+  if (range === undefined) return null;
+  const [record] = await log.read(range.name, range.next - 1, { maxEntries: 1 });
   return record === undefined ? null : decode(record.payload);
 }

@@ -1,7 +1,7 @@
 import { PendingWork } from "@octopii/common";
 import { limitError, WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
-import type { LogReader } from "../read/log-reader.js";
+import { batchLimits, type LogReader } from "../read/log-reader.js";
 import type { ChangeNotifier } from "../read/tail-iterator.js";
 import { checkNoLoss, type UnacceptedLoss } from "../recovery/unaccepted-loss.js";
 import type { LogState } from "../state/log-state.js";
@@ -228,7 +228,8 @@ export class CursorRegistry {
       try {
         const from = this.#owner.clamp(topic, getPosition());
         checkNoLoss(this.#context.loss, topic, from);
-        const read = await reader.read(topic, from, options);
+        const hasLimit = options.maxEntries !== undefined || options.maxBytes !== undefined;
+        const read = await reader.read(topic, from, hasLimit ? options : batchLimits);
         const isTruncated = Number.isFinite(watch.lowest);
         const entries = isTruncated ? read.filter(({ index }) => index < watch.lowest) : read;
         // Retry only once: a writer may replace these entries continuously, and all other calls on

@@ -3,7 +3,7 @@ import { WalrusError } from "../errors.js";
 import { readRules } from "../options.js";
 import type { TopicIndex, TruncationLink } from "../state/topic-index.js";
 import type { ReadOptions, WalrusEntry } from "../types.js";
-import { readDefaults } from "./log-reader.js";
+import { batchLimits } from "./log-reader.js";
 import type { TailSource } from "./tail-iterator.js";
 
 /** The operations on one topic that {@link iterateEntries} uses. */
@@ -31,7 +31,7 @@ export async function* iterateEntries(
   let next = from;
   while (left > 0) {
     const getEnd = followTruncations(source.getIndex()?.lastTruncation);
-    const maxEntries = Math.min(left, readDefaults.maxEntries);
+    const maxEntries = Math.min(left, batchLimits.maxEntries);
     const batch = await source.read(next, { maxEntries, maxBytes });
     for (const entry of batch) {
       if (entry.index >= getEnd()) break;

@@ -13,8 +13,14 @@ import type { IndexCache } from "./index-cache.js";
 import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
 
-/** The default limits of one read, sized to fit one network frame. */
-export const readDefaults = { maxEntries: 1024, maxBytes: 1_048_576 } as const;
+/** The default batch of a cursor or an iterator, sized to fit one network frame. */
+export const batchLimits = { maxEntries: 1024, maxBytes: 1_048_576 } as const;
+
+/** Fills in both limits, for a loop that reads until the end and must bound its memory. */
+export function limitBatch(options: ReadOptions): ReadOptions {
+  const { maxEntries = batchLimits.maxEntries, maxBytes = batchLimits.maxBytes } = options;
+  return { maxEntries, maxBytes };
+}
 
 /**
  * How many spans are read ahead while one is verified. With one, a fifth of the time was spent
@@ -37,7 +43,7 @@ interface Piece extends Pick<Run, "table" | "first" | "next"> {
   readonly locations: Uint32Array | null;
 }
 
-/** Reads entries and verifies their checksums. */
+/** Reads entries and verifies their checksums. It applies only the limits that it is given. */
 export class LogReader {
   readonly #state: LogState;
   readonly #files: SegmentFiles;
@@ -96,7 +102,7 @@ export class LogReader {
     step: 1 | -1,
     options: ReadOptions,
   ): WalrusEntry[] | Promise<WalrusEntry[]> {
-    const { maxEntries = readDefaults.maxEntries, maxBytes = readDefaults.maxBytes } = options;
+    const { maxEntries = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = options;
     const topic = this.#state.topic(name);
     if (topic === undefined) return [];
     if (from < topic.first) throw truncatedError(name, from, topic.first);

@@ -1,11 +1,10 @@
 import { segmentSeed } from "../format/segment-header.js";
 import { IndexCache } from "../read/index-cache.js";
-import { LogReader } from "../read/log-reader.js";
+import { batchLimits, LogReader } from "../read/log-reader.js";
 import { SegmentFiles } from "../read/segment-files.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import type { LogState } from "../state/log-state.js";
 
-const batchEntries = 1024;
 const indexCacheBytes = 16 * 1024 * 1024;
 
 /** Reads the live entries of the given segments and rejects if one is corrupt. */
@@ -23,8 +22,8 @@ export async function checkLiveEntries(
     for (const { name, runs } of state.topics()) {
       for (const { first, next } of runs.filter(({ table }) => segments.has(table.segment))) {
         for (let from = first; from < next; ) {
-          const maxEntries = Math.min(batchEntries, next - from);
-          from += (await reader.read(name, from, { maxEntries })).length;
+          const maxEntries = Math.min(batchLimits.maxEntries, next - from);
+          from += (await reader.read(name, from, { ...batchLimits, maxEntries })).length;
         }
       }
     }

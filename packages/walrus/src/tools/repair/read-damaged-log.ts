@@ -19,7 +19,6 @@ import type { LogContents, RepairReport } from "./types.js";
 
 const indexCacheBytes = 16 * 1024 * 1024;
 const minSegmentBytes = 4096;
-const defaultReadEntries = 1024;
 
 /** What remains of a log. */
 interface DamagedLog extends Pick<RepairReport, "lost" | "moved" | "otherLosses"> {
@@ -158,7 +157,7 @@ class DamageScan {
     const read: LogContents["read"] = async (name, from, options) => {
       const topic = topics.get(name);
       if (topic === undefined || from < topic.first || from >= topic.next) return [];
-      const maxEntries = Math.min(options?.maxEntries ?? defaultReadEntries, topic.next - from);
+      const maxEntries = Math.min(options?.maxEntries ?? topic.next, topic.next - from);
       return reader.read(topic.source, from, { ...options, maxEntries });
     };
     return {
