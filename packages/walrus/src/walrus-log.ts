@@ -172,6 +172,7 @@ export class WalrusLog implements Walrus {
         overlaps: !config.blocking,
         queue: this.#queue,
         policy: this.#policy,
+        isClosing: () => this.#closing !== null,
         onSealed: index.hold.bind(index),
         onSettled,
       },

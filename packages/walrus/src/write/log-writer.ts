@@ -24,6 +24,9 @@ const minHashAheadBytes = 32 * 1024;
  * therefore yields to the event loop at this interval, at negligible cost.
  */
 const yieldIntervalMs = 5;
+/** A new segment waits up to 30 seconds for file descriptors. */
+const descriptorRetryMs = 100;
+const maxDescriptorRetries = 300;
 
 export interface LogWriterDependencies {
   readonly clock: Clock;
@@ -40,6 +43,7 @@ export interface LogWriterDependencies {
   readonly queue: CommitQueue;
   readonly segments: SegmentWriter;
   readonly policy: SyncPolicy;
+  readonly isClosing: () => boolean;
   /** Called with the entry tables of each newly sealed segment. */
   readonly onSealed: (tables: readonly EntryTable[]) => void;
   /**
@@ -55,7 +59,7 @@ export interface LogWriterDependencies {
  * A group holds the records of concurrent calls, and becomes one frame. The log state changes, and
  * the calls resolve, only after that write has completed.
  *
- * Any failure poisons the log, which then rejects all calls until it is reopened. A retry would be
+ * A failed write poisons the log, which then rejects all calls until it is reopened. A retry is
  * unsafe: after a failed fsync, the kernel may mark unwritten pages as clean, so the next fsync
  * would succeed without them (invariant: a failed fsync is fatal).
  */
@@ -303,7 +307,7 @@ export class LogWriter {
   async #roll(): Promise<void> {
     const { segments, state, logger, onSealed } = this.#context;
     const full = this.#active;
-    const { segment, tables } = await segments.roll(full, state);
+    const { segment, tables } = await segments.roll(full, state, this.#waitForDescriptors);
     this.#active = segment;
     onSealed(tables);
     logger?.debug(
@@ -311,6 +315,16 @@ export class LogWriter {
       "Started a new WAL segment",
     );
   }
+
+  readonly #waitForDescriptors = async (error: unknown, retries: number): Promise<void> => {
+    const { scheduler, logger, directory, isClosing } = this.#context;
+    if (retries === maxDescriptorRetries || isClosing()) throw error;
+    if (retries === 0) logger?.warn({ error, directory }, "WAL writes wait for file descriptors");
+    await new Promise<void>((resolve) => scheduler.setTimer(descriptorRetryMs, resolve));
+    // If another process has taken over the log meanwhile, a retry would replace its segment.
+    const failure = this.#failure ?? this.findOwnershipError("failed");
+    if (failure !== null) throw failure.cause ?? failure;
+  };
 
   /** Rejects all unacknowledged and future calls (invariant: a failed fsync is fatal). */
   poison(error: WalrusError): void {

@@ -4,7 +4,7 @@ import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import { ActiveSegment } from "./active-segment.js";
-import { type DirectoryDependencies, planAtomicFile } from "./atomic-file.js";
+import { type DirectoryDependencies, isOutOfDescriptors, planAtomicFile } from "./atomic-file.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 
@@ -69,18 +69,32 @@ export class SegmentWriter {
   /**
    * Seals `full` durably and creates its successor. Appends wait meanwhile, so all steps form one
    * job, which costs one turn of the event loop if the log has a thread.
+   * @param waitToRetry - called each time file descriptors run out. It throws to stop the retries.
    * @returns the successor, and the entry tables that the seal stores.
    */
   async roll(
     full: ActiveSegment,
     state: LogState,
+    waitToRetry: (error: unknown, retries: number) => Promise<void>,
   ): Promise<{ segment: ActiveSegment; tables: EntryTable[] }> {
     const { logFiles, hasher } = this.#context;
     // The job makes all earlier frames durable before it writes the seal.
     const seal = buildSeal(state, full.number, { ...full.location, durable: full.end }, hasher);
     const sealSteps = await full.planSeal(seal);
     const { segment, steps } = this.#planSegment(full.number + 1, seal.checksum, state);
-    await logFiles.run([...sealSteps, ...steps]);
+    for (let retries = 0; ; retries++) {
+      try {
+        // The seal opens no file, so it is complete if an `open` has failed. The other steps can be
+        // repeated: at worst they replace the successor with an identical file.
+        await logFiles.run(retries === 0 ? [...sealSteps, ...steps] : steps);
+        break;
+      } catch (error) {
+        // A FUSE file system can also fail a write or fsync with `EMFILE`. That must stay fatal.
+        if (!isOutOfDescriptors(error) || (error as { syscall?: string }).syscall !== "open")
+          throw error;
+        await waitToRetry(error, retries);
+      }
+    }
     state.segments.lengthen(seal.byteLength);
     state.segments.countOverhead(full.number, seal.byteLength);
     const tables = seal.apply();

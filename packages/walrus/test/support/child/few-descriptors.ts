@@ -43,24 +43,23 @@ let acknowledged = 40;
 let written: unknown = null;
 const thief = setInterval(() => taken.push(...takeAllDescriptors()), 0);
 while (written === null) {
+  // An append that waits for descriptors fails once the log closes.
+  const stalled = setTimeout(() => void log.close(), 2000);
   await log.append("a", new Uint8Array(500)).then(
     () => acknowledged++,
     (error: WalrusError) => {
       written = toCodes(error);
     },
   );
+  clearTimeout(stalled);
 }
-clearInterval(thief);
 const withoutRolling = await plain.append("a", new Uint8Array(100));
-// Close immediately, as the error message advises.
-taken.push(...takeAllDescriptors());
-const closing = setInterval(() => taken.push(...takeAllDescriptors()), 0);
 await log.close();
-clearInterval(closing);
+clearInterval(thief);
 for (const descriptor of taken) closeSync(descriptor);
 await plain.close();
 const reopened = await openWalrus(options);
-const found = (await reopened.read("a", 1, { maxEntries: 1e9, maxBytes: 1e9 })).length;
+const found = (await reopened.read("a", 1)).length;
 const next = await reopened.append("a", new Uint8Array(5000));
 await reopened.close();
 process.stdout.write(
