@@ -20,6 +20,21 @@ describe("the documentation", { timeout }, () => {
     await expectOutput(example, "6");
   });
 
+  it("keeps the appends that are in flight when a timer compacts the WAL example", async () => {
+    // Each run prints what it has recovered. Only the timer compacts.
+    const example = loadExample("docs/guides/wal.md", "// stock.ts", {
+      "await compact();": `let compactions = 0;
+        const timer = setInterval(() => void compact().then(() => compactions++), 1);
+        await Promise.all(Array.from({ length: 20 }, async () => {
+          for (let count = 0; count < 100; count++) await record(["tea", 1]);
+          clearInterval(timer);
+        }));
+        console.log(compactions > 0);`,
+    });
+    await expectOutput(example, "3\ntrue");
+    await expectOutput(example, "2006\ntrue");
+  });
+
   it("checkpoints the WAL guide's parallel jobs in order, and none after a failure", async () => {
     const declaration = "const concurrency = 8;";
     const example = loadExample("docs/guides/wal.md", "// parallel-worker.ts", {
