@@ -63,7 +63,7 @@ test("isolates a failed segment creation to one log, which reopens without loss"
   const process = world.process("n");
   const log = await world.runUntilSettled(open(process, "log"));
   const other = await world.runUntilSettled(open(process, "other"));
-  process.disk.failNext("open", { code: "EMFILE", path: "/data/log", times: 1 });
+  process.disk.failNext("open", { code: "EIO", path: "/data/log", times: 1 });
   let acknowledged = 0;
   let failure: unknown = null;
   for (let i = 0; i < 100 && failure === null; i++) {

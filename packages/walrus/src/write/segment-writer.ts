@@ -1,10 +1,15 @@
 import type { LogStep } from "@octopii/system";
-import { FrameKind, segmentHeaderBytes, segmentPath } from "../format/format.js";
+import { FrameKind, segmentHeaderBytes, segmentPath, temporarySuffix } from "../format/format.js";
 import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import { ActiveSegment } from "./active-segment.js";
-import { type DirectoryDependencies, isOutOfDescriptors, planAtomicFile } from "./atomic-file.js";
+import {
+  type DirectoryDependencies,
+  isOutOfDescriptors,
+  planAtomicFile,
+  removeIfExists,
+} from "./atomic-file.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 
@@ -69,15 +74,16 @@ export class SegmentWriter {
   /**
    * Seals `full` durably and creates its successor. Appends wait meanwhile, so all steps form one
    * job, which costs one turn of the event loop if the log has a thread.
-   * @param waitToRetry - called each time file descriptors run out. It throws to stop the retries.
+   * @param waitToRetry - called each time file descriptors run out. It throws to stop the retries,
+   *   as the default does.
    * @returns the successor, and the entry tables that the seal stores.
    */
   async roll(
     full: ActiveSegment,
     state: LogState,
-    waitToRetry: (error: unknown, retries: number) => Promise<void>,
+    waitToRetry: (error: unknown, retries: number) => Promise<void> = (e) => Promise.reject(e),
   ): Promise<{ segment: ActiveSegment; tables: EntryTable[] }> {
-    const { logFiles, hasher } = this.#context;
+    const { fileSystem, logFiles, hasher } = this.#context;
     // The job makes all earlier frames durable before it writes the seal.
     const seal = buildSeal(state, full.number, { ...full.location, durable: full.end }, hasher);
     const sealSteps = await full.planSeal(seal);
@@ -93,6 +99,8 @@ export class SegmentWriter {
         if (!isOutOfDescriptors(error) || (error as { syscall?: string }).syscall !== "open")
           throw error;
         await waitToRetry(error, retries);
+        // An `open` that failed may still have created the file.
+        await removeIfExists(fileSystem, segment.path + temporarySuffix);
       }
     }
     state.segments.lengthen(seal.byteLength);
