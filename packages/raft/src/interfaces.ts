@@ -17,6 +17,11 @@ export interface StoredLog {
 /** Stores the log and the hard state of each group on stable storage. */
 export interface LogStorage {
   /**
+   * The object that holds the data, such as a WAL, if several storages can wrap it. Only one node
+   * at a time may open a group of one medium. Default: this storage.
+   */
+  readonly medium?: object;
+  /**
    * Loads a group's log. Must reject rather than omit a record that was once acknowledged. A node
    * awaits this before any other call for the group.
    */

@@ -100,6 +100,11 @@ export class WalLogStorage implements LogStorage {
     this.#observer = observer;
   }
 
+  /** The WAL, so that a second node of a group is refused even with its own `WalLogStorage`. */
+  get medium(): object {
+    return this.#wal;
+  }
+
   /**
    * Reads and checksums every entry after the observer's prefix, so that corruption is detected
    * before the node votes.

@@ -20,7 +20,7 @@ import type { Entry, Index, SnapshotMetadata } from "../types.js";
 import { openChunks } from "./snapshots/snapshot-chunks.js";
 
 /** The log and snapshot storage of a node. */
-interface Stores {
+export interface Stores {
   readonly storage: LogStorage;
   readonly snapshots?: SnapshotStorage;
 }

@@ -44,6 +44,7 @@ export class RaftNodeContext<Result> {
   readonly #snapshots: Snapshots | null;
   readonly calls: PendingCalls<Result>;
   readonly #detach: () => void;
+  readonly #releaseGroup: () => void;
   readonly snapshotCalls: SnapshotCalls;
   #tickTimer: Timer | null = null;
   /** The time of the last tick, and the number of ticks from then until the timer fires. */
@@ -64,8 +65,10 @@ export class RaftNodeContext<Result> {
     dependencies: ResolvedDependencies<Result>,
     config: RaftNodeConfig,
     onEvent: ((event: RaftNodeEvent) => void) | null,
+    releaseGroup: () => void,
   ) {
     this.id = id;
+    this.#releaseGroup = releaseGroup;
     this.dependencies = dependencies;
     this.#onEvent = onEvent;
     this.#log = dependencies.logger === undefined ? null : createEventLog(dependencies.logger);
@@ -454,6 +457,7 @@ export class RaftNodeContext<Result> {
     this.stoppedBy = error;
     this.driver.stop();
     this.#detach();
+    this.#releaseGroup();
     this.pauseTimer.cancel();
     this.#tickTimer?.cancel();
     // The gauges outlive the node. A stopped leader would appear beside its successor, so the last

@@ -4,6 +4,7 @@ import { emptyConfiguration, encodeConfiguration } from "../configuration/index.
 import type { SnapshotStorage } from "../interfaces.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
 import { checkStores } from "./checked-storage.js";
+import { claimGroup } from "./claim-group.js";
 import { findNewestSnapshot, inconsistent } from "./load-node-start.js";
 import type { RaftNodeDependencies } from "./node-dependencies.js";
 
@@ -114,6 +115,7 @@ export async function inspectGroup(
  * @returns the index of the appended entry.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` does not match the storage, or an error
  *   from storage.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if a node is using the group of this storage.
  */
 export async function recoverGroup(
   stores: GroupStorage,
@@ -123,6 +125,15 @@ export async function recoverGroup(
   checkArgument("recoverGroup()", "storage", stores?.storage, aLogStorage);
   checkArgument("recoverGroup()", "survivor", survivor, integer(1));
   checkArgument("recoverGroup()", "found", found, anObject);
+  const release = claimGroup("recoverGroup()", stores, found.group);
+  return appendRecoveryEntry(stores, survivor, found).finally(release);
+}
+
+async function appendRecoveryEntry(
+  stores: GroupStorage,
+  survivor: NodeId,
+  found: GroupRecoveryInfo,
+): Promise<Index> {
   const { storage, snapshots } = checkStores(stores);
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
