@@ -79,8 +79,8 @@ export interface SaveResult extends TransferResult {
 export interface SendDirectoryOptions extends SendOptions {
   /**
    * Returns whether to send the entry at a relative path, such as `a/b.txt`. An excluded directory
-   * is not read. If it throws, the call rejects and sends nothing. Any falsy result, including
-   * `undefined`, excludes the entry, as in `fs.cp()`. Default: sends all entries.
+   * is not read. If it throws or returns `undefined`, the call rejects and sends nothing.
+   * Default: sends all entries.
    */
   readonly filter?: (path: string) => boolean | Promise<boolean>;
 }

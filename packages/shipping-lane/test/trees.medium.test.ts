@@ -278,6 +278,18 @@ describe("on a real disk", () => {
     expect(fs.readdirSync(at("in/d"))).toEqual(["kept"]);
   });
 
+  it.each([
+    ["a synchronous", (path: string) => (path === "s" ? false : undefined)],
+    ["an asynchronous", async (path: string) => (path === "s" ? false : undefined)],
+  ])("sends nothing if %s filter returns undefined", async (_, filter) => {
+    const { at, send } = await setUp();
+    fs.writeFileSync(at("d/kept"), "");
+    await expect(send({}, { filter: filter as never })).rejects.toThrow(
+      'filter("kept"): its result must be true or false, not undefined',
+    );
+    expect(fs.existsSync(at("in/d"))).toBe(false);
+  });
+
   it("copies enough small files to use a thread, and replaces a changed one", async () => {
     const { at, send } = await setUp();
     for (let size = 0; size < 40; size++) fs.writeFileSync(at(`d/${size}`), content(size, size));

@@ -21,7 +21,8 @@ export interface QuicTransportOptions extends TlsTransportOptions {
   /**
    * Returns why an identified peer may not use QUIC now, or null. The engine gets no 1-RTT packet
    * of a refused peer, and the dial fails with `HANDSHAKE_FAILED`. Open connections are checked
-   * again periodically. Must not throw. Default: refuses no peer.
+   * again periodically. An exception or any other result is logged, and refuses the peer. Default:
+   * refuses no peer.
    */
   readonly findRefusal?: (peer: PeerIdentity) => string | null;
   /**

@@ -93,6 +93,17 @@ describe("findRefusal on QUIC", () => {
     expect(seen).toEqual({ otherPackets: true, streamData: true });
   });
 
+  it.each([
+    ["returns nothing", () => undefined],
+    ["returns a promise", () => Promise.reject(new Error("EIO"))],
+    ["throws", () => JSON.parse("")],
+  ])("refuses the peer if it %s", async (_, findRefusal) => {
+    const { seen, address } = await listen(findRefusal as never);
+    await expect((await nodes.node(2)).connect(address)).rejects.toThrow("findRefusal() failed");
+    expect(nodes.logger.errors.splice(0)).toMatchObject([{ error: expect.any(Error) }]);
+    expect(seen).toEqual({ otherPackets: false, streamData: false });
+  });
+
   it("protects a dialer from the listener", async () => {
     const { address } = await listen(() => null);
     const { seen, loadEngine } = watchEngine();

@@ -98,6 +98,10 @@ describe("after a repair", () => {
       return log;
     };
     expect(await repair(disk, { select, dryRun: true })).toMatchObject({ changed: true });
+    await expect(repair(disk, { select: async () => undefined as never })).rejects.toThrow(
+      "select(): its result must be an object",
+    );
+    expect(await replay(disk)).toEqual([code, code, code, code]);
   });
 
   it("the entries before a gap stay separated where some may have been replaced", async () => {

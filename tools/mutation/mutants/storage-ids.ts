@@ -101,7 +101,7 @@ export const storageIdMutants: readonly Mutant[] = [
   {
     name: "record a storage ID that is not at the member's address",
     file: "packages/raft/src/core/storage-ids.ts",
-    patches: [{ find: "raft.mayReplace?.(id, storageId) === false", replace: "false" }],
+    patches: [{ find: "raft.mayReplace(id, storageId) !== true", replace: "false" }],
     profile: "directories",
   },
   {

@@ -1,4 +1,4 @@
-import { isObject, oneOf, type Rule, rule } from "@octopii/common";
+import { checkDecision, isObject, oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
@@ -231,11 +231,9 @@ export class Permissions {
 
   #isAuthorized(peer: PeerIdentity, operation: NodeOperation): boolean {
     try {
-      // The promise of an async function is truthy, and must not permit everything.
-      const result: unknown = this.#authorize === null || this.#authorize(peer, operation);
-      if (typeof result === "boolean") return result;
-      throw new TypeError(
-        `authorize() must return a boolean synchronously, got ${String(result)}.`,
+      return checkDecision(
+        "authorize()",
+        this.#authorize === null || this.#authorize(peer, operation),
       );
     } catch (error) {
       this.#logger.error({ error, peer: peer.name, operation }, "authorize() failed");

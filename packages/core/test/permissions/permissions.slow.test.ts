@@ -182,6 +182,7 @@ describe("authorize", () => {
   it.each([
     ["returns false", () => false],
     ["returns a promise", () => Promise.resolve(true)],
+    ["returns a promise that rejects", () => Promise.reject(new Error("EIO"))],
     ["throws", () => JSON.parse("")],
   ])("denies the call without a retry if it %s", async (_name, decide) => {
     let count = 0;

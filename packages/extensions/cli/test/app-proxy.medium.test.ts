@@ -33,6 +33,14 @@ describe("the proxy of octopii dev --app", () => {
     expect((await fetch(url, options)).status).toBe(status);
   });
 
+  it("does not forward a request if intercept() returns nothing", async () => {
+    const ports = [getPort(await listen(echo))];
+    const intercept = () => undefined as never;
+    const proxy = await serveAppProxy(await reservePort(), () => ports, intercept);
+    onTestFinished(() => proxy.close());
+    expect(await (await fetch(proxy.url)).text()).toContain("intercept(): its result must be");
+  });
+
   it("skips a node that does not listen", async () => {
     const url = await openProxy(...(await reservePorts(1)), getPort(await listen(echo)));
     expect(await (await fetch(url, { method: "POST", body: "hello" })).text()).toBe("hello");

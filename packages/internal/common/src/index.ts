@@ -55,6 +55,7 @@ export {
 } from "./bytes.js";
 export { boundsMs, CallCounter, sampleHandler } from "./call-counter.js";
 export { aCertificateSource, checkCertificateOptions } from "./certificate-options.js";
+export { checkDecision, refusePromise } from "./check-decision.js";
 export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
 export { claimStateMachine } from "./claim-state-machine.js";
 export { closeAll } from "./close-all.js";

@@ -8,6 +8,7 @@ import {
   rule,
 } from "@octopii/common";
 import type { BatchOperation, Payload, WriteAheadLog } from "@octopii/interfaces";
+import type { LogStorage } from "@octopii/raft";
 
 const anIndex = integer(1);
 const aPromise = rule("a Promise that resolves when the data is on stable storage", isThenable);
@@ -16,8 +17,9 @@ const aPromise = rule("a Promise that resolves when the data is on stable storag
  * Validates the results of a log that the dependency `openLog` has opened, and shares no buffer
  * with it. Walrus needs neither, so it does not pay for them.
  */
-export function adaptCustomLog(wal: WriteAheadLog): WriteAheadLog {
+export function adaptCustomLog(wal: WriteAheadLog): WriteAheadLog & Pick<LogStorage, "medium"> {
   return {
+    medium: wal,
     ...(wal.config !== undefined && { config: wal.config }),
     appendBatch(operations) {
       const appended = wal.appendBatch(operations.map(joinPayloads));

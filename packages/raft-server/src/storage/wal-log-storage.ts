@@ -39,7 +39,8 @@ const safeWalOptions = [
 ] as const;
 
 /** The part of a WAL that {@link WalLogStorage} uses. */
-export type LogStorageWal = Pick<WriteAheadLog, "appendBatch" | "bounds" | "read" | "config">;
+export type LogStorageWal = Pick<WriteAheadLog, "appendBatch" | "bounds" | "read" | "config"> &
+  Pick<LogStorage, "medium">;
 
 /** The indexes of a log that is being loaded. */
 export interface LogOutline extends Pick<StoredLog, "compactedIndex" | "lastIndex"> {
@@ -102,7 +103,7 @@ export class WalLogStorage implements LogStorage {
 
   /** The WAL, so that a second node of a group is refused even with its own `WalLogStorage`. */
   get medium(): object {
-    return this.#wal;
+    return this.#wal.medium ?? this.#wal;
   }
 
   /**

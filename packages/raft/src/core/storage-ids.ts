@@ -88,7 +88,7 @@ function findObstacle(raft: RaftState, progress: Progress, storageId: number): V
   const target = Math.max(catchUpIndex, recoveryIndex, 1);
   if (matchIndex < target) return "catchUp";
   if (!progress.hasVote || mustClear(raft, progress)) {
-    if (!progress.hasRecentContact || raft.mayReplace?.(id, storageId) === false) return "address";
+    if (!progress.hasRecentContact || raft.mayReplace(id, storageId) !== true) return "address";
     const othersAlive = raft.quorumVote(
       (other) => other === raft.id || raft.getQuorumProgress(other)?.isResponsive === true,
     );

@@ -1,4 +1,4 @@
-import { isThenable, plainView } from "@octopii/common";
+import { isThenable, plainView, refusePromise } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { ApplyRange } from "../core/input-output.js";
 import type { LogStorage, StateMachine } from "../interfaces.js";
@@ -6,7 +6,6 @@ import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import { ApplySlicer, describeResults } from "./apply-slicer.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
-import { refusePromise } from "./refuse-promise.js";
 import { restoreMachine } from "./snapshots/restore-machine.js";
 
 const hookRemedy =

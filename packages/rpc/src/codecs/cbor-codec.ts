@@ -1,15 +1,18 @@
 import {
   aFunction,
   anObject,
+  anything,
   arrayOf,
   aString,
   aUint8Array,
   boolean,
   checkArgument,
+  checkDecision,
   checkOptions,
   describeCause,
   integer,
   markAllocating,
+  rule,
 } from "@octopii/common";
 import type { Rule } from "@octopii/interfaces";
 import { clearSource } from "cbor-x/decode";
@@ -24,11 +27,14 @@ import {
 import type { Codec } from "./codec.js";
 import { ObjectEntries, StructuredValues, toEncodable, Utf16String } from "./to-encodable.js";
 
+const aCheckedValue = /* @__PURE__ */ rule("the validated value", (value) => value !== undefined);
+
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
   /**
-   * Validates a decoded value and returns it as a `T`, or throws. Default: no validation, which is
-   * safe only if the peer runs the same program.
+   * Validates a decoded value and returns it as a `T`, or throws. `decode` throws a `TypeError` if
+   * it returns a promise, or `undefined` for a value other than `undefined` and null. Default: no
+   * validation, which is safe only if the peer runs the same program.
    */
   readonly check?: (value: unknown) => T;
   /**
@@ -256,7 +262,9 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
     decode: (bytes: Uint8Array) => {
       if (!trusted) validate(bytes);
       const value = decodeValid(bytes, decoder);
-      return check === undefined ? (value as T) : check(value);
+      if (check === undefined) return value as T;
+      const isEmpty = value === undefined || value === null;
+      return checkDecision("check()", check(value), isEmpty ? anything : aCheckedValue);
     },
   });
   optionsByCodec.set(codec, { ...options });

@@ -1,4 +1,4 @@
-import { onAbort } from "@octopii/common";
+import { checkDecision, onAbort, rule } from "@octopii/common";
 import type { FileStats } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import type { ResolvedDependencies } from "../dependencies.js";
@@ -84,7 +84,7 @@ export async function listDirectory(
     const included: string[] = [];
     for (const [at, name] of children.entries()) {
       const next = isRoot ? name : `${path}/${name}`;
-      if (filter !== undefined && !(await waitForFilter(filter(next), limits.signal))) continue;
+      if (filter !== undefined && !(await runFilter(filter, next, limits.signal))) continue;
       // Invalid UTF-8 decodes to U+FFFD. Such a name normally fails with ENOENT, but if a sibling
       // has the decoded name, that sibling would be sent in its place. The names are sorted.
       const isAmbiguous = name.includes("\uFFFD") && name === children[at - 1];
@@ -137,13 +137,22 @@ function createEntry(child: Child, stats: FileStats, target: string | undefined)
 }
 
 /** A filter that hangs must not prevent the cancellation of the call. */
-function waitForFilter(result: boolean | Promise<boolean>, signal: AbortSignal): Promise<boolean> {
-  return new Promise((resolve, reject) => {
+async function runFilter(
+  filter: (path: string) => boolean | Promise<boolean>,
+  path: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const result = filter(path);
+  const isIncluded = await new Promise<boolean>((resolve, reject) => {
     const unsubscribe = onAbort(signal, reject);
     void Promise.resolve(result).then(resolve, reject).then(unsubscribe);
     signal.throwIfAborted();
   });
+  return checkDecision(`filter("${path}")`, isIncluded, aFilterResult);
 }
+
+/** Other values count by their truth, so that a filter may return the result of `match()`. */
+const aFilterResult = rule("true or false", (value) => value !== undefined);
 
 /** Marks the siblings that would overwrite each other on some file systems, such as APFS. */
 function markCollisions(paths: readonly string[]): Child[] {

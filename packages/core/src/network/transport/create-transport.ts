@@ -35,7 +35,7 @@ export interface CreateTransportOptions extends Omit<TlsTransportOptions, "ident
    * link's MTU for a peer in a local subnet on Linux, and 1,200 otherwise.
    */
   readonly udpPayloadBytes?: number | null;
-  /** QUIC: returns why a peer may not use QUIC now, or null. Must not throw. */
+  /** QUIC: returns why a peer may not use QUIC now, or null. Must be synchronous. */
   readonly findRefusal?: (peer: PeerIdentity) => string | null;
   /** QUIC: whether sockets run on worker threads. Default: false, but true on a `quic` node. */
   readonly socketThread?: boolean;

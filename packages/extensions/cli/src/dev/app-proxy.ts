@@ -3,7 +3,7 @@ import { type IncomingMessage, request, type ServerResponse } from "node:http";
 import { connect, type Socket } from "node:net";
 import { type Duplex, pipeline } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { getErrorMessage } from "@octopii/common";
+import { checkDecision, getErrorMessage } from "@octopii/common";
 import type { HttpServer } from "@octopii/http";
 import { createHttpServer, readBody } from "@octopii/system";
 
@@ -57,7 +57,11 @@ export async function serveAppProxy(
     throw new Error("no node listens on its PORT at 127.0.0.1");
   };
   const respond = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
-    if (intercept !== undefined && (await intercept(incoming, response))) return;
+    if (
+      intercept !== undefined &&
+      checkDecision("intercept()", await intercept(incoming, response))
+    )
+      return;
     await forward(incoming, response, () => connectToNode(incoming.socket));
   };
   const server = createHttpServer((incoming, response) => {

@@ -89,8 +89,8 @@ export interface DevClusterOptions {
   /**
    * Sees each request to {@link DevCluster.appUrl} before the nodes do, except for upgrades, and
    * returns true if it has responded. It runs in this process, so it works while all nodes are
-   * down. If it throws, the response has status 502. Any web page can send it requests, so check
-   * their `Host` and `Origin`. Default: all requests go to the nodes.
+   * down. If it throws or returns no boolean, the response has status 502. Any web page can send it
+   * requests, so check their `Host` and `Origin`. Default: all requests go to the nodes.
    */
   readonly intercept?: (
     request: IncomingMessage,

@@ -124,6 +124,6 @@ export function testAsyncCallbacks(createNode: CreateNode): void {
     });
     const identify = (() => Promise.reject(new Error("The lookup failed"))) as never;
     const dialer = await createNode(2, { identify });
-    await expect(dialer.connect(address)).rejects.toThrow(/identify\(\) must return synchronously/);
+    await expect(dialer.connect(address)).rejects.toThrow(/identify\(\) must be synchronous/);
   });
 }

@@ -1,4 +1,11 @@
-import { anArray, checkArgument, checkOptions, integer, withMethods } from "@octopii/common";
+import {
+  anArray,
+  checkArgument,
+  checkDecision,
+  checkOptions,
+  integer,
+  withMethods,
+} from "@octopii/common";
 import { formatCount, formatValue, shorten } from "./format-value.js";
 import { type HistoryEvent, toOperations } from "./history.js";
 import type { HistoryOperation, Model } from "./model.js";
@@ -84,6 +91,7 @@ export function checkLinearizability<State, Input, Output>(
     throw new RangeError(
       `Model "${model.name}" has object states, so it needs an equal() function, such as isDeepStrictEqual from node:util.`,
     );
+  if (model.equal) checkDecision("The model's equal()", model.equal(model.init(), model.init()));
   const partitions = splitHistory(model, history);
   const limits = { maxSteps: maxStepsPerPartition, maxCacheBytes };
   const unknownPartitions: string[] = [];

@@ -1,3 +1,4 @@
+import { refusePromise } from "@octopii/common";
 import { ConfigurationCache } from "./configuration-cache.js";
 import { LinearizedSet } from "./linearized-set.js";
 import type { HistoryOperation, Model } from "./model.js";
@@ -185,6 +186,7 @@ export class Search<State, Input, Output> {
       this.#plan.inputs[index] as Input,
       this.#plan.operations[index]?.output,
     );
+    refusePromise("The model's step()", next);
     // A missing return statement, or `fits && next`, would accept every output.
     if ((next === undefined || next === false) && typeof next !== typeof this.#model.init())
       throw new TypeError(

@@ -5,6 +5,7 @@ import {
   checkArgument,
   checkOptions,
   type Rules,
+  refusePromise,
   rule,
   withMethods,
 } from "@octopii/common";
@@ -181,7 +182,12 @@ export class World {
     checkArgument("runUntil()", "goal", goal, aGoal);
     checkOptions("runUntil()", options, runRules);
     if (typeof goal === "number") return this.#runToTime(goal, options);
-    if (await this.#runWithin(goal, options)) return;
+    const isReached = (): boolean => {
+      const result = goal();
+      refusePromise("The goal of runUntil()", result, "Use runUntilSettled() for a promise.");
+      return result;
+    };
+    if (await this.#runWithin(isReached, options)) return;
     const message = `seed ${this.seed}: no events remain at ${this.now()} ms, and the run has not reached its goal.`;
     throw new TestingError("OCTOPII_TESTING_STALLED", message);
   }

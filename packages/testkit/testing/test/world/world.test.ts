@@ -105,6 +105,13 @@ describe("runs", () => {
     expect(count).toBe(50);
   });
 
+  test("refuses a goal that returns a promise", async () => {
+    const goal = async () => false;
+    await expect(createSimulation({ seed: 1 }).runUntil(goal as never)).rejects.toThrow(
+      "must be synchronous",
+    );
+  });
+
   test("returns or throws the promise's result from runUntilSettled", async () => {
     const world = createSimulation({ seed: 1 });
     const { scheduler } = world.process("n");

@@ -1,8 +1,10 @@
 import {
   aFunction,
+  anObject,
   aPath,
   boolean,
   checkArgument,
+  checkDecision,
   checkDependencies,
   checkOptions,
   toHex,
@@ -118,7 +120,11 @@ async function repairLocked(
     } = await readDamagedLog(log, files, select !== undefined);
     const isUnreadable = intactLogId === null && salvaged.topics.length === 0;
     if (problem !== null && isUnreadable && select === undefined) throw problem;
-    const contents = (await select?.(salvaged)) ?? salvaged;
+    const contents = checkDecision(
+      "select()",
+      select ? await select(salvaged) : salvaged,
+      anObject,
+    );
     const suspectTopics = [...found.places].flatMap(([name, at]) => (at.length > 0 ? [name] : []));
     const isSuspect = suspectTopics.length > 0 || found.mayLackTopics;
     // A stored loss blocks reads until it is accepted. Passing `select` implies that acceptance.

@@ -26,7 +26,8 @@ export interface RepairOptions {
    * Chooses the contents of the new log, for an application that knows which side of a gap it
    * needs. Receives the salvaged contents, which are readable until the repair ends. In them, a
    * place where entries may have been replaced also counts as a gap. The result replaces even a
-   * valid log, gets a new ID and implies `acceptLoss`. If the function rejects, nothing is changed.
+   * valid log, gets a new ID and implies `acceptLoss`. If the function rejects or returns
+   * nothing, the repair rejects and nothing is changed.
    */
   readonly select?: ((salvaged: LogContents) => Promise<LogContents>) | undefined;
   /** Called periodically with the number of bytes verified. */
