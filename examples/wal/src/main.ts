@@ -35,11 +35,11 @@ console.log(`peek: ${texts(peeked)}`);
 const billed = await billing.consume({ maxEntries: 2 });
 console.log(`billing: ${texts(billed)}`);
 
-// At least once (the default): entries are delivered again until `checkpoint()` acknowledges them.
+// At least once (the default): entries are delivered again until `ack()` acknowledges them.
 const shipping = log.cursor("orders", "shipping");
 const shipped = await shipping.consume({ maxEntries: 3 });
 console.log(`shipping: ${texts(shipped)}`);
-for (const { index } of shipped) await shipping.checkpoint(index);
+for (const { index } of shipped) await shipping.ack(index);
 
 // Entries and cursor positions survive a restart.
 await log.close();
@@ -48,7 +48,7 @@ for (const name of ["billing", "shipping"]) {
   const cursor = log.cursor("orders", name);
   const entries = await cursor.consume();
   console.log(`${name} resumes: ${texts(entries)}`);
-  for (const { index } of entries) await cursor.checkpoint(index);
+  for (const { index } of entries) await cursor.ack(index);
 }
 
 // Read by index, in reverse, and with an iterator.

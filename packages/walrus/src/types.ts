@@ -81,7 +81,7 @@ export interface CursorOptions {
    * The delivery guarantee. Default `at-least-once`.
    *
    * - `at-least-once`: reading acknowledges nothing. `consume()` returns the same entries again
-   *   until `checkpoint()` acknowledges them.
+   *   until `ack()` or `checkpoint()` acknowledges them.
    * - `at-most-once`: `consume()` acknowledges the entries durably before it returns them. No entry
    *   is delivered twice, and a crash or an error in the consumer skips the rest of the batch.
    */
@@ -99,20 +99,20 @@ export interface Cursor {
   /** The index of the first unacknowledged entry, at which the next read starts. */
   readonly position: number;
   /**
-   * Returns the entries from the position on. Unlike `consume()`, it affects no later call.
+   * Returns the first unacknowledged entries. Unlike `consume()`, it affects no later call.
    * @throws {WalrusError} as {@link Walrus.read}
    */
   peek(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
-   * Returns the entries from the position on, for `checkpoint()` to acknowledge. Only
+   * Returns the first unacknowledged entries, for `ack()` to acknowledge. Only
    * an `at-most-once` cursor advances by itself. Returns an empty array if there are no entries, or
    * if back truncations keep replacing all of them.
    * @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append}
    */
   consume(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
-   * Yields each entry from the position on once, and waits for new ones until the log closes. Call
-   * `checkpoint()` for handled entries, or the next loop yields them again. An `at-most-once`
+   * Yields each unacknowledged entry once, and waits for new ones until the log closes. Call
+   * `ack()` for handled entries, or the next loop yields them again. An `at-most-once`
    * cursor acknowledges each entry before it yields it. The loop follows `seek()` and truncations.
    * @param options - `maxEntries` and `maxBytes` limit how far the loop reads ahead.
    * @throws {WalrusError} `OCTOPII_WALRUS_CLOSED` if the cursor is dropped or its topic deleted,
@@ -122,9 +122,18 @@ export interface Cursor {
    */
   tail(options?: TailOptions): AsyncIterableIterator<WalrusEntry>;
   /**
-   * Acknowledges all entries up to and including `index`, and stores the position durably. Later
-   * entries are delivered again, and so are those that a back truncation has replaced since
-   * they were delivered. The position never moves back.
+   * Acknowledges one entry, in any order. The position advances to the first unacknowledged entry,
+   * and is durable when the call resolves. Acknowledgements beyond it are kept in memory only, so
+   * their entries are delivered again after reopening or `seek()`. Has no effect on an entry that is
+   * acknowledged already, or that a back truncation has replaced since it was delivered.
+   * @param index - the `index` of the entry that was handled.
+   * @throws as {@link Cursor.checkpoint}
+   */
+  ack(index: number): Promise<void>;
+  /**
+   * Acknowledges all entries up to and including `index`, also failed ones, and stores the position
+   * durably. Later unacknowledged entries are delivered again, and so are those that a back
+   * truncation has replaced since they were delivered. The position never moves back.
    * @param index - the `index` of the last entry that was handled.
    * @throws {RangeError} if the entry is unacknowledged and neither `tail()` nor `consume()` has
    *   returned it.
@@ -132,8 +141,8 @@ export interface Cursor {
    */
   checkpoint(index: number): Promise<void>;
   /**
-   * Sets the position and stores it durably. Await running jobs before moving back: a late
-   * `checkpoint()` from such a job also acknowledges the entries that were delivered again.
+   * Sets the position and stores it durably. All entries from there on become unacknowledged. Await
+   * running jobs before moving back: their late acknowledgements count for the repeated entries.
    * @param index - clamped to the bounds of the entries that have been written. To seek past
    *   pending appends, await them first.
    */
@@ -358,7 +367,7 @@ export interface Walrus extends WriteAheadLog {
   status(): WalrusStatus;
   /**
    * Rejects new calls, syncs all data, writes the clean shutdown marker and releases the lock. A
-   * poisoned log gets no marker. Earlier calls of `checkpoint()` and `seek()` are stored first.
+   * poisoned log gets no marker. Earlier acknowledgements and seeks are stored first.
    * Repeated calls return the same promise.
    * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` if that fails, or if acknowledged but unsynced
    *   data may be lost. The lock is released regardless.

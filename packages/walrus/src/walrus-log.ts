@@ -130,6 +130,7 @@ export class WalrusLog implements Walrus {
       budget: this.#budget,
       reader: this.#reader,
       changes: this.#changes,
+      logger,
       getLogState: () => this.#state(),
       reject: this.#reject,
       checkOpen,

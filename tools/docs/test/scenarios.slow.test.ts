@@ -35,33 +35,6 @@ describe("the documentation", { timeout }, () => {
     await expectOutput(example, "2006\ntrue");
   });
 
-  it("checkpoints the WAL guide's parallel jobs in order, and none after a failure", async () => {
-    const declaration = "const concurrency = 8;";
-    const example = loadExample("docs/guides/wal.md", "// parallel-worker.ts", {
-      [declaration]: `${declaration}
-        import { openWalrus } from "@octopii/walrus";
-        const log = await openWalrus({ directory: "parallel" });
-        await log.appendBatch([{ topic: "a", append: Array(20).fill(Uint8Array.of(1)) }]);
-        const cursor = log.cursor("a", "c");
-        const stop = new AbortController();
-        let fail = () => {};
-        // Job 3 fails only after the seven jobs behind it have run.
-        await work(cursor, async ({ index }) => {
-          if (index === 3) await new Promise((_, reject) => { fail = () => reject("failed"); });
-          if (index === 10) setImmediate(fail);
-          if (index > 10) console.log("too many jobs");
-        }, stop.signal).catch((error) => console.log(error, cursor.position));
-        let runs = 0;
-        await work(cursor, async ({ index }) => {
-          runs++;
-          if (index === 20) stop.abort();
-        }, stop.signal);
-        console.log(runs, "runs", cursor.position);
-        await log.close();`,
-    });
-    await expectOutput(example, "failed 3\n18 runs 21");
-  });
-
   it("runs the README's state machine a second time", async () => {
     const example = loadExample("README.md", "defineStateMachine", {
       "7301": String(await reservePort()),

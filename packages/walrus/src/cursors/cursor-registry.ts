@@ -1,4 +1,5 @@
 import { PendingWork } from "@octopii/common";
+import type { Logger } from "@octopii/interfaces";
 import { limitError, WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import { batchLimits, type LogReader } from "../read/log-reader.js";
@@ -20,6 +21,7 @@ export interface CursorRegistryDependencies {
   readonly reader: LogReader;
   readonly loss: UnacceptedLoss | null;
   readonly changes: ChangeNotifier;
+  readonly logger: Logger | null;
   readonly getLogState: () => WalrusStatus["state"];
   /** A result of `createRejecter()`. */
   readonly reject: (error: unknown) => Promise<never>;
@@ -29,7 +31,7 @@ export interface CursorRegistryDependencies {
 
 /** Opens, stores and drops the cursors of a log, and implements `retention: "consumed"`. */
 export class CursorRegistry {
-  /** The calls of `checkpoint()` and `seek()` that have not settled. `close()` waits for them. */
+  /** The acknowledgements and seeks that have not settled. `close()` waits for them. */
   readonly moves: PendingWork = new PendingWork();
   readonly #context: CursorRegistryDependencies;
   readonly #open = new Map<string, LogCursor>();
@@ -56,6 +58,7 @@ export class CursorRegistry {
       read: (cursor, getPosition, options, onEntries) =>
         this.#read(cursor, getPosition, options, onEntries),
       store: (cursor, getPosition) => this.#store(cursor, getPosition).catch(context.reject),
+      checkStorable: (cursor) => this.#checkStorable(cursor),
       beginMove: () => {
         context.checkOpen();
         this.moves.begin();
@@ -67,6 +70,7 @@ export class CursorRegistry {
       isUsable: (cursor) => getLogState() === "open" && !this.#dropped.has(cursor),
       isClosed: () => getLogState() === "closing" || getLogState() === "closed",
       changes,
+      logger: context.logger,
     };
   }
 
@@ -212,7 +216,7 @@ export class CursorRegistry {
     options: ReadOptions,
     onEntries?: OnEntries,
   ): Promise<WalrusEntry[]> {
-    const { budget, admission, reader } = this.#context;
+    const { budget, admission } = this.#context;
     const { topic } = cursor;
     for (let isRepeated = false; ; isRepeated = true) {
       this.#checkReadable(cursor);
@@ -226,10 +230,8 @@ export class CursorRegistry {
       }
       const watch = admission.truncations.watch(topic);
       try {
-        const from = this.#owner.clamp(topic, getPosition());
-        checkNoLoss(this.#context.loss, topic, from);
         const hasLimit = options.maxEntries !== undefined || options.maxBytes !== undefined;
-        const read = await reader.read(topic, from, hasLimit ? options : batchLimits);
+        const read = await this.#readGaps(cursor, getPosition(), hasLimit ? options : batchLimits);
         const isTruncated = Number.isFinite(watch.lowest);
         const entries = isTruncated ? read.filter(({ index }) => index < watch.lowest) : read;
         // Retry only once: a writer may replace these entries continuously, and all other calls on
@@ -240,6 +242,32 @@ export class CursorRegistry {
       } finally {
         watch.end();
       }
+    }
+  }
+
+  /**
+   * Reads one range of unacknowledged entries after another. Acknowledged entries do not count
+   * toward the limits, or one failing entry would hide everything beyond its batch.
+   */
+  async #readGaps(cursor: LogCursor, start: number, options: ReadOptions): Promise<WalrusEntry[]> {
+    const { topic, delivered } = cursor;
+    let { maxEntries = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = options;
+    const entries: WalrusEntry[] = [];
+    for (let position = start; ; ) {
+      const from = delivered.findGap(this.#owner.clamp(topic, position));
+      const gap = delivered.measureGap(from);
+      checkNoLoss(this.#context.loss, topic, from);
+      const limits = { maxEntries: Math.min(maxEntries, gap), maxBytes };
+      const read = await this.#context.reader.read(topic, from, limits);
+      for (const entry of read) {
+        maxBytes -= entry.payload.length;
+        if (maxBytes < 0 && entries.length > 0) return entries;
+        entries.push(entry);
+      }
+      maxEntries -= read.length;
+      if (read.length < gap || maxEntries === 0 || maxBytes < 0) return entries;
+      position = from + gap;
+      this.#checkReadable(cursor);
     }
   }
 
