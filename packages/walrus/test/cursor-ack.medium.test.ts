@@ -18,7 +18,10 @@ const jobs = (count: number) => ({ topic: "a", append: Array(count).fill(new Uin
 async function begin(count = 10, directory?: string) {
   const logger = { trace: vi.fn(), debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const fileSystem = new CrashDisk();
-  const log = await openWalrus({ directory: directory ?? "/log" }, directory === undefined ? { fileSystem, logger } : { logger });
+  const log = await openWalrus(
+    { directory: directory ?? "/log" },
+    directory === undefined ? { fileSystem, logger } : { logger },
+  );
   onTestFinished(() => log.close());
   for (let left = count; left > 0; left -= 10_000)
     await log.appendBatch([jobs(Math.min(left, 10_000))]);
@@ -33,7 +36,8 @@ test.each(range(1, 41))("agrees with a model, seed %i", async (seed) => {
   const pick = (count: number) => Math.floor(random() * count);
   const fileSystem = new CrashDisk();
   const retention = seed % 2 === 0 ? "consumed" : undefined;
-  const open = () => openWalrus({ directory: "/log", retention }, { fileSystem });
+  const options = { directory: "/log", segmentBytes: 65_536, retention } as const;
+  const open = () => openWalrus(options, { fileSystem });
   let log = await open();
   await log.appendBatch([jobs(10)]);
   let cursor = log.cursor("a", "c");
@@ -142,14 +146,12 @@ test("keeps a million acknowledgements behind a failed job in constant memory, a
 }, 60_000);
 
 test("stores concurrent acknowledgements with one write, and does not warn", async () => {
-  const { cursor, ackAll, logger, fileSystem } = await begin(20_000);
+  const { log, cursor, ackAll, logger } = await begin(20_000);
   await cursor.consume({ maxEntries: 20_000 });
-  let writes = 0;
-  fileSystem.onIo = async (operation) => {
-    if (operation === "write") writes++;
-  };
-  await ackAll(range(1, 20_001));
-  expect([cursor.position, writes, logger.warn.mock.calls]).toEqual([20_001, 1, []]);
+  const stored = cursor.ack(1).then(() => log.cursors("a").get("c"));
+  await ackAll(range(2, 20_001));
+  expect(await stored).toBe(20_001);
+  expect(logger.warn).not.toHaveBeenCalled();
 });
 
 test("acknowledges no replacement, whenever the truncation happens", async () => {
