@@ -124,8 +124,8 @@ export interface Cursor {
   /**
    * Acknowledges one entry, in any order. The position advances to the first unacknowledged entry,
    * and is durable when the call resolves. Acknowledgements beyond it are kept in memory only, so
-   * their entries are delivered again after reopening or `seek()`. Has no effect on an entry that is
-   * acknowledged already, or that a back truncation has replaced since it was delivered.
+   * their entries are delivered again after reopening or `seek()`. Has no effect on an entry that
+   * is acknowledged already, or that a back truncation has replaced since it was delivered.
    * @param index - the `index` of the entry that was handled.
    * @throws as {@link Cursor.checkpoint}
    */

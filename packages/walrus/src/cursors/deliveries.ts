@@ -44,7 +44,7 @@ export class Deliveries implements LiveCursor {
     return count % 2 === 0 ? index : (this.#bounds[count] ?? index);
   }
 
-  /** Returns how many consecutive indexes are unacknowledged, from the unacknowledged `index` on. */
+  /** Returns the distance from the unacknowledged `index` to the next acknowledged one. */
   measureGap(index: number): number {
     return (this.#bounds[this.#countBounds(index)] ?? Number.POSITIVE_INFINITY) - index;
   }
