@@ -56,6 +56,8 @@ describe("a busy follower", () => {
   it("completes a state machine's calls in few turns", async () => {
     const cluster = await startCore(counter.create, { options: defaultTiming });
     const client = counter.client(cluster.node((cluster.leader().id % 3) + 1));
+    // Wait for the initial state.
+    await cluster.run(client.read());
     // The write ends with a read index, so that the follower has applied it.
     expect.soft(await countTurns(cluster, () => client.write())).toBe(9);
     expect.soft(await countTurns(cluster, () => client.read())).toBe(4);

@@ -39,7 +39,7 @@ export function getStatus(
       isTyped: true,
       version: typed.release.version,
       release: typed.release.number,
-      stateVersion: typed.stateVersion,
+      stateVersion: typed.stateVersion === 0 ? null : typed.stateVersion,
     }),
     ...dependencies.getVersions?.(running !== null && !isStopped),
     ...(running?.releaseLeader?.trial.hasPassed === false && { cannotUseState: true }),

@@ -35,7 +35,7 @@ export interface ExecutorHost {
 export interface ExecutorHooks {
   /** The `version` and the `release` of the definition. */
   readonly release: { readonly version: number; readonly number: number };
-  /** The `version` of the applied state. */
+  /** The `version` of the applied state, or 0 until {@link executeMigration} has logged one. */
   readonly stateVersion: number;
   /** The total time spent encoding snapshots. */
   readonly snapshotMs: number;

@@ -103,7 +103,7 @@ export interface NodeStatus {
   readonly version?: number;
   /** The `release` of that definition. */
   readonly release?: number;
-  /** The `version` of the state that this node has applied. Null while it cannot be read. */
+  /** The `version` of this node's applied state. Null while there is none, or it cannot be read. */
   readonly stateVersion?: number | null;
   /**
    * Set on a typed machine or a store until the node has caught up and found that its code can use

@@ -18,10 +18,17 @@ const stack = defineStateMachine({
   queries: { all: (items) => items },
 });
 
+/** Waits for the initial state, so that the leader runs the test's calls at their first attempt. */
+async function start(settings?: Parameters<typeof startCluster>[1]) {
+  const cluster = await startCluster(stack.create, settings);
+  await cluster.run(stack.client(cluster.leader()).all());
+  return cluster;
+}
+
 const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
 
 it("executes a command that follows an aborted one", async () => {
-  const { run, leader } = await startCluster(stack.create);
+  const { run, leader } = await start();
   const client = stack.client(await run(leader().openSession()));
   const controller = new AbortController();
   const calls = [client.push("a", { signal: controller.signal }), client.pop()];
@@ -32,7 +39,7 @@ it("executes a command that follows an aborted one", async () => {
 });
 
 it("does not run a command that is aborted before it is executed", async () => {
-  const { run, leader } = await startCluster(stack.create);
+  const { run, leader } = await start();
   const client = stack.client(await run(leader().openSession()));
   const controller = new AbortController();
   const calls = [client.push("a", { signal: controller.signal }), client.push("b")];
@@ -41,7 +48,7 @@ it("does not run a command that is aborted before it is executed", async () => {
 });
 
 it("gives each of the calls that are executed together its own deadline", async () => {
-  const { run, leader, world, isolateLeader } = await startCluster(stack.create);
+  const { run, leader, world, isolateLeader } = await start();
   const client = stack.client(await run(leader().openSession()));
   isolateLeader();
   const expired: unknown[] = [];
@@ -77,7 +84,7 @@ it("shares one promise hook among concurrent calls, but no failure or async cont
 });
 
 it("executes the retry of a command that timed out but is in the log", async () => {
-  const { run, leader, world, isolateLeader } = await startCluster(stack.create);
+  const { run, leader, world, isolateLeader } = await start();
   const client = stack.client(leader());
   await run(client.push("a"));
   isolateLeader();
@@ -89,14 +96,14 @@ it("executes the retry of a command that timed out but is in the log", async () 
 });
 
 it("accepts a command that depends on the last write of the previous leader", async () => {
-  const { run, leader, crash, elect, isolateLeader } = await startCluster(stack.create);
+  const { run, leader, crash, elect, isolateLeader } = await start();
   await run(stack.client(leader()).push("a").then(isolateLeader));
   crash(leader().id);
   expect(await run(stack.client(await elect()).pop())).toBe("a");
 });
 
 it("runs a session's forwarded command once on the copy, however often it is sent", async () => {
-  const { run, follower } = await startCluster(stack.create);
+  const { run, follower } = await start();
   const client = stack.client(await run(follower().openSession()));
   const propose = RaftGroup.prototype.propose;
   let previous: Uint8Array | undefined;
@@ -117,7 +124,7 @@ it("runs a session's forwarded command once on the copy, however often it is sen
 });
 
 it("keeps a command whose caller times out at once", async () => {
-  const { run, leader, world, isolateLeader } = await startCluster(stack.create);
+  const { run, leader, world, isolateLeader } = await start();
   const client = stack.client(await run(leader().openSession()));
   // A deadline is rounded up to a millisecond, which is longer than a simulated commit.
   isolateLeader();
@@ -132,7 +139,7 @@ it("keeps a command whose caller times out at once", async () => {
 });
 
 it("applies no command that depends on one that was too large", async () => {
-  const { run, leader } = await startCluster(stack.create, { options: { maxEntryBytes: 2048 } });
+  const { run, leader } = await start({ options: { maxEntryBytes: 2048 } });
   const client = stack.client(await run(leader().openSession()));
   const calls = [client.push("a".repeat(4096)), client.pop()];
   expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_HANDLER_FAILED");
@@ -150,7 +157,7 @@ it.each<[string, (session: number) => Uint8Array[]]>([
   ["a push beyond its session's window", (id) => [inSession(id, "push", 5_000)]],
   ["a pop in a session that is yet to open", (id) => [encodeOpen(), inSession(id + 1, "pop")]],
 ])("does not halt at %s, or at the commands after it", async (_, createEntries) => {
-  const { run, leader, nodes, world } = await startCluster(stack.create);
+  const { run, leader, nodes, world } = await start();
   const spy = vi.spyOn(RaftGroup.prototype, "propose");
   onTestFinished(() => spy.mockRestore());
   // A call that first had to open its session would run only after the entries below are applied.
@@ -186,7 +193,7 @@ it("refuses to skip an entry, because the later ones assume its changes", async 
 });
 
 it.each([1, 2, 3])("keeps the replicas equal while leaders change, seed %i", async (seed) => {
-  const cluster = await startCluster(stack.create, { seed, options: { snapshotThreshold: 20 } });
+  const cluster = await start({ seed, options: { snapshotThreshold: 20 } });
   const { run, leader, nodes, world } = cluster;
   const popped: unknown[] = [];
   for (let round = 0; round < 6; round++) {

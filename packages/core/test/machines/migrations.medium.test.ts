@@ -101,6 +101,39 @@ it("accepts a removed field, deleted rows, and a field that is undefined by desi
   });
 });
 
+const users = { admin: { role: "admin" }, bob: { role: "guest" } };
+const withoutPrototype = (value: object): object => Object.assign(Object.create(null), value);
+const manyUsers = Object.fromEntries(Array.from({ length: 2_000 }, (_, id) => [`u${id}`, {}]));
+
+it.each<[string, object, object, (state: never) => unknown]>([
+  ["a table", users, {}, (all: typeof users) => (all.admin ??= { role: "admin" })],
+  ["a large table", { ...users, ...manyUsers }, {}, (all: typeof users) => all.admin],
+  ["a table without a prototype", withoutPrototype(users), {}, (all: typeof users) => all.admin],
+  ["its only table", { users }, {}, (all: { users: typeof users }) => all.users.admin],
+  ["declared fields", { n: 1, last: { n: 0 } }, { n: 0 }, (all: { last: object }) => all.last],
+  ["an array", [[1], [2]], [], (all: number[][]) => all[0]],
+  [
+    "a Map",
+    new Map([1, 2].map((id) => [id, new Map()])),
+    new Map(),
+    (all: Map<number, object>) => all.get(1),
+  ],
+])("refuses a migration that returns one part of %s", async (_what, state, initial, step) => {
+  await expect(migrate(state, initial, step as Migration)).rejects.toThrow("returned one part");
+});
+
+it("refuses the result of a splice that removes nothing", async () => {
+  const trim = (list: number[]) => list.splice(100);
+  await expect(migrate([1, 2], [], trim as never)).rejects.toThrow("also returned an object");
+});
+
+it("accepts the only part, a copy of a part, and a part of the newly declared kind", async () => {
+  expect(await migrate({ users }, {}, (old) => old.users)).toEqual(users);
+  expect(await migrate({ users, n: 1 }, {}, (old) => Object.assign({}, old.users))).toEqual(users);
+  expect(await migrate({ ids: [1], n: 1 }, [], (old) => old.ids)).toEqual([1]);
+  await expect(migrate({ ids: [1], n: 1 }, {}, (old) => old.ids)).rejects.toThrow("is an array");
+});
+
 it("separates an object that one migration stores twice before the next runs", async () => {
   const split: Migration = ({ a }) => ({ a, b: a });
   const change: Migration = ({ b }) => void Object.assign(b as never, { n: 2 });

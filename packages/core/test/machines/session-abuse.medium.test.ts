@@ -27,6 +27,8 @@ const settle = (call: Promise<unknown>) => call.catch((error: unknown) => error)
 
 async function start() {
   const cluster = await startCluster(list.create);
+  // Wait for the initial state, so that a short deadline does not expire before it.
+  await cluster.run(list.client(cluster.leader()).all());
   const host = cluster.world.process("client", { identity: asClient() });
   const addresses = members.map(({ address }) => address);
   function slowDownDisks(ms: number): void {

@@ -18,7 +18,7 @@ const deployCode =
  * state's version serves. A migration may change what an input or a result means, so if the caller
  * has another version, the newer of the two must allow the older with `minCallerVersion`.
  * @param caller - Null if the caller has no definition.
- * @param stateVersion - The version of the applied state.
+ * @param stateVersion - The version of the applied state, or 0 if there is none yet.
  * @throws {CoreError} `SCHEMA_MISMATCH` if no node can ever serve the caller, else `UNAVAILABLE`.
  */
 export function checkCaller(
@@ -26,6 +26,10 @@ export function checkCaller(
   own: CallRelease,
   stateVersion: number,
 ): void {
+  if (stateVersion === 0)
+    throw deployWaitError(
+      "The initial state is not logged yet. A leader logs it once a majority of the voters runs one version. Pass the result of create() to each node without a wrapper. In a unit test, use testClient().",
+    );
   if (own.version !== stateVersion) {
     const remedy = own.version > stateVersion ? explainMigration(own.version) : deployCode;
     throw deployWaitError(
