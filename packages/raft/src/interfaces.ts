@@ -45,6 +45,8 @@ export interface LogStorage {
   /**
    * Reads entries in `[from, to]`, oldest first: at least one, and at most about `maxBytes` of
    * data. Returns none if `from` was compacted. `to` never exceeds the last acknowledged index.
+   * If a read of entries to apply fails, the node stops. It first retries for 30 seconds if the
+   * `code` of the error's `cause`, or else of the error, is `EMFILE` or `ENFILE`.
    */
   read(group: GroupId, from: Index, to: Index, maxBytes: number): Promise<readonly Entry[]>;
   /**

@@ -1,5 +1,5 @@
-import { isThenable, plainView, refusePromise } from "@octopii/common";
-import type { Clock } from "@octopii/interfaces";
+import { getErrorCode, isThenable, plainView, refusePromise, sleep } from "@octopii/common";
+import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { ApplyRange } from "../core/input-output.js";
 import type { LogStorage, StateMachine } from "../interfaces.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
@@ -7,6 +7,10 @@ import { ApplySlicer, describeResults } from "./apply-slicer.js";
 import type { ResolvedDependencies } from "./node-dependencies.js";
 import type { RaftNodeConfig } from "./node-options.js";
 import { restoreMachine } from "./snapshots/restore-machine.js";
+
+/** A read waits up to 30 seconds for file descriptors. */
+const descriptorRetryMs = 100;
+const maxDescriptorRetries = 300;
 
 const hookRemedy =
   "The node does not wait for it. Write synchronously, or store the data in the transaction of apply().";
@@ -46,6 +50,7 @@ export class Applier<Result> {
   readonly #stateMachine: StateMachine<Result>;
   readonly #storage: LogStorage;
   readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
   readonly #slicer: ApplySlicer<Result>;
   readonly #group: GroupId;
   readonly #maxBatchBytes: number;
@@ -66,6 +71,7 @@ export class Applier<Result> {
     this.#stateMachine = dependencies.stateMachine;
     this.#storage = dependencies.storage;
     this.#clock = dependencies.clock;
+    this.#scheduler = dependencies.scheduler;
     this.#slicer = new ApplySlicer(dependencies, config.maxApplyMs, events.progressed);
     this.#group = group;
     this.#maxBatchBytes = config.maxApplyBytes;
@@ -185,7 +191,7 @@ export class Applier<Result> {
   async #applyStored(range: ApplyRange, configurations: Entry[]): Promise<boolean> {
     let from = range.from;
     while (from <= range.to) {
-      const entries = await this.#storage.read(this.#group, from, range.to, this.#maxBatchBytes);
+      const entries = await this.#read(from, range.to);
       if (this.#stopped || this.#superseded) return false;
       if (entries[0]?.index !== from)
         throw new Error(
@@ -198,6 +204,21 @@ export class Applier<Result> {
       if (this.#appliedIndex < from - 1) break;
     }
     return true;
+  }
+
+  /** A failed read stops the node, so a shortage of file descriptors gets time to pass. */
+  async #read(from: Index, to: Index): Promise<readonly Entry[]> {
+    for (let retries = 0; ; retries++) {
+      try {
+        return await this.#storage.read(this.#group, from, to, this.#maxBatchBytes);
+      } catch (error) {
+        const code = getErrorCode(error instanceof Error ? (error.cause ?? error) : error);
+        if ((code !== "EMFILE" && code !== "ENFILE") || retries === maxDescriptorRetries)
+          throw error;
+      }
+      await sleep(this.#scheduler, descriptorRetryMs);
+      if (this.#stopped || this.#superseded) return [];
+    }
   }
 
   /** Returns a promise only if there is something to wait for. */
