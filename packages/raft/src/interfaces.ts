@@ -198,6 +198,9 @@ export interface StateMachine<Result> {
    * Captures the state. It is called between two calls of `apply`, and nothing is applied or
    * restored until the capture ends. Without this method the log is never compacted.
    *
+   * Unless the state machine has {@link resume}, the first snapshot is durable before the first
+   * command is applied, so a restart begins with `restore`. If it fails, commands still run.
+   *
    * If it returns chunks, the capture ends when the last one has been read, so a generator may read
    * the live state. If it returns a {@link SnapshotView}, the capture ends at once. The node either
    * reads to the end or calls the iterator's `return`. The snapshot fails, and the log stays, if a
@@ -215,6 +218,12 @@ export interface StateMachine<Result> {
    * after `break`, throws a `TypeError`.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * Returns to the initial state. Called at a start that has no snapshot and no resume point, as
+   * with new or wiped storage. A state in files needs it, or the log is applied on top of the old
+   * state. An error fails the start.
+   */
+  reset?(): void | Promise<void>;
   /**
    * Called after each batch of entries of any kind, and after a snapshot from the leader has been
    * restored. The state now matches the entry at `index`, which is durable in the local log.

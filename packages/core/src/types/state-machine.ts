@@ -84,7 +84,8 @@ export interface StateMachine {
    * it fails `start()` for the initial state, and otherwise fails the snapshot and keeps the log.
    *
    * `snapshot` and `restore` enable log compaction and let a lagging member catch up. Without them
-   * the log grows without limit, and every start replays all of it.
+   * the log grows without limit, and every start replays all of it. With them, and without
+   * `persistence`, a snapshot precedes the first command, so a restart begins with `restore`.
    */
   snapshot?(): SnapshotSource | Promise<SnapshotSource>;
   /**
@@ -95,8 +96,8 @@ export interface StateMachine {
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
    * Resets to the initial state. Called when the node starts, and when the state is rebuilt without
-   * a snapshot. Only a state machine that persists its own state needs it, because Raft restores
-   * the snapshot and replays the log.
+   * a snapshot. A state in files needs it: after a quarantine, or with an emptied data directory,
+   * there is no snapshot to restore, and the log would be applied on top of the old state.
    */
   reset?(): void | Promise<void>;
   /**

@@ -1,5 +1,5 @@
 import { andThen, ChunkReader } from "@octopii/common";
-import type { SnapshotSource, SnapshotStorage, StateMachine } from "@octopii/raft";
+import type { ResumePoint, SnapshotSource, SnapshotStorage, StateMachine } from "@octopii/raft";
 import { isSnapshotView, openChunks, restoreMachine } from "@octopii/raft/internal";
 import { memberGroup } from "../storage/member-group.js";
 import type { AddressBook } from "./address-book.js";
@@ -12,7 +12,8 @@ export async function addAddressBook<Result>(
   book: AddressBook,
   snapshots: SnapshotStorage,
   onChange: () => void,
-): Promise<StateMachine<Result> & Required<Omit<StateMachine<Result>, "applySome">>> {
+  checkResume: (point: ResumePoint) => void,
+): Promise<StateMachine<Result>> {
   async function read(chunks: Chunks, restore?: (rest: Chunks) => Promise<void>): Promise<void> {
     const reader = new ChunkReader(chunks);
     try {
@@ -27,6 +28,17 @@ export async function addAddressBook<Result>(
   // not contain the book, so the addresses from compacted entries are read from the snapshot here.
   const newest = machine.resume && (await snapshots.list(memberGroup)).at(-1);
   if (newest) await read(snapshots.read(memberGroup, newest.index));
+  function resume(): ResumePoint | null {
+    const point = machine.resume?.() ?? null;
+    if (point === null) return null;
+    checkResume(point);
+    // Raft does not replay the entries up to the resume point, so the book gets those that follow
+    // the snapshot here.
+    for (const entry of point.membershipEntries ?? [])
+      if (entry.index > (newest?.index ?? 0) && entry.index <= point.index)
+        book.applyChanges([entry]);
+    return point;
+  }
   return {
     apply: (commands, onProgress) => machine.apply(commands, onProgress),
     ...(machine.applySome && { applySome: machine.applySome.bind(machine) }),
@@ -37,15 +49,8 @@ export async function addAddressBook<Result>(
       // Raft checks the result, to refuse a promise.
       return machine.membershipApplied?.(entries);
     },
-    resume() {
-      const point = machine.resume?.() ?? null;
-      // Raft does not replay the entries up to the resume point, so the book gets those that follow
-      // the snapshot here.
-      for (const entry of point?.membershipEntries ?? [])
-        if (entry.index > (newest?.index ?? 0) && entry.index <= (point?.index ?? 0))
-          book.applyChanges([entry]);
-      return point;
-    },
+    ...(machine.resume && { resume }),
+    reset: () => machine.reset?.(),
     snapshot: (signal, isCopy) =>
       andThen(machine.snapshot?.(signal, isCopy) as SnapshotSource, (source): SnapshotSource => {
         if (!isSnapshotView(source)) return prepend(book.encode(), source);

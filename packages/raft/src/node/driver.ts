@@ -336,11 +336,32 @@ export class Driver<Result> {
     // Everything applied so far is in effect now, so an idle state machine matches the core.
     if (this.#snapshotCalls.isWanted && this.#applier.isIdle)
       this.#snapshotCalls.beginIfWanted(() => this.#core.describeSnapshot());
-    if (output.apply !== null) this.#apply(output.apply, output);
+    const { apply } = output;
+    if (apply !== null) this.#apply(apply.from > 2 ? apply : this.#snapshotFirst(apply), output);
     const { write } = output;
     // The write completed synchronously, so the work that waited for it continues in this turn.
     if (write?.awaited === true && this.#inbox.durableSequence === write.sequence)
       this.#needsStep ||= !this.#completeWrite(write.sequence);
+  }
+
+  /**
+   * Without a snapshot, a restart replays the log into whatever the state machine holds. A state in
+   * files would then get each command twice. The first entry of a log is never a command, so it is
+   * applied alone, and the rest waits until a snapshot of the initial state is durable.
+   * @param range - starts at the first or the second entry.
+   * @returns the part of `range` to pass to the applier.
+   */
+  #snapshotFirst(range: ApplyRange): ApplyRange {
+    const { stateMachine } = this.#dependencies;
+    const canSnapshot = this.#snapshots !== null && stateMachine.snapshot !== undefined;
+    if (!canSnapshot || stateMachine.resume !== undefined) return range;
+    // The core describes no snapshot until the first entry is applied.
+    const metadata = this.#core.describeSnapshot();
+    if (metadata === null)
+      return { ...range, to: 1, entries: range.entries?.slice(0, 1) ?? null, hasNext: true };
+    const resume = this.#applier.pause();
+    void this.#snapshotCalls.takeFirst(metadata).finally(resume);
+    return range;
   }
 
   /**

@@ -15,7 +15,8 @@ export class SnapshotCalls {
   #inProgress: Waiter<SnapshotMetadata>[] = [];
   /** Copies that have not started. Their waiters are also in `#inProgress`. */
   #copies: { readonly waiter: Waiter<SnapshotMetadata>; readonly group: GroupId }[] = [];
-  #isCopying = false;
+  /** Resolves when the running copy has ended; null if there is none. */
+  #copying: Promise<void> | null = null;
   #isDue = false;
   #isStopped = false;
 
@@ -70,7 +71,7 @@ export class SnapshotCalls {
    */
   beginIfWanted(describe: () => SnapshotMetadata | null): void {
     // A state machine is never asked for two snapshots at once. The turn of a later tick retries.
-    if (this.#snapshots === null || this.#isCopying) return;
+    if (this.#snapshots === null || this.#copying !== null) return;
     if (this.#copies.length > 0 && !this.#snapshots.isTaking)
       return this.#beginCopy(this.#snapshots, describe());
     if (this.#waiting.length === 0 && !this.#isDue) return;
@@ -96,14 +97,27 @@ export class SnapshotCalls {
     );
   }
 
+  /** Takes the snapshot of the initial state. Apply nothing until it resolves. Never rejects. */
+  async takeFirst(metadata: SnapshotMetadata): Promise<void> {
+    await this.#copying;
+    if (this.#isStopped) return;
+    await this.#snapshots?.take(metadata).catch((error: unknown) => {
+      if (this.#isStopped) return;
+      this.#logger?.error(
+        { error },
+        "Failed to take the first snapshot; until one succeeds, a restart repeats commands on a stored state that has no reset()",
+      );
+      this.#onFailure(error);
+    });
+  }
+
   #beginCopy(snapshots: Snapshots, metadata: SnapshotMetadata | null): void {
     const next = metadata && this.#copies.shift();
     if (!next) return;
-    this.#isCopying = true;
-    void snapshots
+    this.#copying = snapshots
       .copy(metadata, next.group)
       .finally(() => {
-        this.#isCopying = false;
+        this.#copying = null;
       })
       .then(
         (copied) => next.waiter.resolve(copied),

@@ -328,7 +328,9 @@ export class Snapshots {
   }
 
   #compact(metadata: SnapshotMetadata): void {
-    const trailingEntries = this.#isDroppingTrailing ? 0 : this.#context.config.trailingEntries;
+    // Dropping only the first entry frees no space, and new members would then need a snapshot.
+    const configured = metadata.index === 1 ? 1 : this.#context.config.trailingEntries;
+    const trailingEntries = this.#isDroppingTrailing ? 0 : configured;
     const limit = this.#isDroppingRetained ? Infinity : this.retainedIndex;
     const kept = this.#isDroppingTrailing ? null : this.#indexToKeep;
     this.#keptIndex = kept ?? Infinity;
