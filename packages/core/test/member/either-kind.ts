@@ -44,8 +44,17 @@ type System = Required<
   >
 >;
 
-const createSnapshots = (state: { count: number }) => ({
+/** The storage of a counter. */
+export interface State {
+  count: number;
+  readonly reset?: () => void;
+  readonly onSnapshot?: () => void;
+}
+
+const createSnapshots = (state: State) => ({
+  ...(state.reset && { reset: state.reset }),
   async *snapshot() {
+    state.onSnapshot?.();
     yield Uint8Array.of(state.count);
   },
   async restore(chunks: AsyncIterable<Uint8Array>) {
@@ -53,8 +62,7 @@ const createSnapshots = (state: { count: number }) => ({
   },
 });
 
-async function startServer(options: Options, system: System): Promise<Running> {
-  const state = { count: 0 };
+async function startServer(options: Options, system: System, state: State): Promise<Running> {
   const apply = (commands: readonly unknown[]) => commands.map(() => ++state.count);
   const stateMachine = { ...createSnapshots(state), apply };
   const server = await startRaftServer(
@@ -79,8 +87,7 @@ async function startServer(options: Options, system: System): Promise<Running> {
   };
 }
 
-async function startCoreNode(options: Options, system: System): Promise<Running> {
-  const state = { count: 0 };
+async function startCoreNode(options: Options, system: System, state: State): Promise<Running> {
   const stateMachine = {
     ...createSnapshots(state),
     apply: () => Uint8Array.of(++state.count),
@@ -108,7 +115,8 @@ async function startCoreNode(options: Options, system: System): Promise<Running>
 /** Runs standalone servers or nodes of core behind one interface, so that one test covers both. */
 export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess) => OpenLog) {
   const world = createSimulation({ seed: 1 });
-  const settings = { kind, createLog, bootstrap: true };
+  const openState = (_id: number): State => ({ count: 0 });
+  const settings = { kind, createLog, bootstrap: true, openState };
   const processes = new Map<number, SimulatedProcess>();
   const running = new Map<number, Running>();
   /** The addresses that lead to another one, as after a change in DNS. */
@@ -143,7 +151,7 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
   async function start(id: number, listed = [1, 2, 3], join = false): Promise<void> {
     const open = settings.kind === "createNode" ? startCoreNode : startServer;
     const options = { ...createOptions(id, listed, join), bootstrap: settings.bootstrap };
-    running.set(id, await run(open(options, reboot(id))));
+    running.set(id, await run(open(options, reboot(id), settings.openState(id))));
   }
   /** Starts node `id` on the machine `host`, by whose number the other functions then know it. */
   async function startOn(
@@ -153,7 +161,7 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
   ): Promise<void> {
     const open = settings.kind === "createNode" ? startCoreNode : startServer;
     const options = { ...createOptions(id, [], false), members, listenAddress: getAddress(host) };
-    running.set(host, await run(open(options, reboot(host, id))));
+    running.set(host, await run(open(options, reboot(host, id), settings.openState(host))));
   }
   /** Stops a node, and copies its disk to the new machine `host`. */
   function clone(id: number, host: number): void {

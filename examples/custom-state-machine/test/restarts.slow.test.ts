@@ -1,0 +1,53 @@
+import { once } from "node:events";
+import { readdir, writeFile } from "node:fs/promises";
+import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
+import { expect, it } from "vitest";
+
+const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
+
+it.for(["core", "raft-server"])(
+  "keeps each row once on %s, through kills, a broken snapshot() and a quarantine",
+  async (host, { skip }) => {
+    skip(lacksSqlite, "the SQLite example needs Node.js 22.16 or newer");
+    const { root, members, fork } = await createRealCluster({ size: 2 });
+    async function start(id: number, changes: object = {}) {
+      const role = id === 1 ? { members: members.slice(0, 1) } : { join: true };
+      const script = new URL("bank-host.ts", import.meta.url);
+      const child = await fork(script, id, { host, ...role, ...changes });
+      await once(child, "message");
+      async function call(name: string, parameters: object = {}): Promise<unknown> {
+        child.send([name, parameters]);
+        return (await once(child, "message"))[0].result;
+      }
+      return { call, kill: () => kill(child) };
+    }
+    const deposit = { name: "Ada", amount: 1 };
+
+    let leader = await start(1, { isSnapshotBroken: true });
+    expect(await leader.call("open", { name: "Ada" })).toEqual([]);
+    await leader.kill();
+    // The first of these starts has no snapshot and resets. The second restores the first snapshot.
+    for (const balance of [1, 2]) {
+      leader = await start(1);
+      expect(await leader.call("add", deposit)).toEqual([{ balance }]);
+      if (balance === 1) await leader.kill();
+    }
+
+    let learner = await start(2);
+    const expectRows = () =>
+      expect.poll(() => learner.call("list")).toEqual([{ name: "Ada", balance: 2 }]);
+    await leader.call("addLearner", members[1]);
+    await expectRows();
+    await learner.kill();
+    learner = await start(2);
+    await expectRows();
+
+    await learner.kill();
+    const files = await readdir(`${root}/n2/snapshots`, { recursive: true, withFileTypes: true });
+    for (const file of files.filter((one) => one.isFile()))
+      await writeFile(`${file.parentPath}/${file.name}`, "damaged");
+    learner = await start(2);
+    expect(await readdir(`${root}/n2`)).toContain("quarantine");
+    await expectRows();
+  },
+);

@@ -1,0 +1,97 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { createMembers, type Kind, kinds } from "./either-kind.js";
+
+/** Creates members that count in plain files, which outlive a crash and the data directory. */
+function createFileMembers(kind: Kind, { canReset = false } = {}) {
+  const directory = mkdtempSync(`${tmpdir()}/octopii-files-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const read = (id: number) =>
+    existsSync(`${directory}/${id}`) ? Number(readFileSync(`${directory}/${id}`, "utf8")) : 0;
+  const hooks = { onSnapshot: (): void => undefined, onWrite: (_id: number): void => undefined };
+  const members = createMembers(kind);
+  members.settings.openState = (id) => ({
+    get count() {
+      return read(id);
+    },
+    set count(count) {
+      writeFileSync(`${directory}/${id}`, String(count));
+      hooks.onWrite(id);
+    },
+    onSnapshot: () => hooks.onSnapshot(),
+    ...(canReset && { reset: () => rmSync(`${directory}/${id}`, { force: true }) }),
+  });
+  async function startAll(): Promise<void> {
+    for (const id of [1, 2, 3]) await members.start(id);
+  }
+  /** Writes once, and returns the count in each node's file. */
+  async function count(ids = [1, 2, 3]): Promise<number[]> {
+    await members.write();
+    await members.world.runFor(2_000);
+    return ids.map(read);
+  }
+  return { ...members, hooks, startAll, count };
+}
+
+describe.each(kinds)("a state in files under %s", (kind) => {
+  it("gets no command twice after a power failure at the first command", async () => {
+    const { startAll, count, hooks, disk, crash } = createFileMembers(kind);
+    await startAll();
+    const images = new Map<number, ReturnType<ReturnType<typeof disk>["durableImage"]>>();
+    hooks.onWrite = (id) => void images.set(id, disk(id).durableImage());
+    expect(await count()).toEqual([1, 1, 1]);
+    for (const [id, image] of images) {
+      crash(id);
+      disk(id).restore(image);
+    }
+    await startAll();
+    expect(await count()).toEqual([2, 2, 2]);
+  });
+
+  it.each(["log", "snapshot"])("restarts on a new member that got the %s", async (source) => {
+    const { startAll, start, count, findLeaders, node, run } = createFileMembers(kind);
+    await startAll();
+    await count();
+    const leader = node((await findLeaders())[0] as number);
+    if (source === "snapshot") await run(leader.snapshot());
+    await start(4, [1, 2, 3, 4], true);
+    await run(leader.add(4));
+    expect(await count([4])).toEqual([2]);
+    await start(4, [1, 2, 3, 4], true);
+    expect(await count([1, 4])).toEqual([3, 3]);
+  });
+
+  it("gets no command twice after a forced recovery", async () => {
+    const { startAll, start, count, crash, recover } = createFileMembers(kind);
+    await startAll();
+    await count();
+    for (const id of [1, 2, 3]) crash(id);
+    await recover(1);
+    await start(1, [1]);
+    expect(await count([1])).toEqual([2]);
+  });
+
+  it.each(["corrupt", "wipe"] as const)("is reset after the fault %s", async (fault) => {
+    const members = createFileMembers(kind, { canReset: true });
+    await members.startAll();
+    await members.count();
+    await members.count();
+    members[fault](3);
+    await members.start(3);
+    expect(members.node(3).isRecovering()).toBe(true);
+    expect(await members.count()).toEqual([3, 3, 3]);
+  });
+
+  it("gets commands, an error and a reset if snapshot() throws", async () => {
+    const { startAll, count, hooks, logs } = createFileMembers(kind, { canReset: true });
+    hooks.onSnapshot = () => {
+      throw new Error("broken");
+    };
+    await startAll();
+    expect(await count()).toEqual([1, 1, 1]);
+    expect(logs.filter((line) => line.includes("a restart repeats commands"))).toHaveLength(3);
+    await startAll();
+    expect(await count()).toEqual([2, 2, 2]);
+  });
+});
