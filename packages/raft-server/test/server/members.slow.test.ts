@@ -89,7 +89,7 @@ it("keeps the addresses of a state machine that resumes, and releases its view",
   const counter = createCounter();
   const point = { index: 0, membershipEntries: [] as Entry[] };
   const release = vi.fn();
-  const restore = vi.fn(async () => undefined);
+  const restore = vi.fn(counter.restore);
   const machine: StateMachine<number> = {
     ...counter,
     restore,
@@ -101,6 +101,8 @@ it("keeps the addresses of a state machine that resumes, and releases its view",
     resume: () => (point.index === 0 ? null : point),
   };
   await start(1, undefined, machine);
+  // That start had no resume point, and restored the first snapshot.
+  restore.mockClear();
   await onLeader((leader) => leader.addLearner(2, "n2:7000"));
   await compact();
   point.membershipEntries = [];

@@ -42,6 +42,8 @@ async function startSingle(methods: Methods, changeLog?: (wal: WriteAheadLog) =>
     run(
       cluster.open(1, { ...(changeLog && { openLog }) }, options, {
         ...createCounter(),
+        // Avoids the snapshot before the first command, which would use up a test's stream.
+        resume: () => null,
         ...methods,
       }),
     );

@@ -124,6 +124,9 @@ export class Member {
       random: createRandom(`node ${this.id}, start ${++this.#starts}`),
     };
     const all = { ...dependencies, ...change(dependencies) };
+    // With `resume`, the node takes only the snapshots that a test asks for. A test of the first
+    // snapshot gives its state machine a `reset`.
+    if (all.stateMachine.reset === undefined) all.stateMachine.resume ??= () => null;
     this.#node = await openRaftNode(
       { id: this.id, group: this.#group, initialConfiguration, ...this.identity },
       all,
