@@ -86,7 +86,7 @@ it("keeps every deposit in SQLite through leader kills and a wiped node", {
         .poll(async () => (await getStatus(id)).snapshotIndex, patiently)
         .toBeGreaterThan(index);
   };
-  await awaitSnapshots(0);
+  await awaitSnapshots(1);
   for (const isWiped of [false, true]) {
     const findLeader = async () =>
       (await Promise.all([1, 2, 3].map(getStatus))).find(({ role }) => role === "leader");

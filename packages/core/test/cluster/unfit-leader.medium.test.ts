@@ -63,7 +63,7 @@ it("hands over during a slow capture, which finishes", async () => {
   await world.runFor(1_500);
   expect([leader.isLeader, listAlarms()]).toEqual([false, ["snapshotSlow"]]);
   await world.runFor(15_000);
-  expect(leader.status().snapshotIndex).toBeGreaterThan(0);
+  expect(leader.status().snapshotIndex).toBeGreaterThan(1);
   expect(listAlarms()).toEqual([]);
 });
 

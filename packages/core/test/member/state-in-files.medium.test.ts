@@ -79,7 +79,7 @@ describe.each(kinds)("a state in files under %s", (kind) => {
     await members.count();
     members[fault](3);
     await members.start(3);
-    expect(members.node(3).isRecovering()).toBe(true);
+    expect(members.logs.join().includes("quarantined")).toBe(fault === "corrupt");
     expect(await members.count()).toEqual([3, 3, 3]);
   });
 

@@ -225,7 +225,7 @@ describe("a snapshot between members with QUIC and TCP", () => {
     await cluster.run(leader.snapshot());
     await cluster.restart(id);
     disturb(cluster, id);
-    await cluster.world.runUntil(() => cluster.node(id).status().snapshotIndex > 0);
+    await cluster.world.runUntil(() => cluster.node(id).status().snapshotIndex > 1);
     return cluster;
   }
 

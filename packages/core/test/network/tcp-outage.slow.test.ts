@@ -141,7 +141,7 @@ it.each([300, 1_500, 30_000])("delivers a snapshot whose TCP stalls for %i ms", 
   // The link carries the snapshot in 2 s.
   await world.runUntil(() => joiner.status().appliedIndex >= commitIndex, { withinMs: 6_000 });
   await run(starting);
-  expect(joiner.status().snapshotIndex).toBeGreaterThan(0);
+  expect(joiner.status().snapshotIndex).toBeGreaterThan(1);
   expect(leader.status().term).toBe(term);
 });
 

@@ -48,7 +48,7 @@ describe.each<[string, () => unknown, RegExp]>([
     let error = (await world.runUntilSettled(getOutcome(node.snapshot()))) as Error;
     while (error.cause instanceof Error) error = error.cause;
     expect(error.message).toMatch(message);
-    expect(node.status().snapshotIndex).toBe(0);
+    expect(node.status().snapshotIndex).toBe(1);
     expect(await world.runUntilSettled(node.logEntries(1))).toHaveLength(node.status().lastIndex);
     expect(await world.runUntilSettled(node.propose(bytes("x")))).toEqual(Uint8Array.of(2));
   });
@@ -88,7 +88,7 @@ it.each<[string, () => unknown, string]>([
   await world.runUntilSettled(getOutcome(leader().snapshot()));
   expect(leader().status()).toMatchObject({
     halted: { reason: expect.stringContaining(reason) },
-    snapshotIndex: 0,
+    snapshotIndex: 1,
   });
 });
 

@@ -262,6 +262,7 @@ describe("a snapshot during writes", () => {
     "releases a view that %s once, and applies commands meanwhile",
     async (fate) => {
       let releases = 0;
+      let isStarted = false;
       const { run, write, node, world } = await start((_db, sleep) => {
         async function* read() {
           await sleep(fate === "hangs" ? 50_000 : 1_000);
@@ -269,9 +270,10 @@ describe("a snapshot during writes", () => {
           yield bytes("1");
         }
         const view = { chunks: read(), release: () => void releases++ };
-        return { snapshot: () => sleep(1).then(() => view) };
+        return { snapshot: () => (isStarted ? sleep(1).then(() => view) : [bytes("0")]) };
       });
       await run(write());
+      isStarted = true;
       const taken = getOutcome(node.snapshot());
       await world.runFor(100);
       expect([await run(write()), releases]).toEqual(["2", 0]);

@@ -169,7 +169,7 @@ describe("snapshots", () => {
     });
     const { world, leader } = cluster;
     await fill(cluster, 0, 10);
-    expect(leader().status().snapshotIndex).toBe(0);
+    expect(leader().status().snapshotIndex).toBe(1);
     const index = await world.runUntilSettled(leader().snapshot());
     expect(index).toBe(leader().status().appliedIndex);
     await world.runUntil(() => leader().status().compactedIndex === index);

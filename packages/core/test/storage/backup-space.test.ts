@@ -99,7 +99,7 @@ describe("a backup on a low data volume", () => {
       code: "OCTOPII_CORE_BACKUP_FAILED",
       message: expect.stringContaining("free bytes in /data"),
     });
-    expect(node.status().snapshotIndex).toBe(0);
+    expect(node.status().snapshotIndex).toBe(1);
     await leaveFree(dataBytes * 2);
     await run(node.backup(new WritableStream()));
     // The node's own snapshot needs no copy while it is current.

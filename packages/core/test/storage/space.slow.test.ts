@@ -155,7 +155,7 @@ describe("minFreeBytes", () => {
     for (const node of nodes) await leaveFree(world, node, 4 * mib);
     await world.runFor(5_000);
     expect(nodes.flatMap(getAlarms)).toEqual(Array(3).fill("diskLow"));
-    expect(leader().status().snapshotIndex).toBe(0);
+    expect(leader().status().snapshotIndex).toBe(1);
     for (let i = 1; i < 50; i++)
       await world.runUntilSettled(keyValueClient(leader()).delete(`k${i}`));
     await world.runFor(5_000);
