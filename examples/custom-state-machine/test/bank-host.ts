@@ -10,7 +10,10 @@ if (isSnapshotBroken) bank.snapshot = () => Promise.reject(new Error("broken"));
 async function startCore() {
   const node = createNode(options, { stateMachine: bank });
   await node.start();
-  return { propose: (data: Uint8Array) => node.propose(data), addLearner: node.addLearner.bind(node) };
+  return {
+    propose: (data: Uint8Array) => node.propose(data),
+    addLearner: node.addLearner.bind(node),
+  };
 }
 
 async function startServer() {

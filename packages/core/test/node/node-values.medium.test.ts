@@ -15,12 +15,15 @@ import type { StateMachine } from "../../src/index.js";
 
 const empty = new Uint8Array(0);
 
-/** Starts one node. With `reset`, it calls `snapshot()` only when the test requests a snapshot. */
+/** Starts one node. The given `snapshot()` gets only the calls after the first command. */
 async function startSingle(methods: Pick<StateMachine, "snapshot" | "restore">) {
-  const machine = { apply: () => empty, query: () => empty, reset: () => undefined, ...methods };
+  let isStarted = false;
+  const snapshot = () => (isStarted ? (methods.snapshot?.() ?? []) : []);
+  const machine = { ...methods, apply: () => empty, query: () => empty, snapshot, reset() {} };
   const options = { tuning: { snapshotStallMs: maxTimerMs } };
   const cluster = await startCluster(() => ({ ...machine }), { size: 1, options });
   await cluster.world.runUntilSettled(cluster.leader().propose(empty));
+  isStarted = true;
   return cluster;
 }
 
@@ -38,7 +41,8 @@ it.each(someCases)("stores $name like pipeline(), or keeps the log", async ({ pr
   );
   expect(error instanceof Error).toBe(expected === null);
   await restart(1);
-  expect(restored).toBe(expected);
+  // After a failure, the restart restores the empty first snapshot.
+  expect(restored).toBe(expected ?? "");
 });
 
 describe.each(Object.entries(stateSizes))("restore() of a %s state", (_size, state) => {
