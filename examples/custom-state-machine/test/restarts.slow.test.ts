@@ -11,9 +11,8 @@ it.for(["core", "raft-server"])(
     skip(lacksSqlite, "the SQLite example needs Node.js 22.16 or newer");
     const { root, members, fork } = await createRealCluster({ size: 2 });
     async function start(id: number, changes: object = {}) {
-      const role = id === 1 ? { members: members.slice(0, 1) } : { join: true };
       const script = new URL("bank-host.ts", import.meta.url);
-      const child = await fork(script, id, { host, ...role, ...changes });
+      const child = await fork(script, id, { host, join: id === 2, ...changes });
       await once(child, "message");
       async function call(name: string, parameters: object = {}): Promise<unknown> {
         child.send([name, parameters]);
@@ -23,7 +22,7 @@ it.for(["core", "raft-server"])(
     }
     const deposit = { name: "Ada", amount: 1 };
 
-    let leader = await start(1, { isSnapshotBroken: true });
+    let leader = await start(1, { isSnapshotBroken: true, members: members.slice(0, 1) });
     expect(await leader.call("open", { name: "Ada" })).toEqual([]);
     await leader.kill();
     // The first of these starts has no snapshot and resets. The second restores the first snapshot.
@@ -36,7 +35,7 @@ it.for(["core", "raft-server"])(
     let learner = await start(2);
     const expectRows = () =>
       expect.poll(() => learner.call("list")).toEqual([{ name: "Ada", balance: 2 }]);
-    await leader.call("addLearner", members[1]);
+    expect(await leader.call("addLearner", members[1])).toBeUndefined();
     await expectRows();
     await learner.kill();
     learner = await start(2);
