@@ -252,7 +252,8 @@ describe("a restore", () => {
       path.includes("/snapshots/"),
     );
     const files = [concatBytes([backup, bytes("x")]), ...snapshots.map(([, file]) => file)];
-    expect(files).toHaveLength(2);
+    // The removal of the first snapshot is not durable yet.
+    expect(files).toHaveLength(3);
     for (let at = 0; at < backup.length; at += 7)
       files.push(
         backup.slice(0, at),
