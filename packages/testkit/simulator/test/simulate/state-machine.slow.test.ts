@@ -58,6 +58,28 @@ it("detects a restore that assumes a single chunk, even for a small state", asyn
   expect(failure).not.toBeNull();
 });
 
+it("restarts from the first snapshot when no other is due", async () => {
+  const tuning = { snapshotThreshold: 0, snapshotBytes: 0 };
+  const { failure, reached } = await run(
+    (account) => ({
+      // Without `reset`, a node captures the initial state in memory, and may restore that.
+      reset: () => undefined,
+      snapshot() {
+        sometimes("snapshot()");
+        return account.snapshot();
+      },
+      restore(chunks) {
+        sometimes("restore()");
+        return account.restore(chunks);
+      },
+    }),
+    { plan: { meanMsBetweenFaults: 200, tuning } },
+  );
+  expect(failure).toBeNull();
+  expect(reached["snapshot()"]).toBeGreaterThanOrEqual(3);
+  expect(reached["restore()"]).toBeGreaterThan(0);
+});
+
 async function* only(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> {
   yield chunk;
 }
