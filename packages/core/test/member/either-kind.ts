@@ -2,7 +2,12 @@ import { noopLogger } from "@octopii/common";
 import { type OpenLog, recoverRaftServer, startRaftServer } from "@octopii/raft-server";
 import { asNode, getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation, type SimulatedProcess } from "@octopii/testing";
-import { createNode, type NodeDependencies, recoverCluster } from "../../src/index.js";
+import {
+  createNode,
+  type NodeDependencies,
+  recoverCluster,
+  restoreBackup,
+} from "../../src/index.js";
 
 export const kinds = ["startRaftServer", "createNode"] as const;
 export type Kind = (typeof kinds)[number];
@@ -21,6 +26,8 @@ interface Running {
   add(id: number): Promise<unknown>;
   remove(id: number): Promise<unknown>;
   snapshot(): Promise<unknown>;
+  /** Only core has backups. */
+  backup?(path: string): Promise<unknown>;
   close(): Promise<void>;
 }
 
@@ -108,6 +115,7 @@ async function startCoreNode(options: Options, system: System, state: State): Pr
     add: (id) => node.addVoter(id, getAddress(id)),
     remove: (id) => node.remove(id),
     snapshot: () => node.snapshot(),
+    backup: (path) => node.backup(path),
     close: () => node.close(),
   };
 }
@@ -175,6 +183,13 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
     if (kind === "createNode") return run(recoverCluster(createOptions(id, [id], false), system));
     return run(recoverRaftServer({ cluster: "test", id, directory: "/data" }, system));
   }
+  /** Replaces a node's disk with one that is restored from `backup`. */
+  function restore(id: number, backup: Uint8Array) {
+    crash(id);
+    disk(id).restore(new Map([["/in.backup", backup]]));
+    const { transport: _, ...system } = reboot(id);
+    return run(restoreBackup("/in.backup", createOptions(id, [1, 2, 3], false), system));
+  }
   async function findLeaders(): Promise<number[]> {
     await world.runFor(8_000);
     return [...running.keys()].filter((id) => node(id).isLeader());
@@ -196,6 +211,6 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
       if (at >= 0 && !path.includes("quarantine")) disk(id).flipByte(path, at);
     }
   }
-  const faults = { crash, wipe, corrupt, startOn, clone, redirects };
+  const faults = { crash, wipe, restore, corrupt, startOn, clone, redirects };
   return { world, settings, logs, run, node, disk, start, recover, findLeaders, write, ...faults };
 }

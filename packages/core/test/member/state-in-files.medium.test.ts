@@ -95,3 +95,20 @@ describe.each(kinds)("a state in files under %s", (kind) => {
     expect(await count()).toEqual([2, 2, 2]);
   });
 });
+
+it.each([0, 2])("replaces a state in files with a backup of %i commands", async (commands) => {
+  const { startAll, count, findLeaders, node, run, disk, restore } =
+    createFileMembers("createNode");
+  await startAll();
+  for (let done = 0; done < commands; done++) await count();
+  const leader = (await findLeaders())[0] as number;
+  await run(Promise.resolve(node(leader).backup?.("/out.backup")));
+  const backup = disk(leader).durableImage().get("/out.backup") as Uint8Array;
+  // The files are now ahead of the backup.
+  expect(await count()).toEqual(Array(3).fill(commands + 1));
+  for (const id of [1, 2, 3]) await restore(id, backup);
+  await startAll();
+  expect(await count()).toEqual(Array(3).fill(commands + 1));
+  await startAll();
+  expect(await count()).toEqual(Array(3).fill(commands + 2));
+});
