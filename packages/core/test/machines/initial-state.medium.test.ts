@@ -49,6 +49,6 @@ it("answers no query from a snapshot that precedes the initial state", async () 
   const query = async (request: Uint8Array) => replica.query(request);
   await expect(app.client({ propose: query, query }).getKey()).rejects.toMatchObject({
     code: "OCTOPII_UNAVAILABLE",
-    message: expect.stringContaining("initial state is not logged yet"),
+    message: expect.stringContaining("has not applied the initial state yet"),
   });
 });

@@ -28,7 +28,7 @@ export function checkCaller(
 ): void {
   if (stateVersion === 0)
     throw deployWaitError(
-      "The initial state is not logged yet. A leader logs it once a majority of the voters runs one version. Pass the result of create() to each node without a wrapper. In a unit test, use testClient().",
+      "This node has not applied the initial state yet. That needs a leader, and in a new cluster a majority of the voters with one version. Pass the result of create() to each node without a wrapper. In a unit test, use testClient().",
     );
   if (own.version !== stateVersion) {
     const remedy = own.version > stateVersion ? explainMigration(own.version) : deployCode;
