@@ -1,4 +1,4 @@
-import { aClock, checkArgument, checkOptions, rule } from "@octopii/common";
+import { aClock, checkArgument, checkOptions, getExpiringMs, rule } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
@@ -28,13 +28,6 @@ export interface ValidityOptions {
 
 const hourMs = 60 * 60 * 1000;
 const dayMs = 24 * hourMs;
-/** Long enough for a weekly check to notice. */
-const maxWarningMs = 30 * dayMs;
-/**
- * The final share of its lifetime in which a certificate is `expiring`. Issuers such as
- * cert-manager renew when a third remains, so a renewal on schedule causes no warning.
- */
-const warningShare = 1 / 4;
 
 /**
  * Reports whether a certificate is currently valid. It is `expiring` in the last quarter of its
@@ -67,7 +60,7 @@ export function checkValidity(
     remainingMs < dayMs
       ? `${Math.floor(remainingMs / hourMs)} hours`
       : `${Math.floor(remainingMs / dayMs)} days`;
-  return remainingMs <= Math.min(maxWarningMs, (info.notAfterMs - info.notBeforeMs) * warningShare)
+  return remainingMs <= getExpiringMs(info.notAfterMs - info.notBeforeMs)
     ? report("expiring", `expires in ${left}; issue a new one`)
     : report("valid", `is valid for ${left}`);
 }

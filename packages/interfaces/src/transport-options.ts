@@ -100,7 +100,10 @@ export interface TransportDependencies {
   readonly random?: Random;
   /** Called for each `listen()` and `connect()`. Default: the system's name resolver. */
   readonly resolveHost?: ResolveHost;
-  /** Default: discards all messages. */
+  /**
+   * Receives, among others, the daily warning that the transport's own certificate is about to
+   * expire. Default: prints that warning to stderr, and discards all other messages.
+   */
   readonly logger?: Logger;
 }
 

@@ -137,7 +137,7 @@ class QuicTransport
       this.#engine = Promise.resolve(engine);
     }
     this.#credentials = credentials;
-    this.replaceTrust(credentials);
+    this.adoptCredentials(credentials);
   }
 
   protected async closeSockets(): Promise<void> {

@@ -114,7 +114,7 @@ export class TcpTransport
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     this.checkOpen();
     this.#tlsContext = this.#createTlsContext(credentials);
-    this.replaceTrust(credentials);
+    this.adoptCredentials(credentials);
   }
 
   protected async closeSockets(): Promise<void> {

@@ -73,6 +73,7 @@ export {
   getMessageWithCause,
   ifMissing,
 } from "./errors.js";
+export { getExpiringMs } from "./expiry.js";
 export { stopFileOperations, trackFileCallback, trackFileOperation } from "./file-operations.js";
 export { findHandlerProblem } from "./find-handler-problem.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";

@@ -22,8 +22,10 @@ import type {
   Connection,
   ConnectOptions,
   ListenOptions,
+  Logger,
   ResolvedHost,
   ResolveHost,
+  Timer,
   TlsCredentials,
   TlsTransportConfig,
   TransportDependencies,
@@ -34,6 +36,7 @@ import type { TransportContext } from "./context.js";
 import { validateCredentials } from "./credentials.js";
 import { Dial } from "./dial.js";
 import { TrustStore } from "./trust-store.js";
+import { watchExpiry } from "./watch-expiry.js";
 
 /** The limit of macOS, which is the lowest. Node.js may silently truncate a longer path. */
 const maxSocketPathBytes = 103;
@@ -48,6 +51,11 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     string,
     { result: ReturnType<ResolveHost>; abort: AbortController }
   >();
+  readonly #givenLogger: Logger | undefined;
+  /** The certificate that new connections present. */
+  #certificate: string;
+  /** Null until the first use or rotation, which validates the credentials. */
+  #expiryWatch: Timer | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(
@@ -55,6 +63,8 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     dependencies: TransportDependencies,
   ) {
     this.#resolveHost = dependencies.resolveHost ?? systemResolveHost;
+    this.#givenLogger = dependencies.logger;
+    this.#certificate = settings.config.credentials.certificate;
     this.context = {
       ...settings,
       clock: dependencies.clock ?? systemClock,
@@ -105,10 +115,17 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message);
   }
 
+  #watchExpiry(): void {
+    if (this.isClosed) return;
+    this.#expiryWatch?.cancel();
+    this.#expiryWatch = watchExpiry(this.#certificate, this.context.clock, this.#givenLogger);
+  }
+
   async #dial(dial: Dial<C>): Promise<void> {
     checkArgument("connect()", "address", dial.address, aString);
     const { host, port } = this.#parse(dial.address, 1);
     await this.prepare();
+    if (this.#expiryWatch === null) this.#watchExpiry();
     dial.isResolving = true;
     const remotes = await this.#resolve(host);
     dial.isResolving = false;
@@ -130,6 +147,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     this.checkOpen();
     const { host, port } = this.#parse(address, 0);
     await this.prepare();
+    if (this.#expiryWatch === null) this.#watchExpiry();
     const rank = (one: ResolvedHost): number => Number(isLoopback(one.host));
     let failure: unknown;
     const locals = [...(await this.#resolve(host))].sort((a, b) => rank(a) - rank(b));
@@ -175,6 +193,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   }
 
   #close(): Promise<void> {
+    this.#expiryWatch?.cancel();
     for (const dial of this.#dials) dial.fail(this.createClosedError());
     for (const { abort } of this.#lookups.values()) abort.abort();
     return this.closeSockets();
@@ -222,9 +241,14 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     }
   }
 
-  /** Makes every connection verify its peer against these authorities at its next keep-alive. */
-  protected replaceTrust({ authorities }: TlsCredentials): void {
+  /**
+   * Makes every connection verify its peer against the new authorities at its next keep-alive, and
+   * moves the expiry warnings to the new certificate.
+   */
+  protected adoptCredentials({ authorities, certificate }: TlsCredentials): void {
     this.context.trust = new TrustStore(authorities);
+    this.#certificate = certificate;
+    this.#watchExpiry();
   }
 
   protected createClosedError(): Error {

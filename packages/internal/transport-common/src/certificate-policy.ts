@@ -126,7 +126,7 @@ export function findPeerProblem(
       serverName !== null &&
       !leaf.checkHost(serverName, { subject: "never", partialWildcards: false })
     )
-      return `certificate not acceptable: it does not contain the name ${serverName}`;
+      return `certificate not acceptable: it does not contain the name ${serverName}; set the option serverName to a DNS name that it contains`;
     return findChainProblem(leaf, rest);
   } catch {
     return "the peer's certificate cannot be read";

@@ -173,6 +173,26 @@ it("identifies peers of another authority by their DNS name", async ({ skip }) =
   await expect(call("other.example")).rejects.toMatchObject({ status: "UNAUTHENTICATED" });
 });
 
+it("prints a warning when the certificate of a server or a client is about to expire", async () => {
+  const print = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => print.mockRestore());
+  const past = { clock: { now: () => 0, wallTime: () => Date.now() - 360 * 86_400_000 } };
+  const cluster = "shop";
+  const ca = await createAuthority({ cluster }, past);
+  const node = await issueNodeCertificate(ca, { cluster, nodeId: 1, name: "server" }, past);
+  const web = await issueClientCertificate(ca, { cluster, name: "web", role: "read-write" }, past);
+  const authorities = ca.certificate;
+  const server = closeLater(
+    await serve(service, handlers, { address, credentials: { ...node, authorities } }),
+  );
+  const options = { addresses: [server.address], credentials: { ...web, authorities } };
+  await closeLater(await connect(service, options)).whoami();
+  expect(print.mock.calls.map(([line]) => line)).toEqual([
+    expect.stringMatching(/CN=server.* expires at/),
+    expect.stringMatching(/CN=web.* expires at/),
+  ]);
+});
+
 it("prints the error of a handler, which the caller does not get", async () => {
   const print = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => print.mockRestore());

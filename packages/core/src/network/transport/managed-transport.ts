@@ -12,7 +12,6 @@ import type {
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError, isCoreError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
-import { watchExpiry } from "../certificates/certificate-files.js";
 import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.js";
 import { watchSecretFile } from "../certificates/watch-secret-file.js";
 import { reservedConnections } from "./connection-limit.js";
@@ -26,7 +25,7 @@ type Dependencies = BaseDependencies & {
   readonly findQuicRefusal: (peer: PeerIdentity) => string | null;
 };
 
-/** A transport that the node created itself, with credential rotation and expiry warnings. */
+/** A transport that the node created itself, with credential rotation. */
 export class ManagedTransport {
   readonly transport: RotatingTransport;
   /** The serial number of the certificate that new connections use. */
@@ -39,7 +38,6 @@ export class ManagedTransport {
   readonly #dependencies: Dependencies;
   readonly #fileWatch: Timer | null = null;
   #isClosed = false;
-  #expiryWatch: Timer;
 
   /** @throws {CoreError} `CONFIGURATION_INVALID` */
   static async open(config: NodeConfig, dependencies: Dependencies): Promise<ManagedTransport> {
@@ -61,7 +59,6 @@ export class ManagedTransport {
     this.transport = transport;
     this.credentials = credentials;
     this.serialNumber = readCertificate(credentials.certificate).serialNumber;
-    this.#expiryWatch = watchExpiry(credentials.certificate, dependencies);
     const replace = (next: TlsCredentials): Promise<void> => this.replaceCredentials(next);
     const { certificates, secretFile, id: nodeId } = config;
     const { fileSystem, polls: scheduler, logger } = dependencies;
@@ -95,16 +92,13 @@ export class ManagedTransport {
     // `onRotated` writes to the data directory. If the node has closed meanwhile, it no longer
     // holds the directory's lock, so stop here.
     if (this.#isClosed) return;
-    this.#expiryWatch.cancel();
-    this.#expiryWatch = watchExpiry(credentials.certificate, this.#dependencies);
     if (authorities !== null) await this.onRotated?.(authorities);
   }
 
-  /** Stops the watches of the certificates. The member closes the transport itself. */
+  /** Stops watching the files of the credentials. The member closes the transport itself. */
   stopWatching(): void {
     this.#isClosed = true;
     this.#fileWatch?.cancel();
-    this.#expiryWatch.cancel();
   }
 }
 

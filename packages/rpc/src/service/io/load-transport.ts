@@ -42,7 +42,10 @@ export interface TransportOptions {
    * much later. Not allowed with a full `Transport`.
    */
   readonly transportOptions?: Omit<TlsTransportOptions, "credentials" | "identify" | "serverName">;
-  /** Default: errors, such as those thrown by handlers, are printed to stderr. */
+  /**
+   * Default: errors, such as those thrown by handlers, and the transport's warnings, such as that
+   * of an expiring certificate, are printed to stderr.
+   */
   readonly logger?: Logger;
 }
 
@@ -52,9 +55,15 @@ export const errorLogger: Logger = {
   error: (fields, message) => printToStderr(`${message} ${inspect(fields)}`),
 };
 
+/** Also prints warnings, such as that of a certificate that is about to expire. */
+const transportLogger: Logger = {
+  ...errorLogger,
+  warn: (fields, message) => printToStderr(`${message} ${inspect(fields)}`, "warn"),
+};
+
 /** Returns the transport that the options describe. */
 export async function loadTransport(options: TransportOptions): Promise<Transport> {
-  const { transport = "tcp", certificates, dev, serverName, logger = errorLogger } = options;
+  const { transport = "tcp", certificates, dev, serverName, logger = transportLogger } = options;
   if (typeof transport !== "string" && "connect" in transport) return transport;
   // esbuild tolerates a missing package only if `.catch()` directly follows its import.
   const files = await import("@octopii/certificates").catch(rejectMissing("certificates"));
@@ -79,10 +88,7 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
     dependencies,
   );
   if (dev || certificates === undefined) return created;
-  // A failed renewal is a warning, which `errorLogger` would discard. Without a logger from the
-  // user, none is passed, so that the reload's default logger prints it.
-  const reload = { certificates, credentials, ...(options.logger && { logger }) };
-  return files.withCertificateReload(created, reload);
+  return files.withCertificateReload(created, { certificates, credentials, logger });
 }
 
 function rejectMissing(name: string): (cause: unknown) => never {
