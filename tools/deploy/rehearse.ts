@@ -7,7 +7,7 @@ import { chownSync, cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { run } from "../../packages/extensions/cli/src/index.js";
-import { statefulSet } from "./pod.js";
+import { domain, statefulSet } from "./pod.js";
 import { Replicas } from "./replicas.js";
 import { waitFor } from "./wait-for.js";
 
@@ -105,8 +105,8 @@ await write();
 await replicas.start(2);
 await check("scale to 3", 3);
 
-// This replica was removed, and its volume was retained.
-await replicas.start(3);
+// This replica was removed, and its volume was retained, so it does not join by itself.
+await Promise.all([replicas.start(3), administer(`members add 4 octopii-3.${domain}:7001`)]);
 await waitFor("four voters", async () => (await listVoters()).length === 4);
 await check("scale to 4", 4);
 

@@ -71,9 +71,9 @@ A single node accepts other members only after a restart, and a rolling update w
 new pods to be ready before it restarts that node. So its pod is deleted with the StatefulSet.
 The pods of a larger cluster restart one at a time, so every voter must be up before it grows.
 
-A removal can fail, and a removed replica joins again if it restarts. The surplus volumes may then
-hold the only copies of a write. So the commands stop at a failure, even when they are pasted, and
-delete those volumes only once every voter responds without their pods.
+A removal can fail, and so can a remaining voter. The surplus volumes may then hold the only copies
+of a write. So the commands stop at a failure, even when they are pasted, and delete those volumes
+only once every voter responds without their pods.
 */}}
 {{- define "octopii.scalingSteps" -}}
 {{- $name := .root.Release.Name }}

@@ -111,7 +111,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
   },
 
   async "scale-release"(page, shop) {
-    // With `discovery`, a removed replica that restarts does this by itself.
+    // With `discovery`, a removed replica that restarts with an empty volume does this by itself.
     const rejoin = (id: number) =>
       `octopii members add ${id} $ADDRESS_${id}; octopii members promote ${id} --timeout 60`;
     const shrink = page.block("replicas=3");

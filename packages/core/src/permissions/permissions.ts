@@ -98,7 +98,7 @@ const learnerOperations: readonly NodeOperation[] = ["addLearner", "updateAddres
 export class Permissions {
   /** Null until the group has opened. Until then no node is a member. */
   group: RaftGroup | null = null;
-  /** With `discovery`, a removed replica needs the status to find the leader and rejoin. */
+  /** With `discovery`, an empty replica with a removed ID needs the status to find the leader. */
   readonly #showsStatusToRemoved: boolean;
   /** The removed nodes that may join now, because they were found at their replica's address. */
   readonly readmitted: Set<NodeId> = new Set();

@@ -24,6 +24,18 @@ async function startSet(seed: number, ids: number[]): Promise<ReplicaSet> {
 const remove = (set: ReplicaSet, id: number): Promise<void> =>
   set.world.runUntilSettled(set.node(1).remove(id));
 
+/** Expects that these running replicas stay out of the cluster of 1, 2 and 3. Then adds them. */
+async function expectRemovedUntilAdded(set: ReplicaSet, ...ids: number[]): Promise<void> {
+  await set.world.runFor(13_000);
+  expect(set.node(1).membership()).toHaveLength(3);
+  for (const id of ids) {
+    const address = `octopii-${id - 1}.${name}`;
+    const warning = new RegExp(`^${id} warn .*does not join.*members add ${id} ${address}`, "m");
+    expect(set.logs.join("\n")).toMatch(warning);
+    await set.world.runUntilSettled(set.node(1).addLearner(id, address));
+  }
+}
+
 describe("discovery options", () => {
   it.each([
     ["octopii-0", 1, "octopii-0"],
@@ -171,7 +183,7 @@ describe("replaced volumes", () => {
     set.start(3, 4);
     await set.world.runFor(4_000);
     expect(set.node(4).status()).toMatchObject({ leaderId: 0, lastIndex });
-    expect(set.node(1).membership()[3]?.membership).not.toBe("voter");
+    expect(set.node(1).membership()).toHaveLength(3);
   });
 
   it("creates no cluster while a replica below the size is stopped", async () => {
@@ -221,8 +233,47 @@ describe("scaling", () => {
     set[volumes === "kept" ? "stop" : "wipe"](4, 5);
     await set.write(2);
     set.start(size, 4, 5);
+    if (volumes === "kept") await expectRemovedUntilAdded(set, 4, 5);
     await set.expectVoters(...five);
     set.stop(1, 2);
+    await set.expectOneCluster();
+  });
+
+  it("keeps a removed replica out after a quarantine has emptied its log", async () => {
+    const set = await startSet(16, [1, 2, 3, 4]);
+    await remove(set, 4);
+    set.stop(4);
+    const { disk } = set.world.process("10.0.0.4");
+    disk.restore(new Map(disk.durableImage()).set("/data/node.json", Uint8Array.of(0)));
+    // The second start finds only what the quarantine has left.
+    for (const waitMs of [3_000, 0]) {
+      set.start(3, 4);
+      await set.world.runFor(waitMs);
+    }
+    expect(set.logs.join("\n")).toMatch(/^4 .* were quarantined/m);
+    await expectRemovedUntilAdded(set, 4);
+    await set.expectVoters(1, 2, 3, 4);
+    await set.expectOneCluster();
+  });
+
+  it.each([
+    ["before it is added", (set: ReplicaSet) => set.world.runFor(200)],
+    [
+      "once it is added",
+      (set: ReplicaSet) => set.world.runUntil(() => set.node(1).membership().length === 4),
+    ],
+    [
+      "once it has entries",
+      (set: ReplicaSet) => set.world.runUntil(() => set.node(4).status().lastIndex > 0),
+    ],
+  ])("completes the first join of a replica that crashes %s", async (_, wait) => {
+    const set = await startSet(17, [1, 2, 3]);
+    set.start(3, 4);
+    await set.world.runFor(100);
+    await wait(set);
+    set.stop(4);
+    set.start(3, 4);
+    await set.expectVoters(1, 2, 3, 4);
     await set.expectOneCluster();
   });
 
@@ -240,6 +291,7 @@ describe("scaling", () => {
   it("neither promotes nor readmits a node that is not at its replica's address", async () => {
     const set = await startSet(9, [1, 2, 3, 4]);
     await remove(set, 4);
+    set.wipe(4);
     set.isHidden = (_, id) => id > 3;
     set.start(3, 4, 5);
     await set.world.runFor(12_000);
@@ -266,6 +318,7 @@ describe("scaling", () => {
       host.transport.listen({ address: "0.0.0.0:7001", onConnection }),
     );
     set.redirects.set(4, "10.0.0.9");
+    set.wipe(4);
     set.start(3, 4);
     await set.world.runFor(8_000);
     expect(set.node(1).membership()).toHaveLength(3);
@@ -289,6 +342,7 @@ describe("restore", () => {
     set.start(3, 5);
     await set.world.runFor(2_000);
     expect(set.node(5).status().leaderId).toBe(0);
+    expect(set.node(1).membership()).toHaveLength(4);
     set.wipe(1, 5);
     set.start(3, 1, 5);
     await set.expectVoters(...five);

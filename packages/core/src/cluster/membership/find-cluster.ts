@@ -17,8 +17,7 @@ const warningDelayMs = { first: 10_000, next: 30_000 };
 
 /**
  * Probes the replicas until a leader contacts this node. Meanwhile it records whether the
- * cluster may be new, and asks a leader that does not list this node to add it. It runs once
- * per start, so a replica that is removed while it runs stays removed.
+ * cluster may be new, and asks a leader that does not list this node to add it.
  * @param onFailure - Receives the reason why the node has no cluster yet, and finally null.
  */
 export async function findCluster(
@@ -45,7 +44,7 @@ export async function findCluster(
       // A node that was restored from a backup must form a new cluster with the other restored
       // nodes. A leader that it finds before then may belong to the old cluster, so it does not
       // join.
-      if (!bootstrap.isRestoring) await requestToJoin(deps, results);
+      if (!bootstrap.isRestoring) cause = (await requestToJoin(deps, results)) ?? cause;
     } catch (error) {
       if (deps.signal.aborted) return;
       creation.recordProbe(false);
@@ -100,23 +99,37 @@ function findGap(results: readonly ProbeResult[], { name, size }: DiscoveryConfi
   return gaps.includes(null) ? null : (gaps[0] ?? `${name} has no addresses.`);
 }
 
-/** Asks the newest leader to add this node as a learner, unless it is a member. */
+/**
+ * Asks the newest leader to add this node as a learner, unless it is a member or has been one.
+ *
+ * An operator who scales down removes a replica and then stops it. If a restart in between made it
+ * a voter again, stopping it could cost the quorum. Only members receive log entries, so only a
+ * directory that has held none may join.
+ * @returns An explanation, if an operator must add this node.
+ */
 async function requestToJoin(
   deps: DiscoveryDependencies,
   results: readonly ProbeResult[],
-): Promise<void> {
+): Promise<string | null> {
   const { config, dependencies } = deps.context;
+  const { bootstrap, group } = deps.running;
   const [leader] = results
     .flatMap(({ address, response }) =>
       typeof response !== "string" && response.role === "leader" ? [{ ...response, address }] : [],
     )
     .sort((a, b) => b.term - a.term);
-  if (leader === undefined || hasFinished(deps)) return;
-  if (leader.members.some(({ id }) => id === config.id)) return;
+  if (leader === undefined || hasFinished(deps)) return null;
+  if (leader.members.some(({ id }) => id === config.id)) return null;
+  if (await bootstrap.hasHeldData())
+    return `Node ${config.id} does not join, because it has been a member and the leader does not list it. If it was removed, stop it, or add it again with "octopii members add ${config.id} ${config.address}". If the cluster was restored or recovered without it, move its data aside and restart it.`;
   const mismatch = findSeedError(leader, dependencies.stateMachine.name);
-  if (mismatch !== null) return deps.running.group.raft.fail(mismatch);
+  if (mismatch !== null) {
+    group.raft.fail(mismatch);
+    return null;
+  }
   await withClient(deps, leader.address, (client) =>
     client.addLearner(config.id, config.address, { signal: deps.signal }),
   );
   dependencies.logger.info({ leader: leader.id }, "Joined the cluster as a learner");
+  return null;
 }

@@ -76,9 +76,9 @@ async function promote(deps: DiscoveryDependencies, learner: Member): Promise<vo
 }
 
 /**
- * Runs an admin operation, and lets a removed replica add itself again. With `discovery`, scaling
- * down and up reuses node IDs, but a removed ID has no permission to join. If the caller responds
- * at its replica's address, it has that permission for the duration of `operate`.
+ * Runs an admin operation, and lets a new replica join under a removed ID. With `discovery`,
+ * scaling down and up reuses node IDs, but a removed ID has no permission to join. If the caller
+ * responds at its replica's address, it has that permission for the duration of `operate`.
  */
 export async function withReadmission(
   deps: DiscoveryDependencies,

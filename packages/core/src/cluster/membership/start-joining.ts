@@ -12,8 +12,8 @@ export interface Joining {
   /** The reason why the node has not joined, or null. */
   getFailure(): string | null;
   /**
-   * Runs a remote admin operation. Ordinals are reused after scaling down, so a removed node may
-   * add itself again if it runs at its replica's address.
+   * Runs a remote admin operation. Ordinals are reused after scaling down, so a new node may
+   * join under a removed ID if it runs at its replica's address.
    */
   withReadmission(
     caller: PeerIdentity,

@@ -92,8 +92,8 @@ export async function runAdminRequest(
     };
     const run = (): Promise<unknown> => retries.run(attempt, new RetryState(isIdempotent(request)));
     if (context === undefined || caller === undefined || joining === null) return await run();
-    // With `discovery`, scaling down and up again reuses node IDs. As an exception, a removed node
-    // may therefore add itself again if it runs at its replica's address.
+    // With `discovery`, scaling down and up again reuses node IDs. As an exception, a new node may
+    // therefore join under a removed ID if it runs at its replica's address.
     return await joining.withReadmission(caller, request, context.signal, run);
   } catch (error) {
     const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
