@@ -98,11 +98,6 @@ describe("octopii status with one address", () => {
     expect(renderTable(rows, 100, plain).at(-1)).toMatch(/ stalled$/);
   });
 
-  it("succeeds while a voter lags", async () => {
-    const lagging = node(3, { lastIndex: 1, appliedIndex: 1 });
-    expect(isHealthy(await poll(leader({ matchIndex: 1 }), node(2), lagging))).toBe(true);
-  });
-
   it.each(["learner", "leaving"] as const)("shows the leader's record %s", async (membership) => {
     const rows = await poll(leader({ membership }), node(2), node(3));
     expect(renderTable(rows, 79, plain)[3]).toContain(membership);

@@ -1,7 +1,7 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
 import { findNewestStatus, type NodeRow } from "./status-table.js";
 
-type Responses = readonly Pick<NodeRow, "status">[];
+type Responses = readonly Pick<NodeRow, "status" | "isLagging">[];
 
 const listStatuses = (rows: Responses): NodeStatus[] => rows.flatMap(({ status }) => status ?? []);
 
@@ -19,8 +19,9 @@ export function listLeaders(rows: Responses): NodeStatus[] {
  * - `recovering`: it runs on a data directory that has no vote, or has yet to apply its membership.
  * - `disconnected`: it does not follow the leader, or the leader cannot reach it.
  * - `stalled`: it follows the leader, but its disk or its state machine hangs.
+ * - `lagging`: it follows the leader, but did not reach its commit index in time.
  */
-type MemberState = "up" | "silent" | "recovering" | "disconnected" | "stalled";
+type MemberState = "up" | "silent" | "recovering" | "disconnected" | "stalled" | "lagging";
 
 /**
  * Compares a member's own response with `view`, the status that lists the member.
@@ -38,7 +39,9 @@ export function getMemberState(
   if (responses.length === 0) return "silent";
   if (member.pendingVote !== undefined || responses.some((one) => one.isRecovering))
     return "recovering";
-  const runningState = responses.some(isStalled) ? "stalled" : "up";
+  const isLagging = rows.some((row) => row.isLagging && row.status?.id === member.id);
+  const progressState = isLagging ? "lagging" : "up";
+  const runningState = responses.some(isStalled) ? "stalled" : progressState;
   if (view.role !== "leader") return runningState;
   // A node with a diverged log ignores every message.
   const follows = ({ term, leaderId, alarms }: NodeStatus): boolean =>

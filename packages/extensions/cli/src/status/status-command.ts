@@ -41,10 +41,10 @@ Examples:
   octopii status --json --config client.json
   octopii status --ignore-alarm rotationUnfinished
 
-Exit codes: 0 every voter responds, follows the leader and has its vote; 1 one
-does not, there is no leader, --voters does not match, or a node is halted, is
-recovering or has an alarm; 2 authentication failed with every reachable node,
-or invalid input.`;
+Exit codes: 0 every voter responds, follows the leader, has its vote and catches
+up within 2 seconds; 1 one does not, there is no leader, --voters does not
+match, or a node is halted, is recovering or has an alarm; 2 authentication
+failed with every reachable node, or invalid input.`;
 
 interface StatusFlags {
   readonly json?: true;
@@ -56,6 +56,9 @@ interface StatusFlags {
 /** The timeout of each of the two attempts per node. */
 export const responseTimeoutMs = 2_000;
 const pollIntervalMs = 500;
+/** How long a voter may take to reach the commit index that the leader has reported. */
+const maxLagMs = 2_000;
+const lagPollIntervalMs = 100;
 const maxLineChars = 1_000;
 
 export function addStatusCommand(program: Command, context: CommandContext): void {
@@ -117,6 +120,7 @@ interface NodeResponse {
   readonly status: NodeStatus | null;
   /** Whether the node refused the connection because of `maxClients`. */
   readonly isFull?: boolean;
+  readonly isLagging?: boolean;
   readonly error: string | null;
   /** Set if either side rejected the other's certificate. */
   readonly authError: CoreError | null;
@@ -128,10 +132,43 @@ async function queryAllNodes(config: ClientConfig, timeoutMs: number): Promise<N
   const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * timeoutMs);
   const client = await connect({ ...config, connectTimeoutMs });
   try {
-    return await queryNodes(client, config.addresses, timeoutMs);
+    const responses = await queryNodes(client, config.addresses, timeoutMs);
+    const [leader, ...otherLeaders] = listLeaders(responses);
+    if (leader === undefined || otherLeaders.length > 0) return responses;
+    return await Promise.all(
+      responses.map((one) => waitForCatchUp(client, one, leader, timeoutMs)),
+    );
   } finally {
     await client.close();
   }
+}
+
+/**
+ * Queries a voter again until it has reached the commit index in `leader`, or `maxLagMs` is over.
+ * The target is fixed, because under constant writes every voter trails the current commit index.
+ */
+async function waitForCatchUp(
+  client: Client,
+  first: NodeResponse,
+  leader: NodeStatus,
+  timeoutMs: number,
+): Promise<NodeResponse> {
+  const member = leader.members.find(({ id }) => id === first.status?.id);
+  if (member === undefined || member.membership === "learner") return first;
+  // A halted node applies nothing, which its alarm reports. It still stores entries for the quorum.
+  const isBehind = ({ status }: NodeResponse): boolean =>
+    status !== null &&
+    (status.halted === null ? status.appliedIndex : status.commitIndex) < leader.commitIndex;
+  const deadline = performance.now() + maxLagMs;
+  let response = first;
+  let isLastQuery = false;
+  while (isBehind(response) && !isLastQuery) {
+    await sleep(lagPollIntervalMs);
+    // Only a query that starts after the deadline proves a lag, because a response may be delayed.
+    isLastQuery = performance.now() >= deadline;
+    response = await queryNode(client, first.address, timeoutMs);
+  }
+  return { ...response, isLagging: isBehind(response) };
 }
 
 /**
@@ -213,7 +250,7 @@ async function fetchStatus(
 
 function toRows(responses: readonly NodeResponse[]): NodeRow[] {
   const members = getLatestMembers(responses);
-  return responses.map(({ address, status, error, authError, isFull }) => {
+  return responses.map(({ address, status, error, authError, isFull, isLagging = false }) => {
     const id = status?.id ?? members.find((member) => member.address === address)?.id ?? null;
     return {
       id,
@@ -221,6 +258,7 @@ function toRows(responses: readonly NodeResponse[]): NodeRow[] {
       pid: null,
       status,
       error,
+      isLagging,
       state: isFull ? "full" : getState(status, authError, members),
     };
   });
@@ -282,6 +320,7 @@ const voterProblems = {
   recovering: "has no vote yet",
   disconnected: "does not follow the leader",
   stalled: "is stalled",
+  lagging: "is still catching up",
 };
 
 function describeQuorum(rows: readonly NodeRow[]): string[] {

@@ -11,6 +11,8 @@ export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
   readonly state: NodeReport["state"] | "non-member" | "full";
   /** Null if the node did not respond and no member has its address. */
   readonly id: number | null;
+  /** Set for a voter that did not reach the leader's commit index in time. */
+  readonly isLagging?: boolean;
   /** Why this client could not query the node. */
   readonly error?: string | null;
 };
