@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { coordination } from "@octopii/coordination";
 import { createNode } from "@octopii/core";
 import { defineStore, startNode } from "@octopii/store";
 import { expect, it } from "vitest";
@@ -39,5 +40,21 @@ it("names the application if the cluster runs another store", async () => {
   expect(await octopii("kv", "get", "a", "--config", config)).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('This cluster runs the application "shop"'),
+  });
+});
+
+it.each([
+  ["runs under a lock of any store that has locks", [coordination()], 7, /^$/],
+  ["says what a store without locks lacks", [], 2, /^octopii: .* has no locks.*\n$/],
+])("lock %s", async (_, include, code, stderr) => {
+  const files = await createSingleNode(join(directory, `lock-${code}`));
+  const options = readNodeConfig(files.configure("node", {}));
+  const config = await writeClient(directory, "lone", files.authority, options.members ?? []);
+  const shop = defineStore({ name: "shop", version: 2, migrations: { 2: () => undefined }, include });
+  await using _node = await startNode(shop, options);
+  const words = [process.execPath, "-e", "process.exit(process.env.OCTOPII_FENCING_TOKEN ? 7 : 8)"];
+  expect(await octopii("lock", "reports", "--config", config, "--", ...words)).toMatchObject({
+    code,
+    stderr: expect.stringMatching(stderr),
   });
 });

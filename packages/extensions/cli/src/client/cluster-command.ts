@@ -73,7 +73,8 @@ export function withAdmin<Result>(
   return withClient(connectAdminClient, command, io, run);
 }
 
-async function withClient<Connection extends { close(): Promise<void> }, Result>(
+/** Like {@link withCluster}, with the client that `open` creates. */
+export async function withClient<Connection extends { close(): Promise<void> }, Result>(
   open: (config: ClientConfig, timeoutMs: number | undefined) => Promise<Connection>,
   command: Command,
   io: Io,

@@ -315,6 +315,12 @@ export async function connectStore(config: ClientConfig): Promise<CoordinationCl
   return connectToStore({ ...options, name: coordinationStore.name }, dependencies);
 }
 
+/** Creates a client for the locks of a store of any name and version. The caller must close it. */
+export async function connectLocks(config: ClientConfig): Promise<CoordinationClient> {
+  const { options, dependencies } = await toClientArguments(config);
+  return connectToStore({ ...options, version: "any" }, dependencies);
+}
+
 /** Creates a client for any store. The caller must close it. */
 export async function connectAdminClient(
   config: ClientConfig,

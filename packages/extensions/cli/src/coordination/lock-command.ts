@@ -6,13 +6,14 @@ import {
   isCoordinationError,
   type Lock,
 } from "@octopii/coordination";
+import { isStoreError } from "@octopii/store";
 import type { Command } from "commander";
-import { type StoreCall, withStore } from "../client/cluster-command.js";
+import { type StoreCall, withClient } from "../client/cluster-command.js";
 import { integerParser } from "../command/argument-parsers.js";
 import { type CommandContext, usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
-import { addClientOptions } from "../config/client-config.js";
-import { CliError } from "../errors.js";
+import { addClientOptions, connectLocks } from "../config/client-config.js";
+import { CliError, inputError } from "../errors.js";
 import { runGuarded } from "./run-guarded.js";
 
 const help = `
@@ -53,7 +54,7 @@ export function addLockCommand(program: Command, context: CommandContext): void 
     .addHelpText("after", help);
   command.action(async (name: string, words: string[], options: LockOptions) => {
     if (words[0] === "") throw usageError("the command after -- is empty");
-    context.exitCode = await withStore(command, context.io, (call) =>
+    context.exitCode = await withClient(connectLocks, command, context.io, (call) =>
       runLocked(name, words, options, call),
     );
   });
@@ -80,6 +81,10 @@ async function runLocked(
       const message = `The lock may have been lost before the command finished. Check its work. Cause: ${cause.message}`;
       throw new CliError("OCTOPII_CLI_FAILED", message, { cause });
     }
+    if (isStoreError(cause, "OCTOPII_UNKNOWN_NAME")) {
+      const message = `This cluster's store has no locks. Add coordination() of @octopii/coordination to the "include" of its definition.`;
+      throw inputError(message, { cause });
+    }
     if (!(cause as NodeJS.ErrnoException).syscall?.startsWith("spawn")) throw cause;
     io.stderr.write(`octopii: Cannot run ${JSON.stringify(words[0])}: ${getErrorMessage(cause)}\n`);
     return getErrorCode(cause) === "ENOENT" ? 127 : 126;
@@ -98,10 +103,10 @@ async function acquire(
 ): Promise<Lock> {
   const interruption = new Interruption("Interrupted. The command was not started.");
   // lock() retries silently, so the user cannot tell an unreachable cluster from a lock that is
-  // taken. Read an arbitrary key in parallel, and print a warning if that fails.
+  // taken. Read an arbitrary lock in parallel, and print a warning if that fails.
   const probe = new AbortController();
-  client.queries.kvGet("-", { timeoutMs: maxWaitMs, signal: probe.signal }).catch((error) => {
-    if (probe.signal.aborted) return;
+  client.queries.lockHolder("-", { timeoutMs: maxWaitMs, signal: probe.signal }).catch((error) => {
+    if (probe.signal.aborted || isStoreError(error, "OCTOPII_UNKNOWN_NAME")) return;
     io.stderr.write(`octopii: Still waiting for the cluster. Cause: ${getErrorMessage(error)}\n`);
   });
   try {
