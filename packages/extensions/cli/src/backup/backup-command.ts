@@ -4,11 +4,14 @@ import { systemClock } from "@octopii/system";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
+import { parseOutputPath } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { suggest } from "../command/suggest.js";
 import { showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
 import { giveToDirectoryOwner } from "../files/ownership.js";
 import { withProgress } from "../lane/progress.js";
+import { printNote, withExactStdout } from "../terminal/output.js";
 import { formatSize } from "../terminal/text.js";
 import {
   addMomentOptions,
@@ -56,9 +59,14 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
   const command = addClusterOptions(program.command("backup"), 10_000)
     .description("Write a backup of a running cluster, or list or verify one")
     .enablePositionalOptions(false)
-    .argument("<file>", "file to create or replace, or - for stdout")
+    .argument("<file>", "file to create or replace, or - for stdout", parseOutputPath)
     .addHelpText("after", help);
-  command.action((file: string) => withCluster(command, io, (call) => takeBackup(file, call)));
+  command.action((file: string) => {
+    rejectMistypedSubcommand(file, command);
+    return withExactStdout(file === "-", io, () =>
+      withCluster(command, io, (call) => takeBackup(file, call)),
+    );
+  });
   command
     .command("list")
     .description("List what a continuous backup can restore, without a cluster")
@@ -140,6 +148,19 @@ async function printHistories(destination: string, json: boolean, io: Io): Promi
   }
 }
 
+/** Throws for a word that was probably meant as a subcommand, and not as the name of a file. */
+function rejectMistypedSubcommand(word: string, backup: Command): void {
+  if (!/^[a-z]+$/.test(word)) return;
+  const names = backup.commands.map((command) => command.name());
+  const hint = ["status", "restore", "help"].includes(word)
+    ? ` (did you mean "octopii ${word}"?)`
+    : suggest(word, names);
+  if (hint === "") return;
+  throw usageError(
+    `unknown command '${word}'${hint}. To write a file of that name, pass ./${word}`,
+  );
+}
+
 async function takeBackup(file: string, call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
   const isStdout = file === "-";
@@ -155,7 +176,7 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
   );
   if (!isStdout) giveToDirectoryOwner(file, startedAt);
   const text = `Wrote a ${describeBackup(info)} to ${isStdout ? "stdout" : file}.`;
-  (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(info) : text}\n`);
+  printNote(isStdout ? io.stderr : io.stdout, `${json ? JSON.stringify(info) : text}\n`);
 }
 
 /** Describes a backup for use inside a sentence: "backup of cluster NAME from TIME (…)". */

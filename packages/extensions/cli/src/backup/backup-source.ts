@@ -16,6 +16,7 @@ import { type Io, usageError } from "../command/command.js";
 import { withTemporaryDirectory } from "../data/replace-file.js";
 import { showTime } from "../data/row-table.js";
 import { type ProgressLine, withProgress } from "../lane/progress.js";
+import { printNote } from "../terminal/output.js";
 import { createReplayMachine, type ReplayPurpose } from "./create-replay-machine.js";
 
 /** The options of {@link addMomentOptions}. */
@@ -134,7 +135,7 @@ export async function withBackupFile<Result>(
     const info = await replayBackup(source, path, options).finally(() => progress.clear());
     rmSync(stateDirectory, { recursive: true, force: true });
     for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
-    io.stderr.write(`Read ${describeReplay(info)}.\n`);
+    printNote(io.stderr, `Read ${describeReplay(info)}.\n`);
     return run(path, info);
   });
 }

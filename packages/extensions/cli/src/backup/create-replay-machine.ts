@@ -10,6 +10,7 @@ import type { Engine } from "@octopii/store";
 import { createStoreMachine } from "@octopii/store/admin";
 import type { Io } from "../command/command.js";
 import { type CliError, inputError } from "../errors.js";
+import { printNote } from "../terminal/output.js";
 
 /** Other processes, such as a node, may be using most of a large machine's memory. */
 const maxSnapshotBytesInMemory = 256 * 1024 * 1024;
@@ -91,7 +92,7 @@ function isLarge(snapshotBytes: number): boolean {
 async function loadLmdbEngine(io: Io): Promise<Engine | undefined> {
   try {
     const { lmdbEngine } = await import("@octopii/store-lmdb");
-    io.stderr.write("The store is large, so it is replayed on disk, in TMPDIR.\n");
+    printNote(io.stderr, "The store is large, so it is replayed on disk, in TMPDIR.\n");
     return lmdbEngine();
   } catch (error) {
     io.stderr.write(

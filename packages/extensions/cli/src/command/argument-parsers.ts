@@ -20,6 +20,11 @@ export function parsePath(text: string): string {
   return text;
 }
 
+/** Parses the path of a file to write. Returns "-" for every name of stdout. */
+export function parseOutputPath(text: string): string {
+  return ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"].includes(text) ? "-" : parsePath(text);
+}
+
 /** Validates a node address of the form `host:port`. */
 export function parseNodeAddress(text: string): string {
   if (parseAddress(text, { minPort: 1 }) !== null) return text;

@@ -6,7 +6,7 @@ import { type Command, Option } from "commander";
 import { addMomentOptions, hasMoment, withPastFile } from "../backup/backup-source.js";
 import { addClusterOptions, withAdmin, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs } from "../client/requests.js";
-import { integerParser, parsePath } from "../command/argument-parsers.js";
+import { integerParser, parseOutputPath, parsePath } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, setDefaultAction, usageError } from "../command/command.js";
 import { type AdminCall, describeStore, type ReadCall } from "../data/calls.js";
 import { deleteRow, type EditOptions, setRow } from "../data/edit-row.js";
@@ -19,6 +19,7 @@ import { readValue } from "../data/read-value.js";
 import { parseFieldNames, parseFieldTypes } from "../data/records.js";
 import { type WatchOptions, watchTable } from "../data/watch.js";
 import { inputError } from "../errors.js";
+import { withExactStdout } from "../terminal/output.js";
 import { addBoundOptions, addUndoCommands } from "./data-undo-command.js";
 import { type ExportRequest, exportTypedBackup, exportTypedCluster } from "./export-typed.js";
 import { addWatchOptions } from "./watch.js";
@@ -184,7 +185,7 @@ function addFileCommands(data: Command, io: Io): void {
   data
     .command("export")
     .description("Write rows as JSON Lines, or one table as CSV")
-    .argument("<file>", "file to create or replace, or - for stdout", parsePath)
+    .argument("<file>", "file to create or replace, or - for stdout", parseOutputPath)
     .argument("[tables...]", "default: all but system tables and those of modules")
     .addOption(
       new Option("--format <format>", "default: csv for a .csv file, otherwise jsonl").choices([
@@ -199,7 +200,9 @@ function addFileCommands(data: Command, io: Io): void {
     )
     .addHelpText("after", exportHelp)
     .action((file: string, tables: string[], options: Pick<ExportRequest, "format" | "split">) =>
-      (readsPast(data) ? exportPast : exportLive)(data, io, { ...options, file, tables }),
+      withExactStdout(file === "-", io, () =>
+        (readsPast(data) ? exportPast : exportLive)(data, io, { ...options, file, tables }),
+      ),
     );
   data
     .command("import")

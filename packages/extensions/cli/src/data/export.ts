@@ -8,7 +8,7 @@ import { usageError } from "../command/command.js";
 import { connect } from "../config/client-config.js";
 import { CliError } from "../errors.js";
 import { type ProgressLine, withProgress } from "../lane/progress.js";
-import { writeAndDrain } from "../terminal/output.js";
+import { printNote, writeAndDrain } from "../terminal/output.js";
 import {
   type AdminCall,
   describeStore,
@@ -36,8 +36,8 @@ export type ExportFormat = "jsonl" | "csv";
 interface Formatter {
   readonly head: string;
   formatRow(row: TableRow): string;
-  /** Lines for stderr about what the file does not say. */
-  readonly notes: readonly string[];
+  /** Warnings about values that the file does not hold exactly. */
+  readonly losses: readonly string[];
 }
 
 /** The rows of one revision. */
@@ -225,18 +225,17 @@ async function createFormatter(
 ): Promise<Formatter> {
   if (format === "jsonl") {
     const head = `${showValue({ $export: header })}\n`;
-    return { head, formatRow: (row) => `${formatLine(row.table, row)}\n`, notes: [] };
+    return { head, formatRow: (row) => `${formatLine(row.table, row)}\n`, losses: [] };
   }
   const layout = new CsvLayout(file === "-" && io.stdout.isTTY === true);
   for await (const row of rows()) {
     signal.throwIfAborted();
     layout.add(row);
   }
-  const origin = `CSV has no end mark, so an import cannot detect a truncated file. It records neither types nor that the rows are from version ${header.version} of the store ${header.store}. For an exact copy, export JSON Lines.`;
   return {
     head: layout.formatHead(),
     formatRow: (row) => layout.formatRow(row),
-    notes: [origin, ...layout.describeLosses()],
+    losses: layout.describeLosses(),
   };
 }
 
@@ -244,7 +243,7 @@ async function writeRows(source: Source, run: Export): Promise<void> {
   const { io, progress, signal } = run;
   const { header } = source;
   const { revision } = header;
-  const { head, formatRow, notes } = await createFormatter(source, run);
+  const { head, formatRow, losses } = await createFormatter(source, run);
   let rows = 0;
   async function* formatChunks(): AsyncGenerator<string> {
     let chunk = head;
@@ -260,8 +259,16 @@ async function writeRows(source: Source, run: Export): Promise<void> {
     yield run.format === "jsonl" ? `${chunk}${endMark}\n` : chunk;
   }
   if (!(await writeChunks(formatChunks(), run))) return;
-  for (const note of notes) io.stderr.write(`${note}\n`);
-  io.stderr.write(describeOmissions(header));
+  if (run.format === "csv")
+    printNote(
+      io.stderr,
+      `CSV has no end mark, so an import cannot detect a truncated file. It records neither types nor that the rows are from version ${header.version} of the store ${header.store}. For an exact copy, export JSON Lines.\n`,
+    );
+  for (const loss of losses) io.stderr.write(`${loss}\n`);
+  // Leaving out a table is worth a warning only if the user did not choose it.
+  const isChosen = header.omitted.every(({ reason }) => reason === "not selected");
+  if (isChosen) printNote(io.stderr, describeOmissions(header));
+  else io.stderr.write(describeOmissions(header));
   printSummary(`${formatRowCount(rows)} of revision ${revision}`, { rows, revision }, run);
 }
 
@@ -279,5 +286,5 @@ export async function writeChunks(
 export function printSummary(subject: string, result: object, { file, io, json }: Export): void {
   const isStdout = file === "-";
   const text = `Exported ${subject} to ${isStdout ? "stdout" : file}.`;
-  (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(result) : text}\n`);
+  printNote(isStdout ? io.stderr : io.stdout, `${json ? JSON.stringify(result) : text}\n`);
 }

@@ -2,6 +2,7 @@ import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
 import type { Io } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
+import { printNote } from "../terminal/output.js";
 import { csi, escapeText, formatSize } from "../terminal/text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
@@ -42,7 +43,8 @@ export class ProgressLine {
     if (now - this.#printedAt < (isTerminal ? terminalIntervalMs : lineIntervalMs)) return;
     this.#printedAt = now;
     if (this.#stderr.writableNeedDrain) return;
-    this.#stderr.write(
+    printNote(
+      this.#stderr,
       isTerminal
         ? `${clearLine}${escapeText(line).slice(0, (this.#stderr.columns ?? 80) - 1)}`
         : `${line}\n`,
@@ -59,7 +61,7 @@ export class ProgressLine {
   /** Replaces the progress line with a permanent one. */
   printLine(line: string): void {
     if (!admitLogLine(this.#stderr)) return;
-    this.#stderr.write(`${this.#isOnLine ? clearLine : ""}${line}\n`);
+    printNote(this.#stderr, `${this.#isOnLine ? clearLine : ""}${line}\n`);
     this.#isOnLine = false;
   }
 }

@@ -11,6 +11,7 @@ import { CliError, describeError } from "../errors.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
 import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
+import { withExactStdout } from "../terminal/output.js";
 import { formatSize } from "../terminal/text.js";
 import { toJson } from "./send-command.js";
 
@@ -88,7 +89,9 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
       ]),
     )
     .addHelpText("after", help)
-    .action((options: ReceiveOptions) => receive(options, io));
+    .action((options: ReceiveOptions) =>
+      withExactStdout(options.stdout === true, io, () => receive(options, io)),
+    );
 }
 
 async function receive(options: ReceiveOptions, io: Io): Promise<void> {

@@ -4,6 +4,7 @@ import { createInterface, type Interface, type ReadLineOptions } from "node:read
 import { Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import type { Io } from "../command/command.js";
+import { CliError } from "../errors.js";
 import { escapeText, revealControls } from "./text.js";
 
 const stdoutDescriptor = 1;
@@ -35,7 +36,7 @@ export function openStdout(): NodeJS.WriteStream {
     done();
   };
   // Like Node's own stream for a file, it has no TTY methods.
-  return new Writable({ write }) as NodeJS.WriteStream;
+  return Object.assign(new Writable({ write }), { fd: stdoutDescriptor }) as typeof process.stdout;
 }
 
 const unescapedStreams = new WeakMap<object, NodeJS.WriteStream>();
@@ -62,6 +63,60 @@ export function escapeOutput(stream: NodeJS.WriteStream): NodeJS.WriteStream {
   });
   unescapedStreams.set(view, stream);
   return view;
+}
+
+/** The stderr streams that {@link withExactStdout} currently keeps out of stdout. */
+const withheldStreams = new WeakSet<object>();
+
+/**
+ * Runs a command that may write data, such as a backup, to stdout. If stderr is the same file or
+ * pipe, as after `2>&1`, any message would corrupt the data. {@link printNote} then prints nothing,
+ * and any other text for stderr is held back and fails the command at its end.
+ * @param isStdout - Whether the data goes to stdout.
+ */
+export async function withExactStdout(
+  isStdout: boolean,
+  io: Io,
+  run: () => Promise<void>,
+): Promise<void> {
+  if (!isStdout || !isStderrJoined(io)) return run();
+  // Patch the process's own stream, because loggers and Node.js write their warnings directly to it.
+  const stream = unescapedStreams.get(io.stderr) ?? io.stderr;
+  const { write } = stream;
+  let warnings = "";
+  stream.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    warnings += Buffer.from(chunk).toString();
+    for (const done of rest) if (typeof done === "function") process.nextTick(done);
+    return true;
+  };
+  withheldStreams.add(io.stderr);
+  try {
+    await run();
+  } finally {
+    withheldStreams.delete(io.stderr);
+    stream.write = write;
+    if (warnings !== "") stream.write(warnings);
+  }
+  if (warnings === "") return;
+  throw new CliError(
+    "OCTOPII_CLI_FAILED",
+    "The output is unusable, because it contains the warnings above: stderr goes to the same place as stdout, as with 2>&1 or nohup. Redirect stderr elsewhere, or name a file.",
+  );
+}
+
+/** Whether stdout and stderr are one file, pipe or socket. A terminal and /dev/null do not count. */
+function isStderrJoined({ stdout, stderr }: Io): boolean {
+  const [out, err] = [stdout, stderr].map((stream) =>
+    "fd" in stream ? fstatSync(stream.fd as number, { bigint: true }) : undefined,
+  );
+  // An inode of 0 means that the system does not identify the file.
+  if (out === undefined || out.ino === 0n || out.isCharacterDevice()) return false;
+  return out.ino === err?.ino && out.dev === err.dev;
+}
+
+/** Prints progress or a summary, unless it would corrupt the data on stdout. Not for warnings. */
+export function printNote(output: NodeJS.WriteStream, text: string): void {
+  if (!withheldStreams.has(output)) output.write(text);
 }
 
 /** Creates a line editor. Its output is not escaped, because it moves the cursor by itself. */

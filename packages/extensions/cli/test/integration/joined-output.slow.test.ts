@@ -1,0 +1,87 @@
+import { execFile } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { verifyBackup } from "@octopii/core";
+import { defineStore, startNode, table } from "@octopii/store";
+import { beforeAll, describe, expect, it } from "vitest";
+import { temporaryDirectory } from "../support/directories.js";
+import { checkBuild, program } from "../support/program.js";
+
+const directory = temporaryDirectory();
+const output = join(directory, "output");
+const read = (): string => readFileSync(output, "utf8");
+
+/** Runs `octopii` with the rest of a shell's command line, and returns the exit code. */
+function shell(line: string, env: NodeJS.ProcessEnv = {}): Promise<unknown> {
+  const args = ["-c", `"$0" "$1" ${line}`, process.execPath, program];
+  const options = { cwd: directory, env: { PATH: process.env.PATH, ...env } };
+  return new Promise((resolve) => {
+    execFile("sh", args, options, (error) => resolve(error?.code ?? 0));
+  });
+}
+
+beforeAll(async () => {
+  checkBuild();
+  const shop = defineStore({
+    name: "shop",
+    tables: { names: table<string>(), formulas: table<string>() },
+    commands: {
+      fill: ({ db }) => {
+        db.names.set("a", "tea");
+        db.formulas.set("a", "=1+1");
+      },
+    },
+  });
+  const node = await startNode(shop, { directory: join(directory, "data") });
+  await node.commands.fill();
+  return () => node.close();
+});
+
+describe.skipIf(process.platform === "win32")("with stderr joined to stdout (needs sh)", () => {
+  it.each(["- > output 2>&1", "/dev/stdout 2>&1 | cat > output"])("backup %s", async (rest) => {
+    expect(await shell(`backup --directory data ${rest}`)).toBe(0);
+    expect(await verifyBackup(output)).toMatchObject({ stateMachine: "store/shop" });
+  });
+
+  it.each(["-", "/dev/stdout names"])("data export %s writes only JSON", async (rest) => {
+    expect(await shell(`data --directory data export ${rest} > output 2>&1`)).toBe(0);
+    const lines = read().trimEnd().split("\n");
+    expect(lines.map((line) => JSON.parse(line))).toContainEqual(
+      expect.objectContaining({ value: "tea" }),
+    );
+  });
+
+  it("an export fails only where it would have warned", async () => {
+    const csv = "data --directory data export --format csv -";
+    expect(await shell(`${csv} names > output 2>&1`)).toBe(0);
+    expect(read()).toBe("key,value\na,tea\n");
+    expect(await shell(`${csv} formulas > output 2>&1`)).toBe(1);
+    expect(read()).toMatch(/Column "value".*\noctopii: The output is unusable/);
+    expect(await shell(`${csv} formulas > /dev/null 2>&1`)).toBe(0);
+    expect(await shell(`${csv} formulas > /dev/null 2> output`)).toBe(0);
+    expect(read()).toMatch(/Column "value".*Exported 1 row/s);
+  });
+
+  it("a backup fails if Node.js warns meanwhile", async () => {
+    const hook = `const net = require("node:net"), { connect } = net.Socket.prototype;
+      net.Socket.prototype.connect = function (...args) {
+        process.emitWarning("Careful");
+        return connect.apply(this, args);
+      };`;
+    writeFileSync(join(directory, "warn.cjs"), hook);
+    const env = { NODE_OPTIONS: "--require ./warn.cjs" };
+    expect(await shell("backup --directory data - > output 2>&1", env)).toBe(1);
+    expect(read()).toMatch(/Careful.*The output is unusable/s);
+  });
+
+  it.each(["status", "verfy"])("backup %s writes no file", async (word) => {
+    expect(await shell(`backup --directory data ${word} 2> output`)).toBe(2);
+    expect(read()).toContain(`pass ./${word}`);
+    expect(existsSync(join(directory, word))).toBe(false);
+  });
+
+  it.each(["./status", "nightly"])("backup %s writes that file", async (name) => {
+    expect(await shell(`backup --directory data ${name}`)).toBe(0);
+    expect(existsSync(join(directory, name))).toBe(true);
+  });
+});
