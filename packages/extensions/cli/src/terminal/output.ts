@@ -80,7 +80,7 @@ export async function withExactStdout(
   run: () => Promise<void>,
 ): Promise<void> {
   if (!isStdout || !isStderrJoined(io)) return run();
-  // Patch the process's own stream, because loggers and Node.js write their warnings directly to it.
+  // Patch the process's own stream, because loggers and Node.js write warnings directly to it.
   const stream = unescapedStreams.get(io.stderr) ?? io.stderr;
   const { write } = stream;
   let warnings = "";
@@ -104,7 +104,7 @@ export async function withExactStdout(
   );
 }
 
-/** Whether stdout and stderr are one file, pipe or socket. A terminal and /dev/null do not count. */
+/** Whether stdout and stderr are one file, pipe or socket, and not a terminal or /dev/null. */
 function isStderrJoined({ stdout, stderr }: Io): boolean {
   const [out, err] = [stdout, stderr].map((stream) =>
     "fd" in stream ? fstatSync(stream.fd as number, { bigint: true }) : undefined,
