@@ -28,14 +28,19 @@ const anObjectStore = withMethods(
   "putHead",
 );
 
+/**
+ * Matches an S3 URL, an absolute path, or a path that starts with `.` or `..` as a folder. Other
+ * text, such as a URL that has kept its quotes or `~/backups`, would silently name a local folder.
+ */
+const destinationPattern = /^(s3:\/\/|\.{0,2}[/\\]|[A-Za-z]:[/\\])/;
+
 /** The rule for the `destination` of a continuous backup. */
 export const aDestination: Rule = rule(
-  "a directory, an s3:// URL, or a BackupDestination",
-  (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
+  "an s3:// URL or a path that starts with /, ./ or ../ (without quotes), or a BackupDestination",
+  (value) =>
+    (aPath.accepts(value) && destinationPattern.test(value as string)) ||
+    anObjectStore.accepts(value),
 );
-
-const isOtherUrl = (text: string): boolean =>
-  !text.startsWith("s3://") && /^[a-z][a-z\d]+:\/\//i.test(text);
 
 const backupTable: OptionTable<BackupConfig> = {
   destination: [undefined, aDestination],

@@ -5,7 +5,12 @@ import { continuousBackup, listBackups } from "@octopii/backup";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+import { createSingleNode } from "./support/single-node.js";
+
+const directory = temporaryDirectory();
 
 async function create(backup: string): Promise<Node> {
   const cluster = "test";
@@ -28,7 +33,7 @@ it("keeps a relative destination after process.chdir()", async () => {
     rmSync(root, { recursive: true });
   });
   process.chdir(root);
-  const node = await create("data-backups");
+  const node = await create("./data-backups");
   mkdirSync("other");
   process.chdir("other");
   await node.start();
@@ -38,9 +43,33 @@ it("keeps a relative destination after process.chdir()", async () => {
   expect(await listBackups({ destination: join(root, "data-backups") })).toHaveLength(1);
 });
 
-it.each(["data", "./data/backups"])("refuses %s, which is in the data directory", async (path) => {
-  await expect(create(path)).rejects.toMatchObject({
-    code: "OCTOPII_CORE_CONFIGURATION_INVALID",
-    message: expect.stringContaining("must be outside the data directory"),
-  });
-});
+it.each(["./data", "./data/backups"])(
+  "refuses %s, which is in the data directory",
+  async (path) => {
+    await expect(create(path)).rejects.toMatchObject({
+      code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+      message: expect.stringContaining("must be outside the data directory"),
+    });
+  },
+);
+
+it.each(["'s3://bucket/shop'", '"/mnt/backups"', "~/backups", "s3:/bucket", "nas:/backups", "b"])(
+  "refuses the destination %s, wherever it is set",
+  async (destination) => {
+    const problem = "starts with /, ./ or ../";
+    await expect(create(destination)).rejects.toThrow(problem);
+    await expect(listBackups({ destination })).rejects.toThrow(problem);
+    const { configure } = await createSingleNode(mkdtempSync(join(directory, "node-")));
+    const expectRefusal = async (...args: string[]): Promise<void> => {
+      const stderr = expect.stringContaining(problem);
+      expect(await octopii(...args)).toMatchObject({ code: 2, stderr });
+    };
+    await expectRefusal("backup", "list", destination);
+    await expectRefusal("backup", "delete", destination, "1");
+    for (const backup of [destination, { destination }])
+      await expectRefusal("node", "--config", configure("node", { backup }));
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("OCTOPII_BACKUP", destination);
+    await expectRefusal("node", "--config", configure("node", {}));
+  },
+);

@@ -116,10 +116,10 @@ it("stops unless the node is known to have all that its continuous backup has", 
   });
   const stale = { directory: "data-stale" };
   expect(await recover(stale)).toMatchObject(stopped("has more than this node.*octopii restore"));
-  expect(await recover({ backup: "unmounted" })).toMatchObject(stopped("is mounted"));
+  expect(await recover({ backup: "./unmounted" })).toMatchObject(stopped("is mounted"));
   // Windows reports a path below a file as missing.
   const unreadable = process.platform === "win32" ? "is mounted" : "Cannot read the backup";
-  expect(await recover({ backup: "node.pem" })).toMatchObject(stopped(unreadable));
+  expect(await recover({ backup: "./node.pem" })).toMatchObject(stopped(unreadable));
   expect(await recover(stale, "--ignore-backup")).toMatchObject({ code: 0 });
   expect(await recover(stale)).toMatchObject(stopped("belongs to another cluster"));
   expect(await recover({})).toMatchObject({

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import {
   type BackupSource,
   downloadHistory,
@@ -82,7 +82,8 @@ export const isDestination = (location: string): boolean =>
 
 /** The private key comes from a variable, because other users can read a process's arguments. */
 export const toBackupSource = (destination: string): BackupSource => ({
-  destination,
+  // A directory that exists needs no `./`, because a command only reads or deletes what is there.
+  destination: existsSync(destination) ? resolve(destination) : destination,
   privateKey: process.env.OCTOPII_BACKUP_PRIVATE_KEY?.trim() || undefined,
 });
 

@@ -4,6 +4,7 @@ import { type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { runChange } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import type { Io } from "../command/command.js";
+import { toBackupSource } from "./backup-source.js";
 
 const claimHelp = `
 Use it after a restore, a recovery or a change of the key. The cluster starts a
@@ -57,7 +58,7 @@ export function addOwnershipCommands(backup: Command, io: Io): void {
     .argument("<history>", 'a history from "octopii backup list"', integerParser(1))
     .addHelpText("after", deleteHelp)
     .action(async (destination: string, history: number) => {
-      await deleteBackupHistory({ destination }, history);
+      await deleteBackupHistory(toBackupSource(destination), history);
       const text = `Deleted history ${history}.`;
       io.stdout.write(`${backup.opts().json ? JSON.stringify({ deleted: history }) : text}\n`);
     });

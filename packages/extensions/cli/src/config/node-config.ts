@@ -119,11 +119,11 @@ export function readNodeVariables(extraNames: readonly string[] = []): Record<st
   return defaults;
 }
 
-/** Makes a directory in the `backup` option absolute. Core reports invalid values. */
+/** Resolves a `backup` that starts with `./` or `../`. Other text stays, for core to validate. */
 function resolveDirectory(base: string, backup: unknown): unknown {
   const options = typeof backup === "string" ? { destination: backup } : backup;
   const { destination } = objectOrEmpty(options);
-  if (typeof destination !== "string" || /^$|:\/\//.test(destination)) return options;
+  if (typeof destination !== "string" || !/^\.\.?[/\\]/.test(destination)) return options;
   return { ...(options as object), destination: resolve(base, destination) };
 }
 

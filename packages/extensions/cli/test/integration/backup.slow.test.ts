@@ -51,7 +51,7 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
   await stop();
 
   expect((await octopii("backup", "verify", path("a.backup"), "--json")).stdout).toBe(taken.stdout);
-  const config = node.configure("new", { directory: "new", backup: "continuous" });
+  const config = node.configure("new", { directory: "new", backup: "./continuous" });
   writeFileSync(path("b.backup"), readFileSync(path("a.backup")).subarray(0, -1));
   for (const args of [
     ["backup", "verify"],
