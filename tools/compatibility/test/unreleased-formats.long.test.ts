@@ -146,7 +146,7 @@ it.for(nodeKinds)(
     expect(hashTree(backups)).toEqual(before);
 
     // Without its head, only the snapshots show the format of a destination.
-    rmSync(join(backup, "head"), { recursive: true });
+    rmSync(join(backup, "head"));
     await expectRefusal("backup", "verify", backup, "--history", String(history));
   },
 );

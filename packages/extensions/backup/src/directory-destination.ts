@@ -1,7 +1,7 @@
-import { crc32 } from "node:zlib";
-import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
+import { getParentDirectory, ifMissing } from "@octopii/common";
 import { writeFile } from "@octopii/core/internal";
 import type { FileStats, FileSystem, Random } from "@octopii/interfaces";
+import { createId } from "./backup-head.js";
 import { maxBatchNames, sliceWithProgress } from "./limit-operations.js";
 import type { BackupDestination } from "./types.js";
 
@@ -15,18 +15,12 @@ export interface DirectoryDependencies {
 /** Each slice is a round trip to the thread pool. At 1 Mbit/s, it takes under ten seconds. */
 const sliceBytes = 1024 * 1024;
 
-const getHeadName = (number: number): string => `head/${String(number).padStart(16, "0")}`;
-
-/** The checksum tells apart two directories at one path, such as a mount point and its share. */
-const getVersion = (number: number, bytes: Uint8Array): string => `${number}-${crc32(bytes)}`;
+/** A head is small, and no two have the same bytes, so they serve as its version. */
+const getVersion = (bytes: Uint8Array): string => bytes.join();
 
 /**
- * Stores each object as a file, and the head as the file with the highest number in `head/`. Only a
- * write creates the directory.
- *
- * A file system cannot replace a file conditionally, and with a rename, two concurrent writers of
- * the head would both succeed. A writer therefore hard-links its complete file to the next number.
- * That fails if the name exists, so only one of them wins.
+ * Stores each object, and the head, as a file with the name that it has in a bucket. Ordinary tools
+ * can therefore copy a backup between the two. Only a write creates the directory.
  */
 export class DirectoryDestination implements BackupDestination {
   readonly #root: string;
@@ -86,40 +80,39 @@ export class DirectoryDestination implements BackupDestination {
   }
 
   async getHead(): ReturnType<BackupDestination["getHead"]> {
-    const number = findHighest(await this.#readFolder("head"));
-    if (number === 0) return null;
-    const bytes = await this.get(getHeadName(number));
-    // The error causes a retry, which finds the file that has replaced this one.
-    if (bytes === null) throw new Error(`${getHeadName(number)} was removed while it was read`);
-    return { bytes, version: getVersion(number, bytes) };
+    const bytes = await this.get("head");
+    return bytes && { bytes, version: getVersion(bytes) };
   }
 
+  /**
+   * A file system cannot replace a file conditionally. If each writer compared the head and then
+   * renamed its file, two could both succeed. A writer therefore stores its file as a candidate,
+   * deletes all other candidates, and only then compares and renames.
+   *
+   * Of two writers, the one that lists later finds the other's candidate, unless it has already
+   * become the head. Either the deletion makes the other's rename fail, or that rename comes first
+   * and the comparison fails. This holds however long a writer pauses, and a crash leaves no lock.
+   */
   async putHead(bytes: Uint8Array, version: string | null): Promise<string | null> {
     const { fileSystem, random } = this.#dependencies;
-    if (((await this.getHead())?.version ?? null) !== version) return null;
-    const number = Number.parseInt(version ?? "0", 10) + 1;
-    const name = getHeadName(number);
-    const temporary = `${name}.${random.uint32()}`;
-    try {
-      await this.put(temporary, bytes);
-      await fileSystem.link(`${this.#root}/${temporary}`, `${this.#root}/${name}`);
-    } catch (error) {
-      // Another writer has taken the number, or has gone further and removed the temporary file.
-      if (["EEXIST", "ENOENT"].includes(String(getErrorCode(error)))) return null;
-      throw error;
-    } finally {
-      await this.delete(temporary);
+    const isUnchanged = async () => ((await this.getHead())?.version ?? null) === version;
+    // Two writers can delete each other's candidates. The head is then unchanged, and both retry.
+    while (await isUnchanged()) {
+      const candidate = `head.${createId(random)}`;
+      try {
+        await this.put(candidate, bytes);
+        for (const name of await this.#readFolder(""))
+          if (/^head\.\d+$/.test(name) && name !== candidate) await this.delete(name);
+        if (!(await isUnchanged())) return null;
+        const renamed = fileSystem.rename(`${this.#root}/${candidate}`, `${this.#root}/head`);
+        if ((await renamed.catch(ifMissing("deleted"))) === "deleted") continue;
+      } finally {
+        await this.delete(candidate);
+      }
+      await fileSystem.syncDirectory(this.#root);
+      return getVersion(bytes);
     }
-    await fileSystem.syncDirectory(`${this.#root}/head`);
-    // Old heads are deleted, so a slow writer can link a number that others have already used and
-    // passed. A higher number then exists, and this write must count as a conflict.
-    const names = await this.#readFolder("head");
-    if (findHighest(names) !== number) return null;
-    // If the newest file were lost, an old head would become current, and a restore would silently
-    // end early. Delete the old ones, so that the loss shows as a missing head.
-    for (const old of names)
-      if (Number.parseInt(old, 10) < number) await this.delete(`head/${old}`);
-    return getVersion(number, bytes);
+    return null;
   }
 
   async #readFolder(folder: string, page?: { after: string; limit: number }): Promise<string[]> {
@@ -145,7 +138,3 @@ export class DirectoryDestination implements BackupDestination {
     await fileSystem.syncDirectory(parent ?? ".");
   }
 }
-
-/** Returns the highest number in a sorted listing of `head/`, or 0 if it has none. */
-const findHighest = (names: readonly string[]): number =>
-  Number(names.findLast((name) => /^\d{16}$/.test(name)) ?? 0);

@@ -26,23 +26,28 @@ describe("a directory", () => {
 
   describeDestinationContract(async () => open(await createRoot()));
 
-  it("keeps one head file, and rejects a slow writer whose number is free again", async () => {
+  it.each(["open", "rename"])("rejects a writer that pauses before its %s", async (step) => {
     const root = await createRoot();
     const fast = open(root);
     const first = await fast.putHead(Buffer.of(1), null);
     let newest = first;
+    const overtake = async (): Promise<void> => {
+      for (const byte of [2, 3]) newest = await fast.putHead(Buffer.of(byte), newest);
+    };
     const slow = open(root, {
       ...nodeFileSystem,
       async open(path, options) {
-        if (options.mode === "create")
-          for (const byte of [2, 3]) newest = await fast.putHead(Buffer.of(byte), newest);
+        if (step === "open" && options.mode === "create") await overtake();
         return nodeFileSystem.open(path, options);
+      },
+      async rename(from, to) {
+        if (step === "rename" && to.endsWith("/head")) await overtake();
+        return nodeFileSystem.rename(from, to);
       },
     });
     expect(await slow.putHead(Buffer.of(9), first)).toBeNull();
     expect(await fast.getHead()).toEqual({ bytes: Uint8Array.of(3), version: newest });
-    await fast.putHead(Buffer.of(4), newest);
-    expect(await readdir(join(root, "head"))).toHaveLength(1);
+    expect(await readdir(root)).toEqual(["head"]);
   });
 });
 
