@@ -53,8 +53,8 @@ export async function readChain(
   const names = new HistoryObjects(destination, history);
   const snapshots = await names.listSnapshots();
   const log = await names.listLog();
-  const endIndex = Math.max(history.index, snapshots.at(-1)?.index ?? 0, log.at(-1)?.index ?? 0);
-  return { names, snapshots, log, endIndex };
+  const storedIndex = Math.max(snapshots.at(-1)?.index ?? 0, log.at(-1)?.index ?? 0);
+  return { names, snapshots, log, storedIndex, endIndex: Math.max(history.index, storedIndex) };
 }
 
 const toMoment = ({ index, time, revision }: BackupMoment): BackupMoment => ({

@@ -77,8 +77,13 @@ export interface ReplayInfo extends BackupInfo {
   readonly history: number;
   /** The IDs of all histories in the destination, oldest first. */
   readonly histories: readonly number[];
-  /** See `BackupHistory.completeAt`. */
+  /** See `BackupHistory.completeAt`. It is also 0 if `isEndMissing` is set. */
   readonly completeAt: number;
+  /**
+   * Whether the head names newer objects than the destination has, as in a copy of a running
+   * backup. The file then has the last state before them, and `problems` has one warning about it.
+   */
+  readonly isEndMissing: boolean;
   readonly revision: number;
   /** The revision of the snapshot from which the log was replayed. */
   readonly startRevision: number;
@@ -127,6 +132,11 @@ export async function replayBackup(
     const { hasReached, problems } = await replayFromAny(source, replay, bases, target, options);
     const reached = replay.moment as BackupMoment;
     expectCovered(source, selected, target, reached, hasReached);
+    const isEndMissing = !hasReached && reached.index < chain.endIndex;
+    if (isEndMissing)
+      problems.push(
+        `The log is missing after entry ${reached.index}, as in a copy of a running backup, so the backup ends with ${describeMoment(reached)}. For entries up to ${chain.endIndex}, copy it again or read the original.`,
+      );
     const { info, chunks } = await replay.encode();
     await writeFile(chunks, path, dependencies).catch((cause: unknown) => {
       const message = `Cannot write ${path}: ${getErrorMessage(cause)}. Check the directory and its free space.`;
@@ -136,6 +146,8 @@ export async function replayBackup(
     return {
       ...info,
       ...described,
+      completeAt: isEndMissing ? 0 : selected.completeAt,
+      isEndMissing,
       bytes,
       revision: reached.revision,
       startRevision: replay.startRevision,

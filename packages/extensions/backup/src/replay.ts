@@ -36,6 +36,8 @@ export interface Chain {
   readonly log: readonly LogObject[];
   /** The last entry that was uploaded, even if its object is missing now. */
   readonly endIndex: number;
+  /** The last entry whose object exists. */
+  readonly storedIndex: number;
 }
 
 interface ReplayDependencies {
@@ -74,7 +76,7 @@ export class Replay {
   }
 
   /**
-   * @returns Whether it has reached the target, as opposed to the end of an intact history.
+   * @returns Whether it has reached the target, as opposed to the end of the stored objects.
    * @throws if an object is missing or damaged. It may then be called with another snapshot.
    */
   async run(base: SnapshotObject, target: ReplayTarget): Promise<boolean> {
@@ -108,7 +110,12 @@ export class Replay {
     if (target.time < Infinity) this.#expectTrueTime(target.time, next);
     if (next !== undefined || this.#hasReached(target)) return true;
     const { index } = this.#replica;
-    if (index < this.#chain.endIndex) throw new Error(`the log is missing after entry ${index}`);
+    const { endIndex, storedIndex } = this.#chain;
+    // A copy of a running backup can have a head that is newer than its objects. Its newest state is
+    // the end of those objects. A selected moment may lie in the missing ones, so that still fails.
+    const isNewest = target.time === Infinity && target.revision === Infinity;
+    if (index < (isNewest ? storedIndex : endIndex))
+      throw new Error(`the log is missing after entry ${index}`);
     return false;
   }
 

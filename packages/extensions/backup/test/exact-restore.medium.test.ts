@@ -37,13 +37,21 @@ describe("a restore", () => {
       );
   });
 
-  it("fails if the newest object is missing", async () => {
+  it("ends before a missing newest object with a warning, and reaches no later time", async () => {
     const { destination, replay, crash } = await startWithObjects(3);
     crash(1);
     const { completeAt } = await replay();
     destination.objects.delete(destination.find("/log/").at(-1) as string);
-    for (const target of [{}, { time: completeAt }])
-      await expect(replay(target)).rejects.toMatchObject(failure("INVALID", "the log is missing"));
+    const { rows, ...info } = await replay();
+    expect(rows.get("count")).toBe("2");
+    expect(info).toMatchObject({
+      completeAt: 0,
+      isEndMissing: true,
+      problems: [expect.stringContaining(`ends with revision ${info.revision} at`)],
+    });
+    await expect(replay({ time: completeAt })).rejects.toMatchObject(
+      failure("INVALID", "the log is missing"),
+    );
   });
 
   it("does not use an object that the head has not named", async () => {
