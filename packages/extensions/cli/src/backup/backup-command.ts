@@ -1,10 +1,10 @@
 import { type BackupMoment, listBackups } from "@octopii/backup";
 import { type BackupInfo, verifyBackup } from "@octopii/core";
 import { systemClock } from "@octopii/system";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import { parseOutputPath } from "../command/argument-parsers.js";
+import { integerParser, parseOutputPath } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
 import { showTime } from "../data/row-table.js";
@@ -52,8 +52,9 @@ machine, the objects are checked, but its commands are not applied.
 Examples:
   octopii backup verify today.backup
   octopii backup verify /mnt/backups --at 2030-01-31T12:00Z
+  octopii backup verify /mnt/backups --max-age 600
 
-Exit codes: 0 intact; 1 unreadable, truncated or corrupt; 2 invalid input.`;
+Exit codes: 0 intact; 1 unreadable, damaged or too old; 2 invalid input.`;
 
 export function addBackupCommand(program: Command, { io }: CommandContext): void {
   const command = addClusterOptions(program.command("backup"), 10_000)
@@ -76,28 +77,53 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
   addMomentOptions(command.command("verify"))
     .description("Prove that a backup can be restored, without a cluster")
     .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
+    .addOption(
+      new Option("--max-age <seconds>", "fail if the newest backed-up moment is older")
+        .argParser(integerParser(1))
+        .conflicts(["at", "atRevision"]),
+    )
     .addHelpText("after", verifyHelp)
-    .action((location: string, moment: MomentOptions) =>
-      verify(location, moment, command.opts().json, io),
+    .action((location: string, options: VerifyOptions) =>
+      verify(location, options, command.opts().json, io),
     );
   addOwnershipCommands(command, io);
 }
 
-function verify(location: string, moment: MomentOptions, json: boolean, io: Io): Promise<void> {
+interface VerifyOptions extends MomentOptions {
+  /** In seconds. */
+  readonly maxAge?: number;
+}
+
+function verify(location: string, options: VerifyOptions, json: boolean, io: Io): Promise<void> {
+  const { maxAge, ...moment } = options;
+  // The head is read first, so the time that a long replay takes must not count as age.
+  const startedAt = systemClock.wallTime();
   return withBackupFile(location, { ...moment, purpose: "verify" }, io, async (path, replayed) => {
     const info = { ...replayed, ...(await verifyBackup(path)) };
-    if (replayed?.problems.length)
+    // A copy of a running backup often lacks its newest objects. A maximum age limits that loss.
+    const acceptedProblems = maxAge !== undefined && replayed?.isEndMissing ? 1 : 0;
+    if ((replayed?.problems.length ?? 0) > acceptedProblems)
       throw new CliError(
         "OCTOPII_CLI_FAILED",
         `${location} can be restored, but only with the warnings above.`,
       );
+    // An idle cluster still advances `completeAt`.
+    const newestAt = Math.max(info.createdAt, info.completeAt ?? 0);
+    const age =
+      !info.completeAt && hasMoment(moment)
+        ? "The newest backed-up moment is unknown. Verify without --at and --at-revision."
+        : describeAge(newestAt);
+    // A backup that a wrong clock has dated ahead would otherwise pass long after it has stopped.
+    const distanceMs = Math.max(startedAt - newestAt, newestAt - systemClock.wallTime());
+    if (maxAge !== undefined && distanceMs > maxAge * 1_000)
+      throw new CliError(
+        "OCTOPII_CLI_FAILED",
+        `${location} is intact, but not within --max-age ${maxAge}. ${age} Check "octopii status", the clocks, and any job that writes or copies the backup.`,
+      );
     const unchecked = describeUnchecked(info, replayed !== undefined);
     // The replay has discarded a hand-written machine's state, so its size is unknown.
     const bytes = replayed && unchecked ? null : info.bytes;
-    const lines = [
-      describeAge(info, moment),
-      `${location} is an intact ${describeBackup({ ...info, bytes })}.`,
-    ];
+    const lines = [age, `${location} is an intact ${describeBackup({ ...info, bytes })}.`];
     if (unchecked) lines.push(`Not checked: ${unchecked}`);
     io.stdout.write(`${json ? JSON.stringify({ ...info, bytes, unchecked }) : lines.join("\n")}\n`);
   });
@@ -110,15 +136,7 @@ function describeUnchecked(info: BackupInfo, isContinuous: boolean): string | un
     : "whether the hand-written state machine can load the snapshot. To check that, restore it and start a node.";
 }
 
-/** An intact backup may have stopped long ago. An idle cluster still advances `completeAt`. */
-function describeAge(
-  info: BackupInfo & { readonly completeAt?: number },
-  moment: MomentOptions,
-): string {
-  const completeAt = info.completeAt ?? 0;
-  if (completeAt === 0 && hasMoment(moment))
-    return "The newest backed-up moment is unknown. Verify without --at and --at-revision.";
-  const newestAt = Math.max(info.createdAt, completeAt);
+function describeAge(newestAt: number): string {
   const ageMs = systemClock.wallTime() - newestAt;
   const age = ageMs < 0 ? "ahead of this machine's clock" : `${formatAge(ageMs)} old`;
   return `The newest backed-up moment is ${age} (${showTime(newestAt)}).`;
