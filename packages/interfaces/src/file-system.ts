@@ -155,11 +155,6 @@ export interface FileSystem {
    */
   rename(from: string, to: string): Promise<void>;
   /**
-   * Gives a file a second name (a hard link). Rejects with `EEXIST` if `to` exists. Durable after
-   * `syncDirectory()` on the parent of `to`.
-   */
-  link(from: string, to: string): Promise<void>;
-  /**
    * Creates a symbolic link at `path`, or rejects with `EEXIST`. Durable after `syncDirectory()` on
    * the parent. A file system without links omits this method and `readSymbolicLink()`.
    */

@@ -144,7 +144,6 @@ function bound(disk: CrashDisk): FileSystem {
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.remove(path),
     makeDirectory: () => disk.makeDirectory(),
-    link: (from, to) => disk.link(from, to),
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
   };

@@ -1,5 +1,5 @@
 import { constants } from "node:fs";
-import { link, mkdir, open, readlink, stat, statfs, symlink } from "node:fs/promises";
+import { mkdir, open, readlink, stat, statfs, symlink } from "node:fs/promises";
 import { dirname, isAbsolute, resolve, sep } from "node:path";
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
@@ -65,7 +65,6 @@ function createFileSystem(openFile: FileSystem["open"]): FileSystem {
     },
     readDirectory,
     rename: (from, to) => trackFileOperation(() => rename(from, to)),
-    link: (from, to) => trackFileOperation(() => retryWhileBusy(() => link(from, to))),
     makeSymbolicLink: (target, path) => trackFileOperation(() => symlink(target, path)),
     readSymbolicLink: async (path) => (await readlink(path)).replaceAll(sep, "/"),
     setAttributes: (path, attributes) =>

@@ -16,7 +16,6 @@ vi.mock("node:fs/promises", async (importOriginal) => {
   const call = async () => systemCall();
   return {
     ...(await importOriginal<object>()),
-    link: call,
     rename: call,
     rm: call,
     unlink: call,
@@ -40,7 +39,6 @@ function refuse(platform: NodeJS.Platform, codes: readonly string[]): void {
 
 describe.each([
   ["rename", () => nodeFileSystem.rename("from", "to")],
-  ["link", () => nodeFileSystem.link("from", "to")],
   ["remove", () => nodeFileSystem.remove("path")],
   ["rm", () => rm("path")],
   ["renameSync", async () => renameSync("from", "to")],

@@ -169,7 +169,6 @@ export function spyOnFileSystem(
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.remove(path),
     makeDirectory: (path) => fileSystem.makeDirectory(path),
-    link: (from, to) => fileSystem.link(from, to),
     syncDirectory: (path) => fileSystem.syncDirectory(path),
     lock: (path) => fileSystem.lock(path),
   };

@@ -379,10 +379,6 @@ export class CrashDisk implements FileSystem {
     // The only directory always exists.
   }
 
-  link(from: string, to: string): Promise<void> {
-    return Promise.reject(new Error(`The log must not link ${from} to ${to}`));
-  }
-
   async syncDirectory(path: string): Promise<void> {
     await this.#io("syncDirectory", path);
     this.#sync(

@@ -78,10 +78,6 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     return this.run("rename", from, () => this.disk.namespace.rename(from, to));
   }
 
-  link(from: string, to: string): Promise<void> {
-    return this.run("rename", from, () => this.disk.namespace.link(from, to));
-  }
-
   makeSymbolicLink(target: string, path: string): Promise<void> {
     return this.run("open", path, () => {
       this.#create(path).target = target;

@@ -116,16 +116,6 @@ export class Namespace {
     ]);
   }
 
-  link(from: string, to: string): void {
-    const source = this.parent(from, "link");
-    const entry = source.directory.cached.get(source.name);
-    if (!(entry instanceof FileNode))
-      throw createSystemError(entry ? "EPERM" : "ENOENT", "link", from);
-    const { directory, name } = this.parent(to, "link");
-    if (directory.cached.has(name)) throw createSystemError("EEXIST", "link", to);
-    this.journal.perform([{ directory, name, entry }]);
-  }
-
   /** Simulates a power failure. `mode` applies to unsynced directory entries and file data. */
   losePower(mode: SurvivalMode, random: SeededRandom): void {
     this.journal.losePower(mode, random.fork("entries"));

@@ -95,27 +95,6 @@ describe("files", () => {
     expect(await harness.names("/e/.")).toEqual([]);
   });
 
-  test("links a file only to a free name, and durably after a directory fsync", async () => {
-    const harness = new DiskHarness(5);
-    const { fs } = harness;
-    await harness.durableFile("/a", "first");
-    await harness.durableFile("/b", "second");
-    await harness.wait(fs.makeDirectory("/d"));
-    for (const [from, to, code] of [
-      ["/a", "/b", "EEXIST"],
-      ["/no", "/c", "ENOENT"],
-      ["/a", "/no/c", "ENOENT"],
-      ["/d", "/c", "EPERM"],
-    ] as const)
-      await expect(harness.wait(fs.link(from, to))).rejects.toMatchObject({ code });
-    await harness.wait(fs.link("/a", "/c"));
-    await harness.wait(fs.remove("/a"));
-    expect([harness.text("/c"), harness.durableText("/c")]).toEqual(["first", null]);
-    await harness.wait(fs.syncDirectory("/"));
-    harness.crash();
-    expect(["/a", "/b", "/c"].map((path) => harness.text(path))).toEqual([null, "second", "first"]);
-  });
-
   test("holds a directory lock until it is released or its process dies", async () => {
     const harness = new DiskHarness(6);
     await harness.wait(harness.fs.makeDirectory("/data"));
