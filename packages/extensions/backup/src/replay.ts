@@ -111,8 +111,8 @@ export class Replay {
     if (next !== undefined || this.#hasReached(target)) return true;
     const { index } = this.#replica;
     const { endIndex, storedIndex } = this.#chain;
-    // A copy of a running backup can have a head that is newer than its objects. Its newest state is
-    // the end of those objects. A selected moment may lie in the missing ones, so that still fails.
+    // A copy of a running backup can have a head that is newer than its objects. Its newest state
+    // is where those objects end. A selected moment may lie in the missing ones, so that fails.
     const isNewest = target.time === Infinity && target.revision === Infinity;
     if (index < (isNewest ? storedIndex : endIndex))
       throw new Error(`the log is missing after entry ${index}`);
