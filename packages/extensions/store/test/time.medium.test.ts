@@ -54,6 +54,20 @@ describe("a wrong clock", () => {
     expect(getAlarms()).toEqual([[], [], []]);
   });
 
+  it("has an alarm whose message follows large changes, and ignores small ones", async () => {
+    const { world, leader, step } = await start();
+    const { cluster } = leader();
+    const stepAndRead = async (ms: number) => {
+      step(cluster.id, ms);
+      await world.runFor(2_100);
+      return cluster.status().alarms[0]?.message;
+    };
+    expect(await stepAndRead(60_000)).toContain("60 s ahead of");
+    expect(await stepAndRead(3_000)).toContain("60 s ahead of");
+    expect(await stepAndRead(-123_000)).toContain("60 s behind");
+    expect(await stepAndRead(-dayMs)).toContain("1.0 days behind");
+  });
+
   it.each([30, -30])("of %d days does not count at a restart of all nodes", async (days) => {
     const { world, nodes, run, restart, elect, step, getError } = await start();
     // Node 1 can win the election below only if it has the whole log.

@@ -31,6 +31,8 @@ export class Timekeeper implements Feature {
   readonly #group: Pick<RaftGroup, "raft" | "alarms">;
   readonly #send: (member: NodeId, report: TimeReport) => void;
   readonly #clock: ClusterClock;
+  /** The difference that each alarm's message states, or 0 while the alarm is not active. */
+  readonly #reportedMs = { clockSkew: 0, timeAhead: 0 };
   #leaderId: NodeId = 0;
   /** Set while this node waits for the reports that it has requested. */
   #request: { readonly done: Promise<void>; finish(): void } | null = null;
@@ -104,17 +106,25 @@ export class Timekeeper implements Feature {
     const skewMs = this.#clock.measureSkew();
     if (skewMs === null) return;
     const { config, dependencies } = this.#context;
-    this.#updateAlarm("clockSkew", Math.abs(skewMs), () => clockSkewMessage(config.id, skewMs));
+    this.#updateAlarm("clockSkew", skewMs, () => clockSkewMessage(config.id, skewMs));
     const aheadMs = dependencies.replicatedTime?.measureLead() ?? 0;
     this.#updateAlarm("timeAhead", aheadMs, () => timeAheadMessage(aheadMs));
   }
 
-  /** An active alarm keeps its message, because each new one would be logged. */
+  /** Each new message is logged, so an active alarm gets one only after a large change. */
   #updateAlarm(type: "clockSkew" | "timeAhead", errorMs: number, describe: () => string): void {
     const { alarms } = this.#group;
-    if (errorMs < maxSkewMs / 2) alarms.clear(type);
-    else if (errorMs > maxSkewMs && alarms.get(type) === undefined)
-      alarms.raise({ type, message: describe() });
+    // Only a clock can be wrong in both directions.
+    const sizeMs = type === "clockSkew" ? Math.abs(errorMs) : errorMs;
+    if (sizeMs < maxSkewMs / 2) {
+      this.#reportedMs[type] = 0;
+      alarms.clear(type);
+      return;
+    }
+    const reportedMs = this.#reportedMs[type];
+    if (Math.abs(errorMs - reportedMs) <= Math.max(maxSkewMs, Math.abs(reportedMs) / 4)) return;
+    this.#reportedMs[type] = errorMs;
+    alarms.raise({ type, message: describe() });
   }
 
   /** Passes the current voters and leader to the clock, and returns all members. */
