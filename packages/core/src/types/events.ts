@@ -233,8 +233,9 @@ export interface BackupAlarm {
  * - `indexFailed`: A new index found duplicates or values that it cannot hold. Remedy: Fix the rows
  *   that `octopii data` lists, or remove the index.
  * - `deployStuck`: A migration failed, no reachable voter has code for the stored version, a newer
- *   release keeps losing the leadership, or releases have stayed mixed for 15 minutes. Remedy:
- *   Deploy working code for that version to every member.
+ *   release keeps losing the leadership, releases have stayed mixed for 15 minutes, or a typed
+ *   machine's callers have newer code than any member. Remedy: Deploy working code for that version
+ *   to every member, or roll those callers back.
  */
 export interface StoreAlarm {
   readonly type: "jobsFailing" | "jobsOverdue" | "indexFailed" | "deployStuck";

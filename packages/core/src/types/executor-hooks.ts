@@ -39,6 +39,8 @@ export interface ExecutorHooks {
   readonly stateVersion: number;
   /** The total time spent encoding snapshots. */
   readonly snapshotMs: number;
+  /** Returns and forgets the code of the last caller that was refused for needing newer code. */
+  takeNewerCaller(): ExecutorHooks["release"] | null;
   /**
    * Call it once, before {@link execute}.
    * @throws {CoreError} `CONFIGURATION_INVALID` if the initial state does not fit in an entry.

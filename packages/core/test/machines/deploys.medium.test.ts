@@ -69,6 +69,57 @@ it("fails no call during a canary, runs none on older code, and rolls back", asy
   expect(await run(first.client(node(2)).read())).toBe(170);
 });
 
+/** Calls with `second`'s code through node 3, once a second. */
+async function callAsNewer(cluster: TestCluster, name: "deposit" | "read", seconds: number) {
+  for (let left = seconds; left > 0; left--) {
+    const client = second.client(cluster.node(3));
+    const options = { timeoutMs: 900 };
+    const call = name === "read" ? client.read(undefined, options) : client.deposit(1, options);
+    await cluster.run(Promise.allSettled([call, cluster.sleep(1_000)]));
+  }
+}
+
+it.each(["deposit", "read"] as const)(
+  "raises deployStuck while newer callers of %s outlast a rollback",
+  async (name) => {
+    const cluster = await startBank();
+    const { run, node, restart, world } = cluster;
+    await restart(2, second.create);
+    await callAsNewer(cluster, name, 3);
+    await restart(2, first.create);
+    await world.runFor(3_000);
+    await run(node(1).transferLeadership(1));
+    await callAsNewer(cluster, name, 10);
+    expect(listAlarms(cluster)).toEqual([[], [], []]);
+    await callAsNewer(cluster, name, 10);
+    // The leader refuses a command, and the caller's own node a query.
+    const { alarms } = node(name === "read" ? 3 : 1).status();
+    const message = expect.stringContaining("need version 1, release 2 fail");
+    expect(alarms).toEqual([{ type: "deployStuck", message }]);
+    await world.runFor(62_000);
+    expect(listAlarms(cluster)).toEqual([[], [], []]);
+  },
+);
+
+it("raises no alarm for newer callers that wait for a slow rolling deploy", async () => {
+  const cluster = await startBank();
+  await cluster.restart(2, migrated.create);
+  for (let call = 0; call < 30; call++) {
+    const waiting = migrated.client(cluster.node(2)).deposit(1, { timeoutMs: 1_000 });
+    await expect(cluster.run(waiting)).rejects.toThrow("when a majority");
+    expect(listAlarms(cluster)).toEqual([[], [], []]);
+  }
+});
+
+it("clears the alarm for newer callers once a member has their code", async () => {
+  const cluster = await startBank();
+  await callAsNewer(cluster, "deposit", 20);
+  expect(listAlarms(cluster).flat()).toEqual(["deployStuck"]);
+  await cluster.restart(2, second.create);
+  await callAsNewer(cluster, "deposit", 4);
+  expect(listAlarms(cluster)).toEqual([[], [], []]);
+});
+
 it("migrates nothing for a minority, whose calls wait", async () => {
   const { run, node, restart, world, leader } = await startBank();
   await restart(2, migrated.create);

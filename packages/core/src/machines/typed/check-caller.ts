@@ -19,12 +19,14 @@ const deployCode =
  * has another version, the newer of the two must allow the older with `minCallerVersion`.
  * @param caller - Null if the caller has no definition.
  * @param stateVersion - The version of the applied state, or 0 if there is none yet.
+ * @param onNewerCaller - Called if the caller is refused because it needs newer code.
  * @throws {CoreError} `SCHEMA_MISMATCH` if no node can ever serve the caller, else `UNAVAILABLE`.
  */
 export function checkCaller(
   caller: CallRelease | null,
   own: CallRelease,
   stateVersion: number,
+  onNewerCaller: (caller: Release) => void,
 ): void {
   if (stateVersion === 0)
     throw deployWaitError(
@@ -43,6 +45,7 @@ export function checkCaller(
       `The caller has version ${caller.version}, but the state is migrated to version ${stateVersion}, and minCallerVersion is ${own.minVersion}. A migration cannot be undone, so deploy version ${own.minVersion} or later to the caller.`,
     );
   if (caller.minVersion <= own.version && caller.number <= own.number) return;
+  onNewerCaller(caller);
   const remedy = caller.version > stateVersion ? explainMigration(caller.version) : deployCode;
   throw deployWaitError(
     `The call needs ${describe(caller)}, but the node runs ${describe(own)}. ${remedy}`,
