@@ -1,5 +1,5 @@
 // Runs the guides' code for NestJS, Jest and Fastify in projects that install the packed packages.
-// Also tests the package managers, settings and error messages of the install page.
+// Also tests pm2, and the package managers, settings and error messages of the install page.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -186,6 +186,49 @@ it("serves Fastify's routes, and stops with a live query open", { timeout }, asy
   expect(await (await server.get("/stock/tea")).json()).toBe(10);
   await expect.poll(() => events).toContain('data: {"result":10,');
   await Promise.all([server.stop(), ended]);
+});
+
+it("keeps the state of createNode() across pm2 reload", { timeout }, async () => {
+  const project = join(root, "pm2");
+  const [nodePort, port] = await reservePorts(2);
+  const source = `
+    import { createServer } from "node:http";
+    import { closeOnSignal, createNode, defineStateMachine } from "@octopii/core";
+    const commands = { add: (state) => ++state.total };
+    const counter = defineStateMachine({ name: "counter", state: { total: 0 }, commands, queries: {} });
+    const members = [{ id: 1, address: "127.0.0.1:${nodePort}" }];
+    const options = { cluster: "development", id: 1, members, directory: "data", dev: true, certificates: "tls" };
+    const node = createNode(options, { stateMachine: counter.create() });
+    await node.start();
+    const server = createServer(async (request, response) => {
+      const total = request.method === "POST" ? await counter.client(node).add() : null;
+      response.setHeader("connection", "close").end(JSON.stringify({ pid: process.pid, total }));
+    });
+    server.listen(${port}, "127.0.0.1");
+    closeOnSignal(node, { server });`;
+  writeFiles(project, { "package.json": {}, "app.mjs": source });
+  vendorPackages(project, selectPackages(project, { dependencies: ["core"] }));
+  await runToEnd(project, "pnpm add --ignore-scripts --prefer-offline pm2@6");
+  const variables = {
+    PM2_HOME: join(project, "home"),
+    PM2_DISABLE_VERSION_CHECK: "true",
+    PM2_DISCRETE_MODE: "true",
+  };
+  const pm2 = (args: string) =>
+    runToEnd(project, `node node_modules/pm2/bin/pm2 ${args}`, variables);
+  onTestFinished(async () => void (await pm2("kill")), timeout);
+  const call = async (method: string) => {
+    const signal = AbortSignal.timeout(10_000);
+    const response = await fetch(`http://127.0.0.1:${port}`, { method, signal });
+    return (await response.json()) as { pid: number; total: number | null };
+  };
+  const patience = { timeout: 60_000, interval: 200 };
+  await pm2("start app.mjs -i 1 --kill-timeout 30000");
+  const { pid } = await vi.waitFor(() => call("GET"), patience);
+  expect(await call("POST")).toEqual({ pid, total: 1 });
+  await pm2("reload app");
+  await vi.waitFor(async () => expect((await call("GET")).pid).not.toBe(pid), patience);
+  expect((await call("POST")).total).toBe(2);
 });
 
 const counterSource = `

@@ -178,6 +178,8 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly canUseState?: () => boolean;
   /** Returns the versions for the status. The state is open only while `isRunning`. */
   readonly getVersions?: (isRunning: boolean) => Versions;
+  /** Whether `start()` waits for another process in a worker of `node:cluster`. Default: true. */
+  readonly waitsForPredecessor?: boolean;
 }
 
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
@@ -207,6 +209,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly findAlarms: () => readonly Alarm[];
   readonly canUseState: () => boolean;
   readonly getVersions: ((isRunning: boolean) => Versions) | null;
+  readonly waitsForPredecessor: boolean;
   readonly continuousBackup: BackupExtension | null;
   readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
@@ -258,6 +261,7 @@ export function validateDependencies(
       measureLeaderWork: aFunction,
       findAlarms: aFunction,
       canUseState: aFunction,
+      waitsForPredecessor: boolean,
       getVersions: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       continuousBackup: withMethods("the export of @octopii/backup", "configure"),
@@ -347,6 +351,7 @@ export function resolveDependencies(
     findAlarms: provided.findAlarms ?? (() => []),
     canUseState: provided.canUseState ?? (() => true),
     getVersions: provided.getVersions ?? null,
+    waitsForPredecessor: provided.waitsForPredecessor ?? true,
     continuousBackup: provided.continuousBackup ?? null,
     faults: provided.faults ?? null,
     tasks,

@@ -19,6 +19,7 @@ export {
   nodeFileSystem,
   resolvePath,
 } from "./file-system.js";
+export { isClusterWorker } from "./is-cluster-worker.js";
 export {
   createLineLogger,
   jsonLine,

@@ -85,6 +85,10 @@ export interface MemberLayer<Opened extends Replica> extends BootstrapLayer {
   acceptStream?(stream: Stream, connection: Connection): boolean;
   /** Default: the transport listens on `listenAddress`. */
   listen?(onConnection: (connection: Connection) => void): Promise<Listener>;
+  /** Whether a worker of `node:cluster` waits for its directory and address. Default: true. */
+  readonly waitsForPredecessor?: boolean;
+  /** Ends that wait. The start then rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
   readonly owner?: DirectoryOwner;
   /**
    * Set this if the state machine persists its state. Walrus then verifies only the entries that

@@ -64,6 +64,11 @@ export interface StoreNodeDependencies
    * `openStore` sets it when a process takes over from them. Default: false, which is a rollback.
    */
   readonly keepsNewerReleases?: boolean;
+  /**
+   * Whether `start()` waits for another process in a worker of `node:cluster`. `openStore` sets
+   * false, because it sends its calls to that process instead. Default: true.
+   */
+  readonly waitsForPredecessor?: boolean;
 }
 
 /** A cluster member that runs a store inside your process. */

@@ -321,6 +321,8 @@ export class Candidate {
       options = { ...options, transport: "tcp" };
     // The timers of `backgroundScheduler` do not keep the process alive, so a script can end.
     if (!dependencies.runtime) dependencies = { scheduler: backgroundScheduler, ...dependencies };
+    // If another process has the node, `#step` attaches to it. A wait would only delay the calls.
+    dependencies = { ...dependencies, waitsForPredecessor: false };
     return startNode(definition, { ...options, directory: this.#directory }, dependencies);
   }
 
