@@ -115,13 +115,19 @@ it.for(nodeKinds)(
       destination: backup,
     });
     await node.close();
+    for (const source of [file, backup])
+      expect(await runCli(oldRelease, "backup", "verify", source)).toMatchObject({ code: 0 });
+    // That source kept a directory's head in a folder. Store it as that source did in a bucket.
+    const head = join(backup, "head");
+    const bytes = readFileSync(join(head, readdirSync(head).toSorted().at(-1) as string));
+    rmSync(head, { recursive: true });
+    writeFileSync(head, bytes);
     const before = hashTree(backups);
 
     for (const source of [file, backup]) {
       await expectRefusal("backup", "verify", source);
       await expectRefusal("data", "export", join(root, "export.jsonl"), "--backup", source);
       await expectRefusal("restore", source, "--config", (await prepareNode()).config);
-      expect(await runCli(oldRelease, "backup", "verify", source)).toMatchObject({ code: 0 });
     }
     await expectRefusal("backup", "list", backup);
 

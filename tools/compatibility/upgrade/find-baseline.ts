@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
 /** The baseline until there is a release. It has the formats of version 0.1.0. */
-const firstBaseline = "14461dfd268236c15d7397bd5f59717d06342194";
+const firstBaseline = "79e6a9cd548746d16a21383513e2cfbf2c6ecc80";
 
 /**
  * Returns the release from which users would upgrade to the working tree: the highest tag `vX.Y.Z`
