@@ -19,7 +19,13 @@ const empty = new Uint8Array(0);
 async function startSingle(methods: Pick<StateMachine, "snapshot" | "restore">) {
   let isStarted = false;
   const snapshot = () => (isStarted ? (methods.snapshot?.() ?? []) : []);
-  const machine = { ...methods, apply: () => empty, query: () => empty, snapshot, reset() {} };
+  const machine = {
+    ...methods,
+    apply: () => empty,
+    query: () => empty,
+    snapshot,
+    reset: () => undefined,
+  };
   const options = { tuning: { snapshotStallMs: maxTimerMs } };
   const cluster = await startCluster(() => ({ ...machine }), { size: 1, options });
   await cluster.world.runUntilSettled(cluster.leader().propose(empty));

@@ -50,7 +50,12 @@ it.each([
   const files = await createSingleNode(join(directory, `lock-${code}`));
   const options = readNodeConfig(files.configure("node", {}));
   const config = await writeClient(directory, "lone", files.authority, options.members ?? []);
-  const shop = defineStore({ name: "shop", version: 2, migrations: { 2: () => undefined }, include });
+  const shop = defineStore({
+    name: "shop",
+    version: 2,
+    migrations: { 2: () => undefined },
+    include,
+  });
   await using _node = await startNode(shop, options);
   const words = [process.execPath, "-e", "process.exit(process.env.OCTOPII_FENCING_TOKEN ? 7 : 8)"];
   expect(await octopii("lock", "reports", "--config", config, "--", ...words)).toMatchObject({

@@ -64,7 +64,10 @@ async function startCluster(cluster: string, roundTripMs: number) {
         if (slow.id === id) await sleep(100);
         return command;
       };
-      const node = createNode(options, { stateMachine: { apply, query: () => new Uint8Array() }, logger: noopLogger });
+      const node = createNode(options, {
+        stateMachine: { apply, query: () => new Uint8Array() },
+        logger: noopLogger,
+      });
       onTestFinished(() => {
         slow.id = 0;
         return node.close();

@@ -26,11 +26,13 @@ const warnedAt = /* @__PURE__ */ shareAcrossCopies(
 export function watchExpiry(pem: string, clock: Clock, logger: Logger | undefined): Timer {
   const certificate = new X509Certificate(findPemCertificates(pem)[0] ?? "");
   const expiry = getExpiry(certificate);
+  // oxlint-disable-next-line no-restricted-globals -- It formats a time, and reads no clock.
+  const expiryText = new Date(expiry).toISOString();
   const warnFrom = expiry - getExpiringMs(expiry - getStart(certificate));
   const warn = (now: number): void => {
     const verb = now > expiry ? "expired" : "expires";
     if (!admitWarning(logger ?? warnedAt, `${certificate.fingerprint256} ${verb}`, now)) return;
-    const message = `The certificate of ${quoteSubject(certificate)} ${verb} at ${new Date(expiry).toISOString()}. Renew it with "octopii certs rotate", or with the tool that issued it.`;
+    const message = `The certificate of ${quoteSubject(certificate)} ${verb} at ${expiryText}. Renew it with "octopii certs rotate", or with the tool that issued it.`;
     if (logger === undefined) printToStderr(message, "warn");
     else logger.warn({ remainingMs: expiry - now }, message);
   };
