@@ -12,7 +12,7 @@ import {
 } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { FileSystem } from "@octopii/interfaces";
-import { resolvePath } from "@octopii/system";
+import { anchorPath, nodeFileSystem, resolvePath } from "@octopii/system";
 import type { ContinuousBackupOptions } from "./types.js";
 
 /** The `backup` option, with defaults filled in. */
@@ -29,17 +29,17 @@ const anObjectStore = withMethods(
 );
 
 /**
- * Matches an S3 URL, an absolute path, or a path that starts with `.` or `..` as a folder. Other
- * text, such as a URL that has kept its quotes or `~/backups`, would silently name a local folder.
+ * Whether `text` is an S3 URL, a path that starts with `.` or `..` as a folder, or an absolute path
+ * of this platform, which `anchorPath` leaves unchanged. Other text, such as a URL that has kept
+ * its quotes, `~/backups`, or `C:\backups` on Linux, would silently name a local folder.
  */
-const destinationPattern = /^(s3:\/\/|\.{0,2}[/\\]|[A-Za-z]:[/\\])/;
+const isExplicit = (text: string): boolean =>
+  /^(s3:\/\/|\.\.?[/\\])/.test(text) || anchorPath(text, nodeFileSystem) === text;
 
 /** The rule for the `destination` of a continuous backup. */
 export const aDestination: Rule = rule(
   "an s3:// URL or a path that starts with /, ./ or ../ (without quotes), or a BackupDestination",
-  (value) =>
-    (aPath.accepts(value) && destinationPattern.test(value as string)) ||
-    anObjectStore.accepts(value),
+  (value) => (aPath.accepts(value) && isExplicit(value as string)) || anObjectStore.accepts(value),
 );
 
 const backupTable: OptionTable<BackupConfig> = {

@@ -53,23 +53,31 @@ it.each(["./data", "./data/backups"])(
   },
 );
 
-it.each(["'s3://bucket/shop'", '"/mnt/backups"', "~/backups", "s3:/bucket", "nas:/backups", "b"])(
-  "refuses the destination %s, wherever it is set",
-  async (destination) => {
-    const problem = "starts with /, ./ or ../";
-    await expect(create(destination)).rejects.toThrow(problem);
-    await expect(listBackups({ destination })).rejects.toThrow(problem);
-    const { configure } = await createSingleNode(mkdtempSync(join(directory, "node-")));
-    const expectRefusal = async (...args: string[]): Promise<void> => {
-      const stderr = expect.stringContaining(problem);
-      expect(await octopii(...args)).toMatchObject({ code: 2, stderr });
-    };
-    await expectRefusal("backup", "list", destination);
-    await expectRefusal("backup", "delete", destination, "1");
-    for (const backup of [destination, { destination }])
-      await expectRefusal("node", "--config", configure("node", { backup }));
-    onTestFinished(() => void vi.unstubAllEnvs());
-    vi.stubEnv("OCTOPII_BACKUP", destination);
-    await expectRefusal("node", "--config", configure("node", {}));
-  },
-);
+const unclear = [
+  "'s3://bucket/shop'",
+  '"/mnt/backups"',
+  "~/backups",
+  "s3:/bucket",
+  "nas:/backups",
+  "b",
+];
+// Outside Windows, these would name a folder in the working directory.
+if (process.platform !== "win32") unclear.push("C:\\backups", "\\\\nas\\backups");
+
+it.each(unclear)("refuses the destination %s, wherever it is set", async (destination) => {
+  const problem = "starts with /, ./ or ../";
+  await expect(create(destination)).rejects.toThrow(problem);
+  await expect(listBackups({ destination })).rejects.toThrow(problem);
+  const { configure } = await createSingleNode(mkdtempSync(join(directory, "node-")));
+  const expectRefusal = async (...args: string[]): Promise<void> => {
+    const stderr = expect.stringContaining(problem);
+    expect(await octopii(...args)).toMatchObject({ code: 2, stderr });
+  };
+  await expectRefusal("backup", "list", destination);
+  await expectRefusal("backup", "delete", destination, "1");
+  for (const backup of [destination, { destination }])
+    await expectRefusal("node", "--config", configure("node", { backup }));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("OCTOPII_BACKUP", destination);
+  await expectRefusal("node", "--config", configure("node", {}));
+});
