@@ -61,9 +61,15 @@ describe("loadDevCertificates", () => {
     expectMode(join(directory, "dev-1.pem"), 0o600);
   });
 
+  it("returns credentials that cause no expiry warning after a year", async () => {
+    const clock = { now: () => 0, wallTime: () => Date.now() - 360 * 86_400_000 };
+    const { certificate } = await loadDevCertificates(createDirectory(), { clock });
+    expect(checkValidity(certificate).state).toBe("valid");
+  });
+
   it("renews expired credentials once for all callers", async () => {
     const directory = createDirectory();
-    const clock = { now: () => 0, wallTime: () => Date.now() - 400 * 86_400_000 };
+    const clock = { now: () => 0, wallTime: () => Date.now() - 4_000 * 86_400_000 };
     const old = await loadDevCertificates(directory, { clock });
     expect(checkValidity(old.certificate).state).toBe("expired");
     expect(checkValidity((await loadConcurrently(directory)).certificate).state).toBe("valid");

@@ -64,9 +64,10 @@ export async function loadDevCertificates(
 
 /** The authority's key is discarded, so the authority can never sign another certificate. */
 async function issueDevPem(dependencies: CertificateDependencies): Promise<string> {
-  const cluster = "development";
-  const authority = await createAuthority({ cluster }, dependencies);
-  const options = { cluster, nodeId: 1, name: "developer" };
+  // Transports warn before the expiry, but the user has no way to renew this certificate early.
+  const validity = { cluster: "development", validityDays: 3_650 };
+  const authority = await createAuthority(validity, dependencies);
+  const options = { ...validity, nodeId: 1, name: "developer" };
   const own = await issueNodeCertificate(authority, options, dependencies);
   return [own.certificate, authority.certificate, own.privateKey].join("\n");
 }
