@@ -6,7 +6,6 @@ import { addClusterOptions, type ClusterCall, withCluster } from "../client/clus
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { integerParser, parseOutputPath } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
-import { suggest } from "../command/suggest.js";
 import { showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
 import { giveToDirectoryOwner } from "../files/ownership.js";
@@ -63,7 +62,10 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
     .argument("<file>", "file to create or replace, or - for stdout", parseOutputPath)
     .addHelpText("after", help);
   command.action((file: string) => {
-    rejectMistypedSubcommand(file, command);
+    if (["status", "restore", "help"].includes(file))
+      throw usageError(
+        `unknown command '${file}' (did you mean "octopii ${file}"?). To write a file of that name, pass ./${file}`,
+      );
     return withExactStdout(file === "-", io, () =>
       withCluster(command, io, (call) => takeBackup(file, call)),
     );
@@ -164,19 +166,6 @@ async function printHistories(destination: string, json: boolean, io: Io): Promi
     io.stdout.write(`History ${history} of cluster ${cluster}, ${end}\n`);
     for (const { from, to } of ranges) io.stdout.write(`  ${describe(from)} to ${describe(to)}\n`);
   }
-}
-
-/** Throws for a word that was probably meant as a subcommand, and not as the name of a file. */
-function rejectMistypedSubcommand(word: string, backup: Command): void {
-  if (!/^[a-z]+$/.test(word)) return;
-  const names = backup.commands.map((command) => command.name());
-  const hint = ["status", "restore", "help"].includes(word)
-    ? ` (did you mean "octopii ${word}"?)`
-    : suggest(word, names);
-  if (hint === "") return;
-  throw usageError(
-    `unknown command '${word}'${hint}. To write a file of that name, pass ./${word}`,
-  );
 }
 
 async function takeBackup(file: string, call: ClusterCall): Promise<void> {
