@@ -17,7 +17,7 @@ const pollMs = 100;
  *   because the other process may have changed it.
  */
 export async function waitForPredecessor<T>(
-  { config, dependencies }: MemberContext,
+  { config: { directory }, dependencies }: MemberContext,
   { signal, waitsForPredecessor = true }: MemberLayer<Replica>,
   logPath: string,
   listen: () => Promise<T>,
@@ -31,12 +31,12 @@ export async function waitForPredecessor<T>(
     try {
       if (!isLocked) return await listen();
     } catch (error) {
+      // If the log was never locked, the address belongs to another program, which will keep it.
+      if (attempt === 1) throw error;
       if (!isAddressInUse(error) && !isAddressInUse(objectOrEmpty(error).cause)) throw error;
     }
-    if (attempt === 1) {
-      const used = isLocked ? { directory: config.directory } : { address: config.listenAddress };
-      logger.warn({ ...used, maxWaitMs }, "Waiting for the previous process to close its node");
-    }
+    if (attempt === 1)
+      logger.warn({ directory, maxWaitMs }, "Waiting for the previous process to close its node");
     await sleep(scheduler, pollMs, signal);
     signal?.throwIfAborted();
   }

@@ -36,7 +36,12 @@ async function start(): Promise<{ close(): Promise<void> }> {
   if (kind === "createNode") {
     const machine = defineStateMachine({ name: "shop", state: {}, commands: {}, queries: {} });
     const node = createNode(
-      { ...member, dev: true, certificates: `${directory}/tls` },
+      {
+        ...member,
+        listenAddress: process.env.LISTEN ?? address,
+        dev: true,
+        certificates: `${directory}/tls`,
+      },
       { ...dependencies, stateMachine: machine.create() },
     );
     void closeRequested.then(() => node.close());

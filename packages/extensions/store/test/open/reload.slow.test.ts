@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -58,17 +59,23 @@ describe("a worker of node:cluster", { timeout: 120_000 }, () => {
     expect(await successor.next()).toBe("started");
   });
 
-  it("waits for its address, until that is free or the node closes", async () => {
+  it("waits for its address only after a predecessor, until that is free or the node closes", async () => {
     const { fork, port } = await prepare();
     const server = createServer();
     onTestFinished(() => void server.close());
     await once(server.listen(port, "127.0.0.1"), "listening");
+    expect(await fork("createNode").next()).toMatch(/^OCTOPII_CORE_ADDRESS_IN_USE/);
+    const old = fork("createNode", { LISTEN: "127.0.0.1:0" });
+    expect(await old.next()).toBe("started");
     const closed = fork("createNode");
     expect(await closed.next()).toBe("waiting");
     closed.close();
     expect(await closed.next()).toMatch(/^OCTOPII_CLOSED/);
     const successor = fork("createNode");
     expect(await successor.next()).toBe("waiting");
+    old.close();
+    // Lets the successor find the directory free and the address still taken.
+    await sleep(1_000);
     server.close();
     expect(await successor.next()).toBe("started");
   });
