@@ -6,6 +6,7 @@ import type { ClusterCall } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { usageError } from "../command/command.js";
 import { inputError } from "../errors.js";
+import { printNote } from "../terminal/output.js";
 import {
   chunkChars,
   type Export,
@@ -103,7 +104,8 @@ async function writeState(backup: BackupFile, request: ExportRequest, run: Expor
   if (!(await writeChunks(formatChunks(), run))) return;
   for (const pattern of unused)
     io.stderr.write(`Warning: --split ${pattern.join(".")} matches no collection.\n`);
-  if (longLine !== undefined) io.stderr.write(`${describeLongLine(longLine, "exceeds 1 MiB")}\n`);
+  if (longLine !== undefined)
+    printNote(io.stderr, `${describeLongLine(longLine, "exceeds 1 MiB")}\n`);
   printSummary(`the state at log index ${index}`, { values, index }, run);
 }
 

@@ -1,11 +1,12 @@
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { verifyBackup } from "@octopii/core";
+import { defineStateMachine, verifyBackup } from "@octopii/core";
 import { defineStore, startNode, table } from "@octopii/store";
 import { beforeAll, describe, expect, it } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { checkBuild, program } from "../support/program.js";
+import { Service } from "../support/service.js";
 
 const directory = temporaryDirectory();
 const output = join(directory, "output");
@@ -60,6 +61,22 @@ describe.skipIf(process.platform === "win32")("with stderr joined to stdout (nee
     expect(await shell(`${csv} formulas > /dev/null 2>&1`)).toBe(0);
     expect(await shell(`${csv} formulas > /dev/null 2> output`)).toBe(0);
     expect(read()).toMatch(/Column "value".*Exported 1 row/s);
+  });
+
+  it("a typed export omits its hint about a long line", async () => {
+    const state = { text: "x".repeat(1_100_000) };
+    const notes = defineStateMachine({
+      name: "notes",
+      state,
+      commands: { add: (_, amount: number) => amount },
+      queries: { total: () => 0 },
+    });
+    const service = await Service.create(notes, [1]);
+    await service.start([1]);
+    await notes.client(service.getNode(1)).add(1);
+    await service.getNode(1).backup(join(directory, "typed"));
+    expect(await shell("data --backup typed export - > output 2>&1")).toBe(0);
+    expect(read().endsWith('{"$export":"end"}\n')).toBe(true);
   });
 
   it("a backup fails if Node.js warns meanwhile", async () => {
