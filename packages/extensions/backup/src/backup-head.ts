@@ -181,3 +181,19 @@ export function selectLinked<Item extends Link>(
     successors.get(previous)?.length !== 1 || continuedTags.has(getTag(previous));
   return objects.filter((one) => !later.has(one) && (proven.has(one.id) || !hasRival(one)));
 }
+
+/**
+ * Returns the ID of the last object that a head has provably named after `last`, or null if there
+ * is none. Only a successor proves that, so the newest object stays in doubt: it may be an orphan.
+ * If a cluster has continued a copy, two rivals can have proof. The search then ends before them.
+ */
+export function findLastProven(objects: readonly Link[], last: number): number | null {
+  const named = new Set(objects.map((one) => one.previous));
+  const next = new Map<number, number>();
+  for (const { id, previous } of objects)
+    if (named.has(id)) next.set(previous, next.has(previous) ? previous : id);
+  if (!next.has(last)) return null;
+  const path = new Set([last]);
+  for (const id of path) path.add(next.get(id) ?? id);
+  return [...path].at(-1) ?? last;
+}

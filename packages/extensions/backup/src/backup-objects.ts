@@ -5,6 +5,7 @@ import type { Entry } from "@octopii/raft";
 import {
   type BackupHead,
   decodeHead,
+  findLastProven,
   getEnd,
   getTag,
   type HistoryEnd,
@@ -113,6 +114,12 @@ export async function listHistories(destination: BackupDestination): Promise<His
     const numbers = split(name.slice(0, at), historyFields);
     if (numbers === null) continue;
     const { sequence, history, parent, ...end } = numbers;
+    // A record is stored after a head has named its history. A live head has thus changed by now.
+    const isNewer = head !== undefined && history !== 0 && sequence > head.sequence;
+    if (isNewer && (await readHead(destination))?.head.history === head.history)
+      throw new Error(
+        `its head is older than history ${history}, as when a copy skips that file. Copy "head" again. If the original is lost, delete "head", and restore with --history`,
+      );
     ends.set(parent, { history: parent, ...end });
     const cluster = name.slice(at + 1).replace(/[^a-z\d-]/g, "?");
     // The record of a deleted history has the ID 0.
@@ -234,6 +241,8 @@ export class StoredObjects extends HistoryNames {
  * all stay in memory. A running node uses `readOutline` instead.
  */
 export class HistoryObjects extends StoredObjects {
+  /** Once listed: the last entry of an object that was left out because the head is stale, or 0. */
+  unprovenIndex = 0;
   readonly #last: number | null;
   #listing: Promise<DataObject[]> | undefined;
 
@@ -251,7 +260,16 @@ export class HistoryObjects extends StoredObjects {
     const objects: DataObject[] = [];
     for await (const snapshot of this.scanSnapshots()) objects.push(snapshot);
     for await (const object of this.scanLog()) objects.push(object);
-    return selectLinked(objects, this.#last);
+    const last = this.#last === null ? null : findLastProven(objects, this.#last);
+    if (last === null) return selectLinked(objects, this.#last);
+    // A head has named later objects. In a live backup, it has done so since it was read. If it is
+    // still the same, this is a copy that has skipped it, and the objects show where it ends.
+    const head = (await readHead(this.destination))?.head;
+    if (head?.history !== this.history || head.last !== this.#last)
+      return selectLinked(objects, this.#last);
+    const unproven = objects.filter((one) => one.previous === last);
+    this.unprovenIndex = Math.max(0, ...unproven.map((one) => one.index));
+    return selectLinked(objects, last);
   }
 
   /** Returns the snapshots, oldest first. */

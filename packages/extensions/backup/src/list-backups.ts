@@ -54,7 +54,8 @@ export async function readChain(
   const snapshots = await names.listSnapshots();
   const log = await names.listLog();
   const storedIndex = Math.max(snapshots.at(-1)?.index ?? 0, log.at(-1)?.index ?? 0);
-  return { names, snapshots, log, storedIndex, endIndex: Math.max(history.index, storedIndex) };
+  const endIndex = Math.max(history.index, storedIndex, names.unprovenIndex);
+  return { names, snapshots, log, storedIndex, endIndex };
 }
 
 const toMoment = ({ index, time, revision }: BackupMoment): BackupMoment => ({

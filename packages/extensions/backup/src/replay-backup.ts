@@ -80,8 +80,8 @@ export interface ReplayInfo extends BackupInfo {
   /** See `BackupHistory.completeAt`. It is also 0 if `isEndMissing` is set. */
   readonly completeAt: number;
   /**
-   * Whether the head names newer objects than the destination has, as in a copy of a running
-   * backup. The file then has the last state before them, and `problems` has one warning about it.
+   * Whether the head and the objects end at different entries, as in a copy of a running backup.
+   * The file then has the last state that is certain, and `problems` has one warning about it.
    */
   readonly isEndMissing: boolean;
   readonly revision: number;
@@ -135,7 +135,7 @@ export async function replayBackup(
     const isEndMissing = !hasReached && reached.index < chain.endIndex;
     if (isEndMissing)
       problems.push(
-        `The log is missing after entry ${reached.index}, as in a copy of a running backup, so the backup ends with ${describeMoment(reached)}. For entries up to ${chain.endIndex}, copy it again or read the original.`,
+        `The log is missing after entry ${reached.index}, as in a copy of a running backup, so the backup ends with ${describeMoment(reached)}. For entries up to ${chain.endIndex}, copy it again, including the file "head", or read the original.`,
       );
     const { info, chunks } = await replay.encode();
     await writeFile(chunks, path, dependencies).catch((cause: unknown) => {
