@@ -57,6 +57,18 @@ export interface ReceiverOptions {
   readonly onProgress: () => void;
 }
 
+/**
+ * The progress of a transfer. A failure keeps the phase, which determines the outcome.
+ *
+ * - `offered`: the offer is neither accepted nor rejected.
+ * - `rejected`: the handler has called `reject()`.
+ * - `receiving`: the offer is accepted, and its content is not verified yet.
+ * - `waitingForMemory`: `toMemory()` waits for the budget, and then returns to `receiving`.
+ * - `publishing`: the content is verified, and may appear even if the transfer is aborted.
+ * - `confirmed`: the `done` frame was sent without waiting for the handler.
+ */
+type Phase = "offered" | "rejected" | "receiving" | "waitingForMemory" | "publishing" | "confirmed";
+
 /** Runs one incoming transfer. */
 export class Receiver {
   readonly #options: ReceiverOptions;
@@ -67,13 +79,12 @@ export class Receiver {
   readonly #startedAt: number;
   /** Controls {@link IncomingOffer.signal}. */
   readonly #controller: AbortController = new AbortController();
-  #isPublishing = false;
-  #isConfirmed = false;
-  #isDecided = false;
-  #isStream = false;
-  #isPiping = false;
-  #isWaitingForMemory = false;
+  #phase: Phase = "offered";
+  #offer: Offer | null = null;
+  /** The handler runs concurrently with the transfer, so it can end in any phase. */
   #hasHandlerSucceeded = false;
+  /** Set while `pipeTo()` runs. */
+  #onHandlerFailed: (() => void) | null = null;
   /** The `done` frame if it waits for the handler; see `#confirmAfterHandler`. */
   #heldDone: Uint8Array | null = null;
   #staged: StagedBatch | null = null;
@@ -108,6 +119,10 @@ export class Receiver {
       options.onProgress();
     };
     this.#frames.onClosed = (reason) => this.#abort(reason);
+  }
+
+  get #mayBePublished(): boolean {
+    return this.#phase === "publishing" || this.#phase === "confirmed";
   }
 
   /**
@@ -188,13 +203,13 @@ export class Receiver {
 
   #handleHandlerTimeout(): void {
     const { budget, closing, config, dependencies, peer } = this.#options;
-    if (this.#isWaitingForMemory) return this.#abort(budget.createBusyError());
-    const outcome = this.#isPublishing ? "unknown" : "failed";
+    if (this.#phase === "waitingForMemory") return this.#abort(budget.createBusyError());
+    const outcome = this.#mayBePublished ? "unknown" : "failed";
     const error = closing.aborted
       ? new LaneError("OCTOPII_LANE_CLOSED", "The lane closed while its sink worked.", { outcome })
       : createHandlerTimeoutError("The offer handler or its sink", config, outcome);
     dependencies.logger.warn({ peer: peer.name, err: error }, "Offer handler timed out");
-    if (!this.#isConfirmed) this.#abort(error, true);
+    if (this.#phase !== "confirmed") this.#abort(error, true);
   }
 
   #enterStaging(directoryId: string, isLast: boolean): Promise<void> {
@@ -213,7 +228,7 @@ export class Receiver {
         `${this.#options.peer.name} ended the stream before sending an offer.`,
       );
     const offer = this.#protocol.offer(frame, runsOnWindows);
-    this.#isStream = offer.size === null;
+    this.#offer = offer;
     // The minimum leaves room for the `end` frame, however small the offered chunks are.
     this.#frames.maxFrameBytes = chunkHeaderBytes + Math.max(offer.chunkBytes, 64);
     return offer;
@@ -230,11 +245,9 @@ export class Receiver {
         { peer: peer.name, name: offer.name, err: error },
         "Offer handler failed",
       );
-      // The send can no longer succeed, and the sink may have lost its reader with the handler.
-      if (this.#isPiping)
-        this.#abort(this.#createPipeError("OCTOPII_LANE_STORAGE_FAILED", "failed"), true);
+      this.#onHandlerFailed?.();
     }
-    if (this.#isDecided) return;
+    if (this.#phase !== "offered") return;
     // The offer stays undecided. A callback that accepts it later then gets a rejected promise,
     // whereas an exception would end the process.
     const message =
@@ -346,11 +359,11 @@ export class Receiver {
    */
   async #openMemory(size: number, maxBytes: number): Promise<MemoryTarget> {
     const { budget } = this.#options;
-    this.#isWaitingForMemory = true;
+    this.#phase = "waitingForMemory";
     try {
       await this.#handlerWatchdog.watch(budget.reserveInOrder(size, this.#controller.signal));
     } finally {
-      this.#isWaitingForMemory = false;
+      this.#phase = "receiving";
     }
     return new MemoryTarget(size, maxBytes, budget);
   }
@@ -360,11 +373,13 @@ export class Receiver {
     // Unlike a rename, a sink can hang after the last chunk, so the signal still applies then. The
     // sink may yet commit, so the sender gets an unknown outcome instead of the signal's reason.
     const unwatch = onAbort(options.signal, (reason) => {
-      if (!this.#isPublishing) return;
+      if (!this.#mayBePublished) return;
       this.#controller.abort(reason);
       this.#abort(this.#createPipeError("OCTOPII_LANE_CANCELLED", "cancelled the transfer"), true);
     });
-    this.#isPiping = true;
+    // The send can no longer succeed, and the sink may have lost its reader with the handler.
+    this.#onHandlerFailed = () =>
+      this.#abort(this.#createPipeError("OCTOPII_LANE_STORAGE_FAILED", "failed"), true);
     try {
       return (await this.#receive(offer, options, maxFileBytes, async () => target)).result;
     } catch (error) {
@@ -372,19 +387,19 @@ export class Receiver {
       await target.abandon(error);
       throw error;
     } finally {
-      this.#isPiping = false;
+      this.#onHandlerFailed = null;
       unwatch();
     }
   }
 
   #createPipeError(code: LaneError["code"], event: string): LaneError {
     const message = `The offer handler ${event} before its sink had finished.`;
-    return new LaneError(code, message, { outcome: this.#isPublishing ? "unknown" : "failed" });
+    return new LaneError(code, message, { outcome: this.#mayBePublished ? "unknown" : "failed" });
   }
 
   #accept<Result>(receive: () => Promise<Result>): Promise<Result> {
     this.#assertUndecided();
-    this.#isDecided = true;
+    this.#phase = "receiving";
     this.#handlerWatchdog.stop();
     const transfer = receive();
     // A handler that works on after its transfer keeps its slot, so the queued transfers wait.
@@ -395,14 +410,14 @@ export class Receiver {
   }
 
   #assertUndecided(): void {
-    if (this.#isDecided)
+    if (this.#phase !== "offered")
       throw new Error(
         "This offer was already accepted or rejected. Call saveTo(), toMemory(), pipeTo() or reject() only once.",
       );
   }
 
   #reject(reason: string): void {
-    this.#isDecided = true;
+    this.#phase = "rejected";
     this.#abort(
       createLocalError(
         "OCTOPII_LANE_REJECTED",
@@ -461,14 +476,15 @@ export class Receiver {
     // Publishing cannot be canceled. An abort would report a failure to the sender although the
     // content may still appear, so ignore aborts and stop the watchdog. An application's sink may
     // hang, so `handlerTimeoutMs` still applies to it, and reports an unknown outcome.
-    this.#isPublishing = true;
+    this.#phase = "publishing";
     this.#watchdog.stop();
     await target.publish();
     const done = this.#protocol.done(total);
-    this.#isConfirmed = target.isDurable && !isLastBatch(offer.entries);
-    // The stream's stop code 0 means no error.
-    if (this.#isConfirmed) this.#frames.finish(done, 0);
-    else this.#heldDone = done;
+    if (target.isDurable && !isLastBatch(offer.entries)) {
+      this.#phase = "confirmed";
+      // The stream's stop code 0 means no error.
+      this.#frames.finish(done, 0);
+    } else this.#heldDone = done;
     const { peer, dependencies } = this.#options;
     return {
       id: toHex(offer.id),
@@ -486,7 +502,7 @@ export class Receiver {
    * @param force - Whether to abort even if the content is being published.
    */
   #abort(reason: unknown, force = false): void {
-    if (this.#isPublishing && !force) return;
+    if (this.#mayBePublished && !force) return;
     if (!this.#controller.signal.aborted) this.#controller.abort(reason);
     this.#frames.fail(reason);
     this.#frames.finish(createAbortFrame(reason), toFailureNumber(reason));
@@ -494,7 +510,7 @@ export class Receiver {
 
   #createTimeoutError(): LaneError {
     const { peer, config } = this.#options;
-    const message = `The transfer from ${peer.name} ${describeStall(config.noProgressTimeoutMs, this.#isStream)}`;
+    const message = `The transfer from ${peer.name} ${describeStall(config.noProgressTimeoutMs, this.#offer?.size === null)}`;
     return new LaneError("OCTOPII_LANE_INTERRUPTED", message);
   }
 
