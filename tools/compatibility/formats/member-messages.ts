@@ -1,6 +1,6 @@
 /** What members send to each other apart from Raft messages. */
 
-import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader.js";
+import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader-transfer.js";
 import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.js";
 import { pauseMethod } from "../../../packages/core/src/cluster/leadership/leader-pause.js";
 import { releaseMethod } from "../../../packages/core/src/cluster/leadership/release-leader.js";

@@ -3,7 +3,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
 import type { StateChecker } from "../cluster/consistency/state-checker.js";
-import type { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import type { BusyLeaderTransfer } from "../cluster/leadership/busy-leader-transfer.js";
 import type { ReleaseLeader } from "../cluster/leadership/release-leader.js";
 import type { Timekeeper, TimeReport } from "../cluster/time/timekeeper.js";
 import type { HashReport } from "../replication/divergence/divergence-detector.js";
@@ -34,7 +34,7 @@ export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
 interface Reporters {
   readonly timekeeper: Timekeeper;
   readonly stateChecker: StateChecker;
-  readonly busyLeader: BusyLeaderRelief;
+  readonly busyLeader: BusyLeaderTransfer;
   readonly releaseLeader: ReleaseLeader | undefined;
   readonly backup: BackupReport;
 }

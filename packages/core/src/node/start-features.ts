@@ -1,8 +1,8 @@
 import { StateChecker } from "../cluster/consistency/state-checker.js";
-import { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import { BusyLeaderTransfer } from "../cluster/leadership/busy-leader-transfer.js";
 import { LeaderPause } from "../cluster/leadership/leader-pause.js";
 import { ReleaseLeader } from "../cluster/leadership/release-leader.js";
-import { UnfitLeaderRelief } from "../cluster/leadership/unfit-leader.js";
+import { UnhealthyLeaderTransfer } from "../cluster/leadership/unhealthy-leader-transfer.js";
 import { RemovalDetector } from "../cluster/membership/removal-detector.js";
 import { type Joining, startJoining } from "../cluster/membership/start-joining.js";
 import { Timekeeper } from "../cluster/time/timekeeper.js";
@@ -47,7 +47,7 @@ export function startFeatures(
   if (group.executor !== undefined) group.executor.runInPause = leaderPause.runResent;
   const releaseLeader =
     group.executor && new ReleaseLeader(context, { ...parts, leaderPause }, group.executor);
-  const busyLeader = new BusyLeaderRelief(context, { ...parts, releaseLeader });
+  const busyLeader = new BusyLeaderTransfer(context, { ...parts, releaseLeader });
   const reports = exchangeReports(context.config, parts, {
     timekeeper,
     stateChecker,
@@ -65,7 +65,7 @@ export function startFeatures(
     removal,
     timekeeper,
     busyLeader,
-    new UnfitLeaderRelief(context, parts),
+    new UnhealthyLeaderTransfer(context, parts),
     ...(releaseLeader ? [releaseLeader] : []),
     reports,
     alarmMonitor,

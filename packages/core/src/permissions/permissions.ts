@@ -156,7 +156,10 @@ export class Permissions {
         "OCTOPII_UNAVAILABLE",
         `This node has not caught up, and does not know yet whether ${peer.name} is a member. Retry shortly.`,
       );
-    if (!roles.includes(role) && !(role === "removed" && this.#mayReturn(peer, operation)))
+    if (
+      !roles.includes(role) &&
+      !(role === "removed" && this.#isAllowedAfterRemoval(peer, operation))
+    )
       return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
     if (operation === "internal" || operation === "describe" || this.#isAuthorized(peer, operation))
       return null;
@@ -219,7 +222,7 @@ export class Permissions {
     return isNode ? this.getNodeRole(nodeId) : role;
   }
 
-  #mayReturn({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
+  #isAllowedAfterRemoval({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
     if (operation === "status") return this.#showsStatusToRemoved;
     return operation === "join" && nodeId !== null && this.readmitted.has(nodeId);
   }

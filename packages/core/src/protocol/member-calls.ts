@@ -71,13 +71,13 @@ export class MemberCalls {
     options: NotifyOptions,
   ): boolean {
     const connection = this.#dependencies.connectionTo(member);
-    return connection !== null && this.#clientFor(connection).notify(method, message, options);
+    return connection !== null && this.#getClient(connection).notify(method, message, options);
   }
 
   /** @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now. */
   requireClient(member: NodeId): RpcClient {
     const connection = this.#dependencies.connectionTo(member);
-    if (connection !== null) return this.#clientFor(connection);
+    if (connection !== null) return this.#getClient(connection);
     const message = `Cannot reach node ${member}: it is not a member, or it is not connected.`;
     throw new CoreError("OCTOPII_UNAVAILABLE", message);
   }
@@ -93,14 +93,14 @@ export class MemberCalls {
     if (bulk === null) return shared;
     let route = this.#routes.get(bulk);
     if (route === undefined) {
-      const getClient = (connection: Connection) => this.#clientFor(connection);
+      const getClient = (connection: Connection) => this.#getClient(connection);
       route = new CallRoute(shared.connection, bulk, { clock, scheduler, getClient });
       this.#routes.set(bulk, route);
     }
     return route;
   }
 
-  #clientFor(connection: Connection): RpcClient {
+  #getClient(connection: Connection): RpcClient {
     let client = this.#clients.get(connection);
     if (client === undefined) {
       client = this.#rpc.client(connection);

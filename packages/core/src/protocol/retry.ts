@@ -156,9 +156,9 @@ export class RetryContext {
           // queue would never drain.
           if (delayMs === null && retry !== false && getErrorKind(error) === "overload")
             await this.#retryTimers.sleep(0, signal);
-          if (delayMs === null || retry === false) throw this.#explain(error, previous);
+          if (delayMs === null || retry === false) throw this.#appendCauses(error, previous);
           if (this.#clock.now() + maxRetryDelayMs >= this.#deadline)
-            throw this.#explain(deadlineError(error), previous);
+            throw this.#appendCauses(deadlineError(error), previous);
           // Finding a leader ends the current sleeps, but the old leader's rejection may arrive
           // after that. If a leader was found during the attempt, retry without a delay.
           if (wakeCount === this.#retryTimers.wakeCount)
@@ -189,7 +189,7 @@ export class RetryContext {
    * Appends the known causes to an error that an unreachable member can produce. The last attempt
    * may have had too little time to learn them, so a timeout also reports the previous attempt.
    */
-  #explain(error: unknown, previous: unknown): unknown {
+  #appendCauses(error: unknown, previous: unknown): unknown {
     if (!isCoreError(error)) return error;
     const { code, message, outcome, cause, details } = error;
     if (!networkCodes.includes(code) && details?.rejection !== "catchUpFailed") return error;

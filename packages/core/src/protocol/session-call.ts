@@ -4,7 +4,7 @@ import type { CallOptions } from "../types/call-options.js";
 import { isCoreError } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 import { maxEnvelopeOverheadBytes } from "./envelope.js";
-import { cannotRetryError, type PendingCommands } from "./pending-commands.js";
+import { createCannotRetryError, type PendingCommands } from "./pending-commands.js";
 import { type AttemptLimits, checkCallOptions, RetryState } from "./retry.js";
 
 /** Options of a typed command, or of any command in a session. */
@@ -39,7 +39,8 @@ export function checkAgain(options: SessionCallOptions): void {
   if (!isRetry(options)) return;
   const { again } = options;
   if (isRejection(again)) throw again;
-  if (!isCoreError(again) || again.details.sequence === undefined) throw cannotRetryError(again);
+  if (!isCoreError(again) || again.details.sequence === undefined)
+    throw createCannotRetryError(again);
 }
 
 /**

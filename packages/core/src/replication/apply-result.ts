@@ -2,7 +2,7 @@ import { decodeRejection } from "../protocol/encode-rejection.js";
 import { maxResults } from "../protocol/pending-commands.js";
 import { CoreError } from "../types/errors.js";
 import { type Halt, haltedError } from "../types/state-machine.js";
-import { damagedError } from "./damage.js";
+import { createDamagedError } from "./damage.js";
 import type { CachedResult, SessionError } from "./session-table.js";
 
 /**
@@ -22,7 +22,7 @@ export function unwrapResult(outcome: ApplyResult): Uint8Array {
   if ("result" in outcome) return outcome.result;
   if ("rejection" in outcome) throw decodeRejection(outcome);
   if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
-  if ("damage" in outcome) throw damagedError(outcome.damage, "unknown");
+  if ("damage" in outcome) throw createDamagedError(outcome.damage, "unknown");
   if ("isOutOfOrder" in outcome) {
     const message = "The leader ran this command after one that was dropped. Retry it.";
     throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });

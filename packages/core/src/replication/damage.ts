@@ -96,7 +96,7 @@ export class Damage {
  * Builds the error for callers of a damaged replica.
  * @param outcome - `unknown` if the command is already in the log.
  */
-export function damagedError(description: string, outcome: Outcome): CoreError {
+export function createDamagedError(description: string, outcome: Outcome): CoreError {
   const message = `This node is rebuilding its state, because ${description}. Retry, or use another node.`;
   return new CoreError("OCTOPII_UNAVAILABLE", message, { outcome });
 }

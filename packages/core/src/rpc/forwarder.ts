@@ -230,7 +230,7 @@ export class Forwarder {
         response.then(resolve, reject);
       });
     } catch (error) {
-      throw this.#explain(error);
+      throw this.#convertLeaderError(error);
     } finally {
       this.#inFlight.delete(call);
       if (this.#queue.size > 0 && this.#inFlight.size <= maxInFlightCalls / 2) this.#queue.wake();
@@ -238,7 +238,7 @@ export class Forwarder {
   }
 
   /** Converts the leader's errors that describe this node or the whole cluster. */
-  #explain(cause: unknown): unknown {
+  #convertLeaderError(cause: unknown): unknown {
     if (!isRpcError(cause)) return cause;
     const { details, message, outcome } = cause;
     if (details?.code === "OCTOPII_HALTED")

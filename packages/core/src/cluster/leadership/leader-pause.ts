@@ -76,7 +76,7 @@ export class LeaderPause {
    */
   run<Result>(expectedMs: number, work: () => Promise<Result>): Promise<Result> {
     const durationMs = Math.min(pauseFactor * expectedMs, this.#maxDurationMs);
-    return this.#takeTurn(() => {
+    return this.#enqueuePause(() => {
       const endsAt = this.#context.dependencies.clock.now() + durationMs;
       return this.#runPause(durationMs, [], async () => {
         const result = await work();
@@ -88,7 +88,7 @@ export class LeaderPause {
 
   /** Like {@link run}, for the commands of a `ResendQueue`. */
   readonly runResent: RunInPause = (commandIds, work) =>
-    this.#takeTurn(async () => {
+    this.#enqueuePause(async () => {
       const { config, dependencies } = this.#context;
       const { scheduler } = dependencies;
       // Each announcement postpones this node's quorum check. A leader that is cut off would never
@@ -103,7 +103,7 @@ export class LeaderPause {
     });
 
   /** An announcement replaces the one before it, so pauses must not overlap. */
-  #takeTurn<Result>(pause: () => Promise<Result>): Promise<Result> {
+  #enqueuePause<Result>(pause: () => Promise<Result>): Promise<Result> {
     const result = this.#lastPause.then(pause);
     this.#lastPause = result.catch(() => undefined);
     return result;

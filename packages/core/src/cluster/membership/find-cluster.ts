@@ -38,7 +38,7 @@ export async function findCluster(
       const others = listStatuses(results).filter(({ id }) => id !== discovery.id);
       // Whether a cluster or its data already exists, which rules out an empty new one.
       const isUsed = bootstrap.isRestored || others.some(hasData);
-      cause = isUsed ? null : (findRestored(others) ?? findGap(results, discovery));
+      cause = isUsed ? null : (findRestored(others) ?? describeIncompleteProbe(results, discovery));
       creation.recordProbe(!isUsed && cause === null);
       if (isUsed) bootstrap.reportExistingCluster();
       // A node that was restored from a backup must form a new cluster with the other restored
@@ -84,7 +84,10 @@ function listStatuses(results: readonly ProbeResult[]): NodeStatus[] {
  * Explains why the probe may have missed a replica that has data, or returns null. One complete
  * address family is enough, because a node may listen on only one.
  */
-function findGap(results: readonly ProbeResult[], { name, size }: DiscoveryConfig): string | null {
+function describeIncompleteProbe(
+  results: readonly ProbeResult[],
+  { name, size }: DiscoveryConfig,
+): string | null {
   const gaps = [...new Set(results.map(({ family }) => family))].sort().map((family) => {
     const records = results.filter((one) => one.family === family);
     for (const { address, response } of records)

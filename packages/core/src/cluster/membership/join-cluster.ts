@@ -63,7 +63,7 @@ export async function joinCluster(
         const mismatch = findSeedError(status, dependencies.stateMachine.name);
         if (mismatch !== null) return raft.fail(mismatch);
         if (status.halted !== null && !wasHalted)
-          logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
+          logger.warn({ seedAddress }, describeHaltedSeed(seedAddress, status.halted));
         wasHalted = status.halted !== null;
         let state = getJoinState(status, committed, config.id, raft.status());
         committed = status.commitIndex;
@@ -181,7 +181,7 @@ export function findSeedError(
   return stateMachineMismatchError(`Cannot join: ${address} runs`, name, own, remedy);
 }
 
-function haltedMessage(seedAddress: string, { index, reason }: Halt): string {
+function describeHaltedSeed(seedAddress: string, { index, reason }: Halt): string {
   return `Joining through a halted member: ${seedAddress} has halted at entry ${index}: ${reason}`;
 }
 

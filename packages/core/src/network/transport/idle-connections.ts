@@ -33,7 +33,7 @@ export class IdleConnections {
     const { nodeId } = connection.peer;
     const isReserved = nodeId !== null && (this.#counts.get(nodeId) ?? 0) < maxIdlePerNode;
     // A client dials only TCP, and must receive a rejection before it sends a request.
-    if (nodeId === null || (!isReserved && !hasQuic)) return this.#pass(connection);
+    if (nodeId === null || (!isReserved && !hasQuic)) return this.#deliverConnection(connection);
     let timer: Timer | null = null;
     let isIdle = true;
     const release = (): void => {
@@ -44,10 +44,13 @@ export class IdleConnections {
     void connection.closed.then(release);
     return new Promise((resolve) => {
       if (isReserved) this.#count(nodeId, 1);
-      else timer = this.#scheduler.setTimer(maxIdleMs, () => resolve(this.#pass(connection)));
+      else
+        timer = this.#scheduler.setTimer(maxIdleMs, () =>
+          resolve(this.#deliverConnection(connection)),
+        );
       connection.onStream = (stream) => {
         release();
-        const result = this.#pass(connection);
+        const result = this.#deliverConnection(connection);
         resolve(result);
         return isThenable(result) ? returnToBacklog : deliverStream(connection, stream);
       };
@@ -62,7 +65,7 @@ export class IdleConnections {
     this.#onConnection = null;
   }
 
-  #pass(connection: Connection): unknown {
+  #deliverConnection(connection: Connection): unknown {
     connection.onStream = null;
     if (this.#onConnection === null) return connection.close(0, "listener closed");
     return this.#onConnection(connection);

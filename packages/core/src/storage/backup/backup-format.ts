@@ -108,7 +108,7 @@ export async function readBackup(file: File, path: string): Promise<VerifiedBack
     }
     return { info: { ...manifest, index, bytes }, term, checksum: toHex(checksum), read };
   } catch (error) {
-    throw invalidBackupError(path, error);
+    throw createInvalidBackupError(path, error);
   }
 }
 
@@ -136,7 +136,7 @@ function decodeManifest(chunk: Uint8Array, path: string): Manifest {
 }
 
 /** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */
-export function invalidBackupError(path: string, cause: unknown): CoreError {
+export function createInvalidBackupError(path: string, cause: unknown): CoreError {
   if (isCoreError(cause, "OCTOPII_CORE_BACKUP_INVALID")) return cause;
   if (getErrorCode(cause) !== "OCTOPII_RAFT_SNAPSHOT_CORRUPT") {
     const message = `Cannot read the backup ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the path, or use another backup.`;

@@ -19,7 +19,7 @@ import {
   type StorageContext,
   type StorageDependencies,
 } from "../directory/recover-cluster.js";
-import { invalidBackupError, readBackup, type VerifiedBackup } from "./backup-format.js";
+import { createInvalidBackupError, readBackup, type VerifiedBackup } from "./backup-format.js";
 
 /**
  * The new log starts beyond the indexes that the old cluster used after the backup, so that an
@@ -157,7 +157,7 @@ async function expectEmpty(
 
 const openBackup = (path: string, fileSystem: FileSystem): Promise<File> =>
   fileSystem.open(path, { mode: "read", mayHang: true }).catch((error) => {
-    throw invalidBackupError(path, error);
+    throw createInvalidBackupError(path, error);
   });
 
 async function withBackup(

@@ -15,10 +15,10 @@ import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js"
 import { isExpiryBacklog, StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
-import { CodeTrial } from "./code-trial.js";
 import { maxHandovers, readHandovers, setHandovers, stableLeaderMs } from "./handovers.js";
 import type { Manifest } from "./manifest.js";
 import type { ManifestRecorder } from "./manifest-recorder.js";
+import { MigrationCheck } from "./migration-check.js";
 import { createMigrationError, MigrationRun } from "./migration-run.js";
 import { formatRelease } from "./release.js";
 import type { StoreParts } from "./store-parts.js";
@@ -82,7 +82,7 @@ const minPausedStepMs = 50;
  * next leader continues from there.
  */
 export class SchemaMigrator {
-  readonly trial: CodeTrial;
+  readonly trial: MigrationCheck;
   readonly #parts: Parts;
   readonly #version: number;
   #migratesFrom: number;
@@ -104,7 +104,7 @@ export class SchemaMigrator {
     const { release } = releaseGate;
     const engine = machine.rows;
     this.#parts = { ...parts, release, engine };
-    this.trial = new CodeTrial(parts);
+    this.trial = new MigrationCheck(parts);
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;

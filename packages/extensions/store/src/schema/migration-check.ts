@@ -29,7 +29,7 @@ interface Failure {
  * node that has passed stays ready after that migration, because an orchestrator may wait for it to
  * be ready before replacing it.
  */
-export class CodeTrial {
+export class MigrationCheck {
   /** How long the last trial took. 0 if none has run. */
   durationMs = 0;
   readonly #parts: StoreParts;

@@ -18,10 +18,10 @@ interface Parts extends HandoverParts {
 
 /**
  * Moves the leadership away from a node that cannot apply commands, take a snapshot or read its
- * log, or whose state differs from the majority's. Without a fitter voter the node keeps leading,
- * so that an operator can still skip an entry.
+ * log, or whose state differs from the majority's. Without a healthier voter the node keeps
+ * leading, so that an operator can still skip an entry.
  */
-export class UnfitLeaderRelief implements Feature {
+export class UnhealthyLeaderTransfer implements Feature {
   readonly #context: HandoverSettings;
   readonly #parts: Parts;
   #isRunning = false;
@@ -39,14 +39,14 @@ export class UnfitLeaderRelief implements Feature {
     if (isApplying && !isImpaired(group.alarms.list())) return;
     this.#isRunning = true;
     const own = { isApplying, appliedIndex: group.history.appliedIndex };
-    const isEligible = (voter: NodeId): Promise<boolean> => this.#isFitter(voter, own);
+    const isEligible = (voter: NodeId): Promise<boolean> => this.#isHealthier(voter, own);
     void new Handover(this.#context, this.#parts, { isEligible }).run().then(() => {
       this.#isRunning = false;
     });
   }
 
   /** @param own - This node's condition when the handover began. */
-  async #isFitter(
+  async #isHealthier(
     voter: NodeId,
     own: { readonly isApplying: boolean; readonly appliedIndex: Index },
   ): Promise<boolean> {

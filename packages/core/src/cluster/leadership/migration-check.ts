@@ -8,7 +8,7 @@ import { getMigrationLimits } from "./leader-pause.js";
 /** How often a failed migration is tried again, since a command may have corrected the data. */
 const retryIntervalMs = 10_000;
 /** A trial blocks its node, so a slow one is repeated only after this many times its duration. */
-const restFactor = 10;
+const backoffFactor = 10;
 
 /**
  * Checks that the code of a starting node can use the state of its typed machine, or migrate a copy
@@ -19,7 +19,7 @@ const restFactor = 10;
  * node that has passed stays ready after that migration, because an orchestrator may wait for it to
  * be ready before replacing it.
  */
-export class CodeTrial {
+export class MigrationCheck {
   /** The longest time for which a migration has blocked this node, in a trial or as the leader. */
   longestMs = 0;
   /** The sum of those times. */
@@ -109,7 +109,7 @@ export class CodeTrial {
     this.#failure = {
       error,
       stateVersion: this.#hooks.stateVersion,
-      retryAt: clock.now() + Math.max(retryIntervalMs, restFactor * this.longestMs),
+      retryAt: clock.now() + Math.max(retryIntervalMs, backoffFactor * this.longestMs),
     };
   }
 

@@ -44,7 +44,7 @@ interface Sample {
  * would move the leadership in circles, so the members report their handovers to each other and
  * keep `minIntervalMs` between them.
  */
-export class BusyLeaderRelief implements Feature {
+export class BusyLeaderTransfer implements Feature {
   readonly #context: Context;
   readonly #parts: Parts;
   /** One sample for each round since the start of the window. */
@@ -83,7 +83,7 @@ export class BusyLeaderRelief implements Feature {
     const isLeader = this.#parts.group.raft.leaderId === this.#context.config.id;
     if (this.#isRunning || !isLeader || other < minBusyUtilization) return;
     this.#isRunning = true;
-    void this.#relieve().then(() => {
+    void this.#transferIfStillBusy().then(() => {
       this.#isRunning = false;
     });
   }
@@ -112,7 +112,7 @@ export class BusyLeaderRelief implements Feature {
     return { total: getShare("activeMs"), other: getShare("activeMs") - getShare("leaderWorkMs") };
   }
 
-  async #relieve(): Promise<void> {
+  async #transferIfStillBusy(): Promise<void> {
     const { clock, logger } = this.#context.dependencies;
     const handover = new Handover(this.#context, this.#parts, {
       isEligible: (voter) => this.#isIdleSuccessor(voter),
