@@ -9,7 +9,7 @@ export interface RpcStats {
   readonly callsTimedOut: number;
   /** Calls canceled by their signal. */
   readonly callsCancelled: number;
-  /** Calls rejected before being queued, for example because of a limit or a closed connection. */
+  /** Calls that failed before being sent, for example because of a limit or a closed connection. */
   readonly callsRejected: number;
   readonly oneWaySent: number;
   /** One-way messages for which `notify()` returned false. */
@@ -48,6 +48,8 @@ export interface RpcStats {
   readonly writes: number;
   /** Gauge: outgoing calls awaiting a response. */
   readonly pendingCalls: number;
+  /** Gauge: calls and streams that wait in a channel for a connection, or for room on one. */
+  readonly waitingCalls: number;
   /** Gauge: running handlers. */
   readonly runningHandlers: number;
   /** Gauge: bytes in write queues. */
@@ -87,6 +89,7 @@ export function createCounters(): RpcCounters {
     bytesReceived: 0,
     writes: 0,
     pendingCalls: 0,
+    waitingCalls: 0,
     runningHandlers: 0,
     queuedBytes: 0,
     memoryBytes: 0,
