@@ -159,14 +159,6 @@ export interface SaveOptions extends ReceiveOptions {
    */
   readonly recursive?: boolean;
   /**
-   * Whether `path` is a staging directory. Its last batch fails with `CORRUPT` unless it holds
-   * exactly the entries and content of the call. The lane then does not write to it until the
-   * handler has finished: overlapping calls that stage the same tree fail with `BUSY`. Set it for
-   * every batch. `saveTo()` throws a `TypeError` unless `path` contains
-   * {@link IncomingOffer.directoryId}, which keeps different trees apart. Default: false.
-   */
-  readonly staging?: boolean;
-  /**
    * Whether to create the symbolic links of a directory that stay within it. Both sides report the
    * others in `skipped`. Default: false, which skips all links.
    */
@@ -187,7 +179,10 @@ export interface IncomingOffer {
   /**
    * Identifies the tree of a `sendDirectory()` call in 32 hexadecimal digits. Null for other
    * offers. It differs between peers, and stays the same if a peer sends an unchanged source again.
-   * See {@link SaveOptions.staging}.
+   *
+   * A `saveTo()` path that contains this ID is a staging directory. Its last batch fails with
+   * `CORRUPT` unless it holds exactly the entries and content of the call. The lane then does not
+   * write to it until the handler has finished: overlapping calls with this ID fail with `BUSY`.
    */
   readonly directoryId: string | null;
   /**

@@ -5,8 +5,6 @@ import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.js";
 import { captureError, content } from "./support/harness.js";
 import { TransportHarness } from "./support/transport-harness.js";
 
-const staged = { recursive: true, staging: true };
-
 async function setUp() {
   const harness = await TransportHarness.open("memory");
   onTestFinished(() => harness.close());
@@ -17,7 +15,7 @@ async function setUp() {
   const complete: string[] = [];
   const hooks: Partial<Record<"saved" | "complete", (path: string) => unknown>> = {};
   harness.receiver.onOffer = async (offer) => {
-    const { path, directory } = await offer.saveTo(at(`${offer.directoryId}`), staged);
+    const { path, directory } = await offer.saveTo(at(`${offer.directoryId}`), { recursive: true });
     if (directory) complete.push(path);
     await (directory ? hooks.complete : hooks.saved)?.(path);
   };
@@ -190,7 +188,7 @@ it("stops an open batch before it verifies the tree", async () => {
     harness.receiver.onOffer = (offer) => {
       staging = at(`${offer.directoryId}`);
       const isLate = offer.entries?.[0]?.path === "late";
-      return offer.saveTo(staging, { ...staged, ...(isLate && { onProgress }) });
+      return offer.saveTo(staging, { recursive: true, ...(isLate && { onProgress }) });
     };
   });
   const filter = (path: string): boolean => path === "late";
@@ -199,27 +197,4 @@ it("stops an open batch before it verifies the tree", async () => {
   await send(undefined, { filter: (path: string) => path === "a" });
   expect(await slow).toMatchObject({ code: "OCTOPII_LANE_BUSY" });
   expect(fs.readdirSync(staging)).toEqual(["a"]);
-});
-
-it("stages only on request, whatever the path contains", async () => {
-  const { harness, at, send } = await setUp();
-  let root = "";
-  harness.receiver.onOffer = (offer) => {
-    root = at(`${offer.directoryId}`);
-    fs.mkdirSync(`${root}/extra`, { recursive: true });
-    return offer.saveTo(root, { recursive: true });
-  };
-  await send();
-  expect(fs.readdirSync(root).sort()).toEqual(["a", "b", "c", "extra", "large"]);
-});
-
-it("refuses a staging path without the directory's ID", async () => {
-  const { harness, at, send } = await setUp();
-  let error: unknown;
-  harness.receiver.onOffer = async (offer) => {
-    error = await captureError((async () => offer.saveTo(at("shared"), staged))());
-  };
-  expect(await captureError(send())).toMatchObject({ code: "OCTOPII_LANE_REJECTED" });
-  expect(String(error)).toMatch(/^TypeError: .*contains offer.directoryId/);
-  expect(fs.existsSync(at("shared"))).toBe(false);
 });

@@ -91,10 +91,7 @@ describe("a node's shipping lane", () => {
 
   it("fails a directory whose last handler throws", async () => {
     const onOffer: OfferHandler = async (offer) => {
-      const { directory } = await offer.saveTo(`/inbox/${offer.directoryId}`, {
-        recursive: true,
-        staging: true,
-      });
+      const { directory } = await offer.saveTo(`/inbox/${offer.directoryId}`, { recursive: true });
       if (directory) throw new Error("Not published.");
     };
     const { processes, node, nodes, run } = await start(1, { onOffer });

@@ -16,7 +16,6 @@ export const saveRules: Rules<SaveOptions> = {
   ...receiveRules,
   replace: boolean,
   recursive: boolean,
-  staging: boolean,
   links: boolean,
   maxPermissions: integer(0, 0o777),
 };
@@ -32,13 +31,6 @@ export const fetchRules: Rules<FetchOptions> = {
 export function createDirectoryError({ name }: Offer): LaneError {
   const message = `'${name}' is a directory. Accept it with saveTo(path, { recursive: true }).`;
   return createLocalError("OCTOPII_LANE_REJECTED", message, "it does not accept directories");
-}
-
-/** The error for a staging path that different trees could share. */
-export function createStagingPathError(path: string): TypeError {
-  return new TypeError(
-    `saveTo(): staging needs the offer of a directory, and a path that contains offer.directoryId, but the path is '${path}'.`,
-  );
 }
 
 /** The error for content above `maxBytes`. */

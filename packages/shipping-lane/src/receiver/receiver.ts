@@ -28,7 +28,6 @@ import type { LockRequester } from "./path-locks.js";
 import { type ContentContext, receiveContent } from "./receive-content.js";
 import {
   createDirectoryError,
-  createStagingPathError,
   createTooLargeError,
   receiveRules,
   saveRules,
@@ -271,8 +270,6 @@ export class Receiver {
       saveTo: (path, options: SaveOptions = {}) => {
         checkArgument("saveTo()", "path", path, aPath);
         checkOptions("saveTo()", options, saveRules);
-        if (options.staging && (directoryId === null || !path.includes(directoryId)))
-          throw createStagingPathError(path);
         return this.#accept(() => this.#save(offer, directoryId, path, options));
       },
       toMemory: (options: ReceiveOptions = {}) => {
@@ -335,7 +332,7 @@ export class Receiver {
   ): Promise<SaveResult> {
     const { config, dependencies, inbox } = this.#options;
     const { entries } = offer;
-    const { replace = false, links = false, staging = false, maxPermissions = 0o755 } = options;
+    const { replace = false, links = false, maxPermissions = 0o755 } = options;
     const requester = this.#createLockRequester();
     const root = anchorPath(path, dependencies.fileSystem);
     const open = async (): Promise<Target> => {
@@ -347,8 +344,9 @@ export class Receiver {
           offer,
           this.#fetchedChecksum,
         );
-      if (staging) await this.#enterStaging(directoryId, isLastBatch(entries));
-      const batch = { root, entries, replace, links, maxPermissions, isStaged: staging };
+      const isStaged = path.includes(directoryId);
+      if (isStaged) await this.#enterStaging(directoryId, isLastBatch(entries));
+      const batch = { root, entries, replace, links, maxPermissions, isStaged };
       return inbox.openBatch(batch, computeCallId(directoryId, offer), requester);
     };
     const { result, target } = await this.#receive(offer, options, config.maxFileBytes, open);
