@@ -233,6 +233,8 @@ it("needs a majority of the current voters, and counts no learner", async () => 
     path,
     fs.readFileSync(path, "utf8").replace("await store(node, [checksum]);", ""),
   );
+  vi.stubEnv("OCTOPII_DIRECTORY", root);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const { copyToMajority } = await import(path);
   function copy(holders: number[], before: string[], after = before) {
     let current = before;

@@ -190,6 +190,8 @@ describe.each(["leader", "follower", "connect"] as const)("a call through %s()",
 
   it("writes nothing to the log if it only reads", async () => {
     const cluster = await start();
+    // A new cluster logs its initial state, with or without a call.
+    await cluster.world.runUntil(() => cluster.leader().status().stateVersion === 1);
     const { lastIndex } = cluster.leader().status();
     await cluster.run(counter.client(cluster[place]()).getTotal());
     await cluster.world.runFor(1_000);
