@@ -243,8 +243,8 @@ export const raftLogMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/progress.ts",
     patches: [
       {
-        find: "this.hasRecentContact && !this.#isStalled",
-        replace: "this.hasRecentContact",
+        find: "this.activity.hasRecentContact && !this.activity.isStalled",
+        replace: "this.activity.hasRecentContact",
       },
     ],
     tests: ["node/membership"],

@@ -12,7 +12,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
   {
     name: "count a recovering follower towards a quorum",
     file: "packages/raft/src/core/raft-state.ts",
-    patches: [{ find: "progress?.isRecovering === true ||", replace: "" }],
+    patches: [{ find: "progress?.isCounted === true", replace: "progress?.directory.hasVote" }],
     tests: ["core/recovery"],
     profile: "data-loss",
   },
@@ -21,8 +21,8 @@ export const raftRecoveryMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/replication.ts",
     patches: [
       {
-        find: "Math.min(raft.log.committedIndex, matchIndex) < recoveryIndex",
-        replace: "matchIndex < recoveryIndex",
+        find: "Math.min(raft.log.committedIndex, matchIndex) < recovery.barrierIndex",
+        replace: "matchIndex < recovery.barrierIndex",
       },
     ],
     tests: ["core/recovery"],
@@ -99,7 +99,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
   {
     name: "never finish recovering",
     file: "packages/raft/src/core/replication.ts",
-    patches: [{ find: "progress.isRecovering = false;", replace: "" }],
+    patches: [{ find: "recovery.finish();", replace: "" }],
     tests: ["core/recovery"],
     profile: "data-loss",
   },

@@ -31,7 +31,8 @@ export const storageIdMutants: readonly Mutant[] = [
     patches: [
       {
         find: "this.getQuorumProgress(id)?.matchIndex ?? 0",
-        replace: "this.getProgress(id)?.isRecovering ? 0 : (this.getProgress(id)?.matchIndex ?? 0)",
+        replace:
+          "this.getProgress(id)?.recovery.isActive ? 0 : (this.getProgress(id)?.matchIndex ?? 0)",
       },
     ],
     profile: "directories",
@@ -41,9 +42,9 @@ export const storageIdMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/raft-state.ts",
     patches: [
       {
-        find: "this.getQuorumProgress(id)?.confirmedReadRound ?? 0",
+        find: "this.getQuorumProgress(id)?.activity.confirmedReadRound ?? 0",
         replace:
-          "this.getProgress(id)?.isRecovering ? 0 : (this.getProgress(id)?.confirmedReadRound ?? 0)",
+          "this.getProgress(id)?.recovery.isActive ? 0 : (this.getProgress(id)?.activity.confirmedReadRound ?? 0)",
       },
     ],
     profile: "directories",
@@ -56,8 +57,8 @@ export const storageIdMutants: readonly Mutant[] = [
         find: "const round = raft.quorumReadRound();",
         replace: `const round = raft.quorumReadRound();
           const confirms = (id: number) =>
-            !raft.getProgress(id)?.isRecovering &&
-            raft.getProgress(id)?.confirmedReadRound === raft.reads.round;
+            !raft.getProgress(id)?.recovery.isActive &&
+            raft.getProgress(id)?.activity.confirmedReadRound === raft.reads.round;
           if (raft.quorumVote(confirms) === "won") raft.reads.lease.confirmed(raft.reads.round);`,
       },
     ],
@@ -68,8 +69,9 @@ export const storageIdMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/tick.ts",
     patches: [
       {
-        find: "raft.getQuorumProgress(id)?.recentlyActive ?? false",
-        replace: "!raft.getProgress(id)?.isRecovering && raft.getProgress(id)?.recentlyActive",
+        find: "raft.getQuorumProgress(id)?.activity.recentlyActive ?? false",
+        replace:
+          "!raft.getProgress(id)?.recovery.isActive && raft.getProgress(id)?.activity.recentlyActive",
       },
     ],
     profile: "directories",
@@ -107,12 +109,17 @@ export const storageIdMutants: readonly Mutant[] = [
   {
     name: "replace a storage ID in one change",
     file: "packages/raft/src/core/storage-ids.ts",
-    patches: [{ find: "appendChange(raft, id, 0)", replace: "appendChange(raft, id, storageId)" }],
+    patches: [
+      {
+        find: "appendChange(raft, progress.id, 0)",
+        replace: "appendChange(raft, progress.id, storageId)",
+      },
+    ],
     profile: "directories",
   },
   {
     name: "count a voter whose storage ID is cleared",
-    file: "packages/raft/src/core/progress.ts",
+    file: "packages/raft/src/core/directory-vote.ts",
     patches: [
       {
         find: "return this.recordedStorageId === this.storageId;",

@@ -89,8 +89,7 @@ export function sendPeriodicHeartbeat(raft: RaftState): void {
 function beginRound(raft: RaftState): void {
   const round = ++raft.reads.round;
   if (raft.config.leaseReads && raft.now !== null) raft.reads.lease.sent(round, raft.now);
-  const own = raft.getProgress(raft.id);
-  if (own !== undefined) own.confirmedReadRound = round;
+  raft.getProgress(raft.id)?.activity.confirmReadRound(round);
 }
 
 /** Completes the reads whose round a quorum has confirmed. */

@@ -87,17 +87,17 @@ export function handleRecover(raft: RaftState, message: Recover): void {
   const progress = raft.getProgress(to);
   if (progress === undefined || to === raft.id) return raft.drop(message, "unknownSender");
   // The follower repeats its request on every heartbeat. Only a new ID needs a new barrier.
-  if (progress.recoveryId !== recoveryId) {
+  if (progress.recovery.id !== recoveryId) {
     appendOwn(raft, "noop", [new Uint8Array(0)]);
     progress.beginRecovery(recoveryId, raft.log.lastIndex);
     broadcastAppend(raft);
   }
-  progress.recordResponse();
-  progress.requestedRecovery = true;
+  progress.activity.recordResponse();
+  progress.recovery.setRequested(true);
   resumeReplication(raft, progress);
   finishRecovery(raft, progress);
   const { group, id: from, currentTerm: term } = raft;
-  const index = progress.isRecovering ? 0 : progress.recoveryIndex;
+  const index = progress.recovery.isActive ? 0 : progress.recovery.barrierIndex;
   raft.send({ type: "RecoverResponse", group, from, to, term, recoveryId, index });
 }
 

@@ -1,6 +1,6 @@
 import { encodeConfigurationChange } from "../configuration/index.js";
 import type { Message } from "../messages.js";
-import type { PeerProgress } from "./input-output.js";
+import type { VoteWait } from "./directory-vote.js";
 import type { Progress } from "./progress.js";
 import type { RaftState } from "./raft-state.js";
 import { sendRound } from "./read-index.js";
@@ -28,11 +28,10 @@ export function trackSender(raft: RaftState, { type, from, storageId }: Message)
   if (type !== "AppendEntriesResponse" && type !== "HeartbeatResponse" && type !== "Recover")
     return;
   const current = raft.getProgress(from);
-  if (current === undefined || current.storageId === storageId || from === raft.id) return;
+  if (current === undefined || current.directory.storageId === storageId || from === raft.id)
+    return;
   const progress = current.isUnclaimed ? current : replaceProgress(raft, current, storageId);
-  progress.storageId = storageId;
-  progress.catchUpIndex = raft.log.lastIndex;
-  progress.quorumProbeRound = 0;
+  progress.directory.claim(storageId, raft.log.lastIndex);
 }
 
 /**
@@ -40,17 +39,13 @@ export function trackSender(raft: RaftState, { type, from, storageId }: Message)
  * repair, so its record is kept while another directory responds, and is reused when it returns.
  */
 function replaceProgress(raft: RaftState, current: Progress, storageId?: number): Progress {
-  const displaced = current.hasVote ? current : current.displaced;
-  const isReturning = displaced !== null && displaced.storageId === storageId;
+  const displaced = current.directory.hasVote ? current : current.directory.displaced;
+  const isReturning = displaced !== null && displaced.directory.storageId === storageId;
   const next = isReturning ? displaced : raft.createProgress(current.id, raft.log.lastIndex + 1);
-  current.displaced = null;
-  if (isReturning) {
-    // A snapshot in flight may have reached the other process.
-    next.pendingSnapshot = 0;
-    next.becomeProbe();
-  } else {
-    next.displaced = displaced;
-  }
+  current.directory.setDisplaced(null);
+  // A snapshot in flight may have reached the other process, so the probe does not rely on it.
+  if (isReturning) next.becomeProbe();
+  else next.directory.setDisplaced(displaced);
   raft.setProgress(next);
   return next;
 }
@@ -58,16 +53,16 @@ function replaceProgress(raft: RaftState, current: Progress, storageId?: number)
 /** Appends the next change of a storage ID, if one is due. Only the leader may call it. */
 export function recordStorageIdIfDue(raft: RaftState): void {
   for (const progress of raft.progress) {
-    const { id, storageId, recordedStorageId } = progress;
+    const { storageId, recordedStorageId } = progress.directory;
     if (storageId === undefined || storageId === recordedStorageId) continue;
     const obstacle = findObstacle(raft, progress, storageId);
     reportWait(raft, progress, obstacle ?? "commit");
     if (obstacle !== null || !mayAppendChange(raft)) {
-      progress.quorumProbeRound = 0;
+      progress.directory.setProbeRound(0);
     } else if (!mustClear(raft, progress)) {
-      appendChange(raft, id, storageId);
+      appendChange(raft, progress.id, storageId);
     } else if (probeQuorum(raft, progress)) {
-      appendChange(raft, id, 0);
+      appendChange(raft, progress.id, 0);
     }
   }
 }
@@ -77,18 +72,16 @@ export function recordStorageIdIfDue(raft: RaftState): void {
  * narrows the quorums, and a learner is in none, so one change is enough for those.
  */
 function mustClear(raft: RaftState, progress: Progress): boolean {
-  if (progress.recordedStorageId === 0 || progress.isLearner) return false;
+  if (progress.directory.recordedStorageId === 0 || progress.isLearner) return false;
   return raft.getQuorumProgress(progress.id) === undefined;
 }
 
-type VoteWait = NonNullable<PeerProgress["voteWaitsFor"]>;
-
 function findObstacle(raft: RaftState, progress: Progress, storageId: number): VoteWait | null {
-  const { id, matchIndex, catchUpIndex, recoveryIndex } = progress;
-  const target = Math.max(catchUpIndex, recoveryIndex, 1);
+  const { id, matchIndex, activity, recovery, directory } = progress;
+  const target = Math.max(directory.catchUpIndex, recovery.barrierIndex, 1);
   if (matchIndex < target) return "catchUp";
-  if (!progress.hasVote || mustClear(raft, progress)) {
-    if (!progress.hasRecentContact || raft.mayReplace(id, storageId) !== true) return "address";
+  if (!directory.hasVote || mustClear(raft, progress)) {
+    if (!activity.hasRecentContact || raft.mayReplace(id, storageId) !== true) return "address";
     const othersAlive = raft.quorumVote(
       (other) => other === raft.id || raft.getQuorumProgress(other)?.isResponsive === true,
     );
@@ -111,12 +104,12 @@ function mayAppendChange(raft: RaftState): boolean {
  * clearing would keep the old directory from restoring the quorum. This function therefore starts a
  * heartbeat round, and returns whether a quorum has responded to it.
  */
-function probeQuorum(raft: RaftState, progress: Progress): boolean {
-  if (progress.quorumProbeRound === 0) {
+function probeQuorum(raft: RaftState, { directory }: Progress): boolean {
+  if (directory.probeRound === 0) {
     sendRound(raft);
-    progress.quorumProbeRound = raft.reads.round;
+    directory.setProbeRound(raft.reads.round);
   }
-  return raft.quorumReadRound() >= progress.quorumProbeRound;
+  return raft.quorumReadRound() >= directory.probeRound;
 }
 
 function appendChange(raft: RaftState, nodeId: number, storageId: number): void {
@@ -128,12 +121,8 @@ function appendChange(raft: RaftState, nodeId: number, storageId: number): void 
 
 /** Updates the status. Emits one event if a move is blocked for an election timeout. */
 function reportWait(raft: RaftState, progress: Progress, waitsFor: VoteWait): void {
-  if (progress.voteWaitsFor !== waitsFor) {
-    progress.voteWaitsFor = waitsFor;
-    progress.voteWarningTick = raft.tickCount + raft.config.electionTicks;
-  }
+  progress.directory.waitFor(waitsFor, raft.tickCount + raft.config.electionTicks);
   if (waitsFor !== "address" && waitsFor !== "quorum") return;
-  if (!progress.isAwaitingVote || raft.tickCount < progress.voteWarningTick) return;
-  progress.voteWarningTick = Infinity;
+  if (!progress.isAwaitingVote || !progress.directory.takeWarning(raft.tickCount)) return;
   raft.trace({ type: "voteMoveBlocked", peer: progress.id, waitsFor });
 }
