@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { isMainThread, parentPort } from "node:worker_threads";
+import { enableProgressChecks } from "../../packages/raft/test/core/check-progress.js";
 import { type Arguments, help, readArguments, standardOutput } from "./arguments.js";
 import { explainFailures } from "./explain-failures.js";
 import { runWithLazyStacks } from "./lazy-stacks.js";
@@ -7,6 +8,8 @@ import { chooseProfile } from "./profiles.js";
 import { runMany } from "./run-many.js";
 import type { SingleRun } from "./run-one.js";
 import { runOne } from "./run-one.js";
+
+enableProgressChecks();
 
 async function main(): Promise<number> {
   let options: Arguments;

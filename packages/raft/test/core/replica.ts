@@ -18,7 +18,10 @@ import type {
   TraceEvent,
 } from "../../src/index.js";
 import type { RaftCoreConfig } from "../../src/options.js";
+import { enableProgressChecks } from "./check-progress.js";
 import { TestDisk } from "./disk.js";
+
+enableProgressChecks();
 
 /**
  * Always returns `value`. Election timeouts are then `electionTicks + value`, so tests know which

@@ -10,11 +10,14 @@ import {
 } from "../../src/index.js";
 import { Inbox } from "../../src/node/inbox.js";
 import type { RaftCoreConfig } from "../../src/options.js";
+import { enableProgressChecks } from "../core/check-progress.js";
 import { Disk, type StoredSnapshot } from "./disk.js";
 import { SimulatedMachine } from "./machine.js";
 import type { OracleLike } from "./oracle.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { checkInvariant, Violation } from "./violation.js";
+
+enableProgressChecks();
 
 /** The cluster services that a replica uses. */
 export interface ReplicaHost {
