@@ -3,7 +3,7 @@ import type { PeerProgress } from "./input-output.js";
 
 export type VoteWait = NonNullable<PeerProgress["voteWaitsFor"]>;
 
-/** Whether a data directory has its member's vote, and what a move waits for. See storage-ids.ts. */
+/** Whether a directory has its member's vote, and what a move waits for. See storage-ids.ts. */
 export class DirectoryVote<Displaced> {
   /** The data directory that this record describes. */
   storageId: number | undefined;
