@@ -16,8 +16,8 @@ const unknownTiming: Timing = {
 
 /**
  * Applies a call's timeout to a client's interceptors. The target enforces the deadline while it
- * has the call, so a timer runs here only before `next()` and after its result. Before `next()`, the
- * call's signal also applies, and a channel's `close()` waits for the call.
+ * has the call, so a timer runs here only before `next()` and after its result. Before `next()`,
+ * the call's signal also applies, and a channel's `close()` waits for the call.
  */
 export class CallDeadline {
   readonly #method: string;
