@@ -45,7 +45,7 @@ class Member {
   /** The longest silence that ended while a ping was waiting behind an upload or a download. */
   gapMs = 0;
   /** Whether the member was silent when it was abandoned, and has answered no ping since. */
-  wasLeftSilent = false;
+  wasSilentWhenAbandoned = false;
   /** When the channel last reported a slow call to this member. */
   slowAt: number = never;
   requestBytes = 0;
@@ -147,8 +147,8 @@ export class LeaderTracker {
   }
 
   /** Whether the member was abandoned for its silence. One that is only cut off still responds. */
-  wasLeftSilent(address: string): boolean {
-    return this.#find(address)?.wasLeftSilent ?? false;
+  wasSilentWhenAbandoned(address: string): boolean {
+    return this.#find(address)?.wasSilentWhenAbandoned ?? false;
   }
 
   #find(address: string | null): Member | undefined {
@@ -167,7 +167,7 @@ export class LeaderTracker {
       member.gapMs = 0;
     }
     if (typeof view === "string") return;
-    member.wasLeftSilent = false;
+    member.wasSilentWhenAbandoned = false;
     member.lastPingMs = this.#clock.now() - member.pingedAt;
     member.roundTripMs = Math.min(member.roundTripMs, member.lastPingMs);
     member.expectedTerm = term;
@@ -250,9 +250,9 @@ export class LeaderTracker {
     if (this.#isReplaced(member)) return true;
     const isReportFresh = this.#clock.now() - reporter.viewedAt <= 2 * quietMs;
     // If the reporter is slow too, the whole cluster is busy, and moving the calls gains nothing.
-    const patienceMs = followerSilenceMs + 4 * reporter.lastPingMs;
+    const maxSilenceMs = followerSilenceMs + 4 * reporter.lastPingMs;
     const requestDelayMs = Math.min(member.requestBytes / bytesPerMs, maxRequestDelayMs);
-    return isReportFresh && silentMs >= patienceMs + requestDelayMs;
+    return isReportFresh && silentMs >= maxSilenceMs + requestDelayMs;
   }
 
   #abandonIfLost(member: Member): void {
@@ -266,7 +266,7 @@ export class LeaderTracker {
     const now = this.#clock.now();
     if (now - this.#abandonedAt < memoryMs) return;
     this.#abandonedAt = now;
-    member.wasLeftSilent = member.silentMs > 0;
+    member.wasSilentWhenAbandoned = member.silentMs > 0;
     member.silentMs = 0;
     member.gapMs = 0;
     member.expectedTerm = 0;
