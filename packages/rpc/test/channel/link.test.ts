@@ -52,12 +52,12 @@ it("stays ready while it is idle, and pings only when a stale one is verified", 
   expect(states).toEqual(["checking", "ready"]);
 });
 
-it("checks a frozen server after 1 s, is silent after 3 s, and is ready when it answers", async () => {
+it("checks a frozen server after 1 s, is silent after 4 s, and is ready when it answers", async () => {
   const { world, server, link, states, call } = await start();
   server.pause();
   void call();
   const seen: LinkState[] = [];
-  for (const delayMs of [900, 200, 1_800, 200]) {
+  for (const delayMs of [900, 200, 2_800, 200]) {
     await world.runFor(delayMs);
     seen.push(link.state);
   }

@@ -73,6 +73,27 @@ it("counts the calls that wait, and each one that fails unsent", async () => {
   expect(channel.stats()).toMatchObject(counts);
 });
 
+it.each([400, 950, 1_950])(
+  "round robin repeats no call if its server blocks for 2.5 s after working on it for %i ms",
+  async (workMs) => {
+    const { world, channel, routers, settle } = await startServers({
+      loadBalancing: "round-robin",
+    });
+    for (let count = 0; count < 4; count++) await settle(channel.call(ask, ""));
+    await world.runFor(100);
+    const response = defer<string>();
+    routers.a.remove(ask.name);
+    routers.a.handle(ask, () => response.promise);
+    const calls = Promise.all([1, 2].map(() => channel.call(ask, "", { idempotent: true })));
+    await world.runFor(workMs);
+    world.process("a").pause();
+    await world.runFor(2_500);
+    world.process("a").resume();
+    response.resolve("a");
+    expect(await settle(calls)).toEqual(expect.arrayContaining(["a", "b"]));
+  },
+);
+
 describe.each([
   { addresses: ["a:1"] },
   { loadBalancing: "pick-first" },
