@@ -29,7 +29,7 @@ export class CallDeadline {
   #deadline = Infinity;
   #phase: "unsent" | "sent" | "ended" = "unsent";
   #timer: Timer | null = null;
-  #stopListening: (() => void) | null = null;
+  #stops: (() => void)[] | null = null;
   #reject: (error: unknown) => void = () => undefined;
 
   /** @param options - Receives the time that remains after the last interceptor. */
@@ -60,7 +60,10 @@ export class CallDeadline {
       // Most interceptors call `next()` at once, and need neither a timer nor a listener.
       if (this.#phase !== "unsent") return;
       if (signal?.aborted) return this.#fail(toAbortError(signal.reason));
-      this.#stopListening = onAbort(signal, (reason) => this.#fail(toAbortError(reason)));
+      this.#stops = [
+        onAbort(signal, (reason) => this.#fail(toAbortError(reason))),
+        onAbort(entry?.closed, this.#fail),
+      ];
       this.#failAtDeadline(() => this.#createExpiryError());
     });
   }
@@ -116,8 +119,8 @@ export class CallDeadline {
     const pending = this.#phase === "unsent" ? this.#entry?.pending : undefined;
     this.#phase = phase;
     this.#timer?.cancel();
-    this.#stopListening?.();
-    this.#stopListening = null;
+    if (this.#stops !== null) for (const stop of this.#stops) stop();
+    this.#stops = null;
     if (pending === undefined) return;
     // A stream reaches the channel a few microtasks after its last interceptor.
     if (this.#isUnary) pending.remove();

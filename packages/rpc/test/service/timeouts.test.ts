@@ -12,7 +12,10 @@ describe.each(["channel", "connection"])("on a %s with a default timeout of 1 s"
   /** The interceptor waits before and after `next()`. Only `double(1)` gets a response. */
   async function start(beforeMs: number, afterMs = 0) {
     const limits = { defaultTimeoutMs: 1_000 };
-    const { world, channel, routers, settle } = await startServers({ ...limits, addresses: ["a:1"] });
+    const { world, channel, routers, settle } = await startServers({
+      ...limits,
+      addresses: ["a:1"],
+    });
     const { clock, scheduler, transport } = world.process("client");
     const never = new Promise<number>(() => undefined);
     registerService(routers.a, numbers, {
@@ -56,4 +59,14 @@ describe.each(["channel", "connection"])("on a %s with a default timeout of 1 s"
     const { client, settle } = await start(5_000, 5_000);
     expect(await settle(collect(client.count(1)))).toEqual([1]);
   });
+});
+
+it("close() ends the calls that are still in an interceptor when it stops waiting", async () => {
+  const { channel, settle } = await startServers();
+  const stuck: Interceptor = () => new Promise(() => undefined);
+  const client = createServiceClient(channel, numbers, { interceptors: [stuck] });
+  const calls = Promise.allSettled([client.double(1), collect(client.count(1))]);
+  await settle(channel.close({ timeoutMs: 100 }));
+  const cancelled = { reason: { status: "CANCELLED", outcome: "failed" } };
+  expect(await settle(calls)).toMatchObject([cancelled, cancelled]);
 });
