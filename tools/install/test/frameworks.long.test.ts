@@ -222,12 +222,12 @@ it("keeps the state of createNode() across pm2 reload", { timeout }, async () =>
     const response = await fetch(`http://127.0.0.1:${port}`, { method, signal });
     return (await response.json()) as { pid: number; total: number | null };
   };
-  const patience = { timeout: 60_000, interval: 200 };
+  const waitLimit = { timeout: 60_000, interval: 200 };
   await pm2("start app.mjs -i 1 --kill-timeout 30000");
-  const { pid } = await vi.waitFor(() => call("GET"), patience);
+  const { pid } = await vi.waitFor(() => call("GET"), waitLimit);
   expect(await call("POST")).toEqual({ pid, total: 1 });
   await pm2("reload app");
-  await vi.waitFor(async () => expect((await call("GET")).pid).not.toBe(pid), patience);
+  await vi.waitFor(async () => expect((await call("GET")).pid).not.toBe(pid), waitLimit);
   expect((await call("POST")).total).toBe(2);
 });
 

@@ -184,7 +184,7 @@ export function selectLinked<Item extends Link>(
 
 /**
  * Returns the ID of the last object that a head has provably named after `last`, or null if there
- * is none. Only a successor proves that, so the newest object stays in doubt: it may be an orphan.
+ * is none. Only a successor proves that, so the newest object is left out: it may be an orphan.
  * If a cluster has continued a copy, two rivals can have proof. The search then ends before them.
  */
 export function findLastProven(objects: readonly Link[], last: number): number | null {
