@@ -61,7 +61,7 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: "Tutorial", link: "/tutorial/first-state-machine" },
-      { text: "Framework", link: "/#the-framework" },
+      { text: "Framework", link: "/#write-an-application" },
       { text: "Extensions", link: "/#optional-extensions" },
       { text: "Guides", link: "/#guides" },
       { text: "Errors", link: "/reference/errors" },
