@@ -28,7 +28,11 @@ describe.each(["channel", "connection"])("on a %s with a default timeout of 1 s"
     const sleep = (ms: number) => new Promise<void>((resolve) => scheduler.setTimer(ms, resolve));
     const wait: Interceptor = async (_call, next) => {
       await sleep(beforeMs);
-      await next().finally(() => sleep(afterMs));
+      try {
+        await next();
+      } finally {
+        await sleep(afterMs);
+      }
     };
     const connection = await world.runUntilSettled(transport.connect("a:1"));
     const target =
