@@ -31,7 +31,7 @@ const isApplied = (outcome: ApplyResult): boolean => "result" in outcome || "rej
 function createSuspectError(): CoreError {
   const message =
     "The call was not applied, because a leader was lost while it ran resent commands. This one, or one that was resent with it, may have crashed that leader. Check that node's log before you send the call again.";
-  return new CoreError("OCTOPII_HANDLER_FAILED", message);
+  return new CoreError("OCTOPII_HANDLER_FAILED", message, { details: { isSuspect: true } });
 }
 
 /**
