@@ -16,7 +16,9 @@ export const sessionTimeoutMs = 4_000;
 export const canRetry = (error: unknown): error is CoreError =>
   isCoreError(error) &&
   error.outcome === "unknown" &&
-  error.code !== "OCTOPII_CORE_SESSION_EXPIRED";
+  // A session forgets a command that ended with one of these, so it refuses a retry.
+  error.code !== "OCTOPII_CORE_SESSION_EXPIRED" &&
+  error.code !== "OCTOPII_CLOSED";
 
 /**
  * A remote client that writes through sessions. It resends commands with an unknown outcome,
