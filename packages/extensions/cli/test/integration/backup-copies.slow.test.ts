@@ -150,7 +150,7 @@ it("fails the guide's cron line only for an old or damaged backup", slow, async 
   const share = join(directory, "checked");
   const main = fileURLToPath(new URL("../../dist/main.js", import.meta.url));
   const runLine = (maxAge: number) => {
-    const command = line.replace("/mnt/backups", share).replace("600", String(maxAge));
+    const command = line.replace("600", String(maxAge)).replace("/mnt/backups", `"${share}"`);
     return run("sh", ["-c", `octopii() { "${process.execPath}" "${main}" "$@"; }; ${command}`]);
   };
   const { node, write } = await startNode(share);
