@@ -1,10 +1,11 @@
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { type ListKeysOptions, listKeys } from "../../src/machines/typed/list-keys.js";
-import { ScriptedReplica } from "../support/typed-replica.js";
+import { copySnapshot, ScriptedReplica } from "../support/typed-replica.js";
 
 type Key = string | number | bigint | boolean;
 type Collection = Map<Key, number> | Set<Key>;
+type Replica = ScriptedReplica<Collection>;
 type Random = ReturnType<typeof createRandom>;
 
 const createText = (random: Random, length: number): string =>
@@ -61,7 +62,9 @@ it.each([0, 5, 64, 65, 200, 1_500])(
     const random = createRandom(size);
     for (const model of [new Map(), new Set()] as Collection[]) {
       while (model.size < size) add(model, createKey(random));
-      const replica = new ScriptedReplica(structuredClone(model));
+      const [replica, follower, restored] = [0, 1, 2].map(
+        () => new ScriptedReplica(structuredClone(model)),
+      ) as [Replica, Replica, Replica];
       for (let round = 0; round < 4; round++) {
         const seed = `${random.below(1e9)}`;
         const pages = run(model, listByFiltering, seed, 0);
@@ -69,9 +72,12 @@ it.each([0, 5, 64, 65, 200, 1_500])(
         // A command that is never committed must leave the stored keys as they are.
         await replica.execute((state) => run(state, listKeys, `${seed}/lost`, 4));
         replica.dropPending();
-        expect(await replica.read((state) => run(state, listKeys, seed, 0))).toEqual(pages);
+        await copySnapshot(replica.machine, restored.machine);
+        for (const one of [replica, follower, restored])
+          expect(await one.read((state) => run(state, listKeys, seed, 0))).toEqual(pages);
         const changed = await replica.write((state) => run(state, listKeys, seed, 4));
         expect(changed).toEqual(run(model, listByFiltering, seed, 4));
+        await follower.apply(replica.entry);
       }
     }
   },

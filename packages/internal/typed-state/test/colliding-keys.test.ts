@@ -1,0 +1,32 @@
+import { BTreeEx } from "sorted-btree/extended/index.js";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { PositionTrie } from "../src/state/position-trie.js";
+import { absent, hashState, kinds } from "../src/state/stored-value.js";
+import { Table } from "../src/state/table.js";
+
+/** XOR with a multiple of its polynomial keeps the CRC-32 of a text. This one keeps ASCII too. */
+const multiple = Buffer.from("4d2d3d6d0800", "hex");
+
+/** Each bit of `number` decides whether one block of the key has the multiple. */
+function createCollidingKey(number: number): string {
+  const blocks = Array.from({ length: 12 }, (_, bit) =>
+    multiple.map((byte) => ((number >> bit) & 1 ? 0x40 ^ byte : 0x40)),
+  );
+  return Buffer.concat(blocks).toString();
+}
+
+it("searches the B-tree at most once for a key whose hash all others share", () => {
+  const keys = Array.from({ length: 4_096 }, (_, at) => createCollidingKey(at));
+  expect(new Set(keys).size).toBe(keys.length);
+  expect(new Set(keys.map(hashState)).size).toBe(1);
+  const table = new Table(kinds.map);
+  for (const [at, key] of keys.entries()) table.set(key, at);
+  for (const key of keys.slice(0, 100)) table.delete(key);
+
+  const searches = vi.spyOn(BTreeEx.prototype, "get");
+  const lookups = vi.spyOn(PositionTrie.prototype, "get");
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(keys.map((key) => table.get(key))).toEqual(keys.map((_, at) => (at < 100 ? absent : at)));
+  expect(searches.mock.calls.length).toBeLessThanOrEqual(keys.length);
+  expect(lookups.mock.calls.length).toBeLessThanOrEqual(2 * keys.length);
+});
