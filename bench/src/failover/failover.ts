@@ -9,8 +9,9 @@ import { checkNamespaces, isolate } from "./network.js";
 import type { EventName, Series } from "./series.js";
 import type { Outage } from "./writer.js";
 
-const goals: Readonly<Record<EventName, Pick<Figure, "goalRatio">>> = {
-  rolling: { goalRatio: 0.39 },
+const goals: Readonly<Record<EventName, Pick<Figure, "goal" | "goalRatio">>> = {
+  // Not a ratio, because etcd's own time ranges from 13 to 252 ms.
+  rolling: { goal: 100 },
   sigkill: { goalRatio: 0.5 },
   partitioned: { goalRatio: 1 },
 };

@@ -1,12 +1,28 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { createRow } from "../../../bench/src/row.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { readRuns, renderFiles } from "../render-results.js";
 
 it.each(Object.entries(renderFiles(readRuns())))("%s has the committed results", (path, text) => {
   const committed = readFileSync(join(repositoryRoot, path), "utf8");
   expect(committed, "It is stale. Run pnpm bench:page").toBe(text);
+});
+
+it.each([
+  ["failover/rolling", { goal: 100 }, "≤ 100 ms"],
+  ["shipping-lane/small-files", { goalRatio: 1.3 }, "≤ 1.3×"],
+])("marks %s in bold if it meets its goal but loses to the peer", (name, goal, limit) => {
+  const peer = { name: "other", value: 50 };
+  const row = createRow({ name, unit: "ms", better: "less", samples: [60], peer, ...goal });
+  const runs = new Map(readRuns());
+  for (const [file, run] of runs)
+    runs.set(file, { ...run, rows: run.rows.map((old) => (old.name === name ? row : old)) });
+  const files = renderFiles(runs);
+  const sides = "| **60 ms** | 50 ms (other) |";
+  expect(files["bench/RESULTS.md"]).toContain(`${name} ${sides} 1.2× | Met: ${limit} |`);
+  expect(files["docs/benchmarks.md"]).toContain(sides);
 });
 
 it("has the worst row that the README describes", () => {
