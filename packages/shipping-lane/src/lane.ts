@@ -26,6 +26,7 @@ import {
 import { createLocalError, LaneError } from "./errors.js";
 import { baseName, checkName, encodeMetadata } from "./name.js";
 import {
+  getDefaultChunkBytes,
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
@@ -348,7 +349,7 @@ class Lane implements ShippingLane {
     const { metadata = {}, noProgressTimeoutMs = this.#config.noProgressTimeoutMs } = options;
     const source = await pending.open({ signal, timeoutMs: noProgressTimeoutMs });
     try {
-      const { chunkBytes } = this.#config;
+      const chunkBytes = this.#config.chunkBytes ?? getDefaultChunkBytes(source.size);
       signal.throwIfAborted();
       const transfer = {
         id: pending.id ?? this.#dependencies.random.bytes(idBytes),

@@ -1,13 +1,15 @@
-import { integer, maxTimerMs, type OptionTable, resolveOptions } from "@octopii/common";
+import { integer, maxTimerMs, type OptionTable, optional, resolveOptions } from "@octopii/common";
 import { maxChunkBytes } from "./protocol/frame-format.js";
 
 /** Options of `createShippingLane`. Every limit is finite, and `undefined` selects the default. */
 export interface ShippingLaneOptions {
   /**
    * The number of bytes read, checksummed and written at a time. Together with the stream's
-   * buffers, it bounds the memory of a transfer. Default: 256 KiB.
+   * buffers, it bounds the memory of a transfer. The sender's value applies. A transfer reports
+   * progress and resumes in whole chunks. Default: 256 KiB, or 1 MiB for a file or buffer of 32 MiB
+   * or more.
    */
-  readonly chunkBytes?: number;
+  readonly chunkBytes?: number | undefined;
   /**
    * Either side aborts a transfer that makes no progress for this long. It does not limit the total
    * duration. Default: 30 s.
@@ -50,10 +52,17 @@ export interface ShippingLaneOptions {
 /** {@link ShippingLaneOptions} after defaults and validation. */
 export type ShippingLaneConfig = Required<ShippingLaneOptions>;
 
+/**
+ * Each chunk costs a read, a write and an acknowledgement, so larger ones are faster. They also
+ * make progress and resumption coarser, so only content with at least 32 of them gets the larger
+ * size. Both sizes are small enough that hashing a chunk does not block the event loop.
+ */
+export const getDefaultChunkBytes = (size: number | null): number =>
+  size !== null && size >= 33_554_432 ? 1_048_576 : 262_144;
+
 const table: OptionTable<ShippingLaneConfig> = {
-  // Large enough to amortize per-chunk costs, and small enough that hashing a chunk does not block
-  // the event loop.
-  chunkBytes: [262_144, integer(1_024, maxChunkBytes)],
+  // The default depends on the transfer; see `getDefaultChunkBytes`.
+  chunkBytes: [undefined, optional(integer(1_024, maxChunkBytes))],
   // Three times the transports' idle timeout, so that a brief stall is tolerated and the transport
   // detects a dead link first.
   noProgressTimeoutMs: [30_000, integer(1, maxTimerMs)],

@@ -58,7 +58,7 @@ export const featureBatch = 2;
 /** The limit on the content of a batch of several entries, which both sides hold in memory. */
 export const maxBatchBytes = 524_288;
 /**
- * The limit on `have` frames awaiting a response. With the default chunk size, 16 MiB are compared
+ * The limit on `have` frames awaiting a response. With chunks of 256 KiB, 16 MiB are compared
  * per round trip and the sender buffers 2 KiB of digests.
  */
 export const maxOutstandingHaves = 64;
