@@ -108,8 +108,15 @@ export class Sender {
     return toHex(digest);
   }
 
+  /**
+   * Sends the chunks and returns their digest. A source that knows its checksum is not hashed
+   * again. If it has changed since, `assertUnchanged()` throws. If that misses the change, the
+   * receiver computes another digest and publishes nothing.
+   */
   async #sendContent(responses: Promise<void>): Promise<Uint8Array> {
     const { source } = this.#options;
+    // The content is empty if the receiver already has the file, so the checksum does not apply.
+    const known = this.#protocol.size === source.size ? source.checksum : undefined;
     const hash = createHash("sha256");
     let reading = this.#read(0);
     for (let offset = 0; ; ) {
@@ -118,11 +125,11 @@ export class Sender {
       offset += data.length;
       // Read the next chunk while this one is hashed and sent.
       reading = this.#read(offset);
-      hash.update(data);
+      if (known === undefined) hash.update(data);
       await this.#write(await this.#buildFrame(data, responses), responses);
     }
     await source.assertUnchanged();
-    return hash.digest();
+    return known === undefined ? hash.digest() : Buffer.from(known, "hex");
   }
 
   /** Waits for `work`, or until the transfer fails, because a source may hang. */

@@ -20,6 +20,8 @@ export interface Source {
   readonly attributes?: FileAttributes;
   /** Only a batch of a directory has entries. */
   readonly entries?: readonly Entry[];
+  /** The SHA-256 of all `size` bytes in hexadecimal, if an earlier read has computed it. */
+  readonly checksum?: string;
   /** Restricts the content of a batch to the needed files. Called before the first read. */
   select?(needed: readonly boolean[]): void;
   /**
