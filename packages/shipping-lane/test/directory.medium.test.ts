@@ -1,5 +1,6 @@
+import { createHash, type Hash } from "node:crypto";
 import fs from "node:fs";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { IncomingProtocol } from "../src/protocol/incoming-protocol.js";
 import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.js";
 import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
@@ -47,6 +48,102 @@ describe("on simulated disks", () => {
     harness.sender = harness.lane(harness.a);
     expect((await send()).resumedBytes).toBeGreaterThan(100_000);
     await expectDurable();
+  });
+
+  it("hashes a large file once on each side", async () => {
+    const { send } = await setUp();
+    const update = vi.spyOn(Object.getPrototypeOf(createHash("sha256")) as Hash, "update");
+    onTestFinished(() => update.mockRestore());
+    await send({ filter: (path: string) => path !== "a" });
+    const hashed = update.mock.calls.filter(([data]) => typeof data !== "string");
+    expect(Math.round(hashed.reduce((sum, [data]) => sum + data.length, 0) / 600_000)).toBe(2);
+  });
+
+  // The first pass over the file has three reads.
+  it.each([
+    ["during its first read", 2, "SOURCE_CHANGED"],
+    ["between its reads", 4, "SOURCE_CHANGED"],
+    ["during its second read", 10, "SOURCE_CHANGED"],
+    ["between its reads, but keeps its version", 4, "CORRUPT"],
+  ])("does not publish a large file that changes %s", async (_name, nth, code) => {
+    const { harness, send } = await setUp();
+    const { fileSystem } = harness.a;
+    const writer = await harness.wait(fileSystem.open("/out/s/t/big", { mode: "readWrite" }));
+    const stats = await harness.wait(writer.stat());
+    const [open, stat] = [fileSystem.open.bind(fileSystem), fileSystem.stat.bind(fileSystem)];
+    if (code === "CORRUPT")
+      fileSystem.stat = async (path, options) =>
+        path === "/out/s/t/big" ? stats : stat(path, options);
+    let reads = 0;
+    fileSystem.open = async (path, options) => {
+      const file = await open(path, options);
+      const read = file.read.bind(file);
+      file.read = async (buffer, position) => {
+        if (path === "/out/s/t/big" && ++reads === nth) await writer.write([content(9)], 599_000);
+        return read(buffer, position);
+      };
+      return file;
+    };
+    await expect(send()).rejects.toMatchObject({ code: `OCTOPII_LANE_${code}`, outcome: "failed" });
+    await harness.world.runFor(1_000);
+    expect(await harness.wait(harness.b.fileSystem.readDirectory("/in/out/s/t"))).toEqual([]);
+  });
+
+  /** Adds 20 sibling directories with a child each. The receiver takes 100 ms to create one. */
+  async function setUpSiblings(onStart: (path: string) => void = () => undefined) {
+    const { harness, send } = await setUp();
+    for (let at = 0; at < 20; at += 1)
+      await harness.wait(harness.a.fileSystem.makeDirectory(`/out/${at}/child`));
+    const { fileSystem, scheduler } = harness.b;
+    const makeDirectory = fileSystem.makeDirectory.bind(fileSystem);
+    const running = new Set<string>();
+    const overlaps: string[][] = [];
+    fileSystem.makeDirectory = async (path) => {
+      onStart(path);
+      running.add(path);
+      overlaps.push([...running]);
+      await new Promise<void>((resolve) => scheduler.setTimer(100, resolve));
+      await makeDirectory(path);
+      running.delete(path);
+    };
+    return { harness, send, running, overlaps };
+  }
+
+  it("creates sibling directories together, but after their parents", async () => {
+    const { send, overlaps } = await setUpSiblings();
+    await send();
+    expect(Math.max(...overlaps.map((paths) => paths.length))).toBe(8);
+    for (const paths of overlaps)
+      expect(new Set(paths.map((path) => path.split("/").length)).size).toBe(1);
+  });
+
+  it("creates directories whose names may collide one at a time", async () => {
+    const { harness, send, overlaps } = await setUpSiblings();
+    await harness.wait(harness.a.fileSystem.makeDirectory("/out/VOID"));
+    await send();
+    expect(Math.max(...overlaps.map((paths) => paths.length))).toBe(1);
+  });
+
+  it.each(["fails", "is cancelled"])("waits for the siblings if a batch %s", async (how) => {
+    const controller = new AbortController();
+    let started = 0;
+    const { harness, running } = await setUpSiblings(() => {
+      if (++started !== 5) return;
+      if (how === "fails") throw Object.assign(new Error("EIO"), { code: "EIO" });
+      controller.abort();
+    });
+    const outcomes: unknown[] = [];
+    harness.receiver.onOffer = async (offer) => {
+      const options = { recursive: true, signal: controller.signal };
+      const error = await captureError(offer.saveTo("/in/out", options));
+      outcomes.push({ hasFailed: error !== null, running: running.size });
+    };
+    const sending = harness.sender.sendDirectory(await harness.connect(), "/out");
+    await expect(harness.wait(sending)).rejects.toThrow();
+    await harness.world.runFor(1_000);
+    expect(outcomes).toEqual([{ hasFailed: true, running: 0 }]);
+    // The root and the first eight siblings.
+    expect(started).toBe(9);
   });
 
   it("cleans up the partial files in subdirectories", async () => {

@@ -91,10 +91,15 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
       plan.unchanged.push(path);
     });
   };
-  // For ordinary files, `prepareEntry` would only check the parents. Other entries are prepared one
-  // at a time, because a directory must exist before its children are checked.
+  // For ordinary files, `prepareEntry` would only check the parents. Ordinary directories are
+  // prepared level by level, because a directory must exist before its children are checked. Other
+  // batches go one entry at a time, because `checkCollision` finds only a name that already exists.
   const hasOnlyFiles = batch.entries.every(({ size, mayCollide }) => size !== null && !mayCollide);
+  const hasOnlyDirectories = batch.entries.every((one) => isDirectory(one) && !one.mayCollide);
   if (hasOnlyFiles) await checkAllParents(context, batch);
+  else if (hasOnlyDirectories)
+    for (const entries of splitByDepth(batch.entries))
+      await forEachEntry(context, { ...batch, entries }, fileConcurrency, prepareEntry);
   else await forEachEntry(context, batch, 1, prepareEntry);
   if (batch.entries.every(({ size }) => size === null)) return plan;
   const isUnused = await findUnusedPaths(context, batch);
@@ -109,6 +114,19 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
     plan.needed[existing.get(entry) as number] = await isFileNeeded(context, batch, entry);
   });
   return plan;
+}
+
+/** Groups consecutive entries of equal depth, so that no group has both a parent and its child. */
+function splitByDepth(entries: readonly Entry[]): Entry[][] {
+  const groups: Entry[][] = [];
+  let groupDepth = -1;
+  for (const entry of entries) {
+    const depth = entry.path === "" ? 0 : entry.path.split("/").length;
+    if (depth !== groupDepth) groups.push([]);
+    groups.at(-1)?.push(entry);
+    groupDepth = depth;
+  }
+  return groups;
 }
 
 /** Returns, for each entry, whether it is certain that nothing exists at its path. */
