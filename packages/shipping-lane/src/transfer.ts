@@ -96,6 +96,10 @@ export interface SendOptions {
    * its data. A reason that has an `outcome` is wrapped in an `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal;
+  /**
+   * Called when the receiver acknowledges more bytes. For a directory, the figures cover all its
+   * files. The transfer can still fail after the last byte, so wait for the promise.
+   */
   readonly onProgress?: OnProgress;
   /** Default: the lane's `noProgressTimeoutMs`. */
   readonly noProgressTimeoutMs?: number;
@@ -139,6 +143,10 @@ export interface ReceiveOptions {
    * wrapped in an `AbortError`, as its `cause`.
    */
   readonly signal?: AbortSignal;
+  /**
+   * Called after each chunk is written, before the whole content is verified. For a directory, the
+   * figures cover only this batch.
+   */
   readonly onProgress?: OnProgress;
 }
 
