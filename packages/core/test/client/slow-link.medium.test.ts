@@ -12,8 +12,9 @@ const small = Uint8Array.of(1);
 const long = { timeoutMs: 60_000 };
 
 /** Starts a cluster, and a client that has not connected and tries a follower first. */
-async function start(link: { minDelayMs?: number; bytesPerSecond?: number } = {}) {
+async function start(link: { minDelayMs?: number; bytesPerSecond?: number } = {}, seed = 1) {
   const cluster = await startCluster(keyValueStore, {
+    seed,
     options: { tickMs: 100 },
     simulation: { transport: { idleTimeoutMs: 10_000 } },
     dependencies: {
@@ -62,11 +63,13 @@ describe("a client behind a slow link", () => {
   });
 
   it("downloads a result from a follower only once", async () => {
-    const { world, leader, store, settle } = await start({ bytesPerSecond: 125_000 });
-    await settle(keyValueClient(leader).put("k", large));
-    const startedAt = world.now();
-    expect(await settle(store.get("k", long))).toBe("ok");
-    expect(world.now() - startedAt).toBeLessThan(4_500);
+    for (let seed = 1; seed <= 12; seed++) {
+      const { world, leader, store, settle } = await start({ bytesPerSecond: 125_000 }, seed);
+      await settle(keyValueClient(leader).put("k", large));
+      const startedAt = world.now();
+      expect(await settle(store.get("k", long))).toBe("ok");
+      expect(world.now() - startedAt, `seed ${seed}`).toBeLessThan(4_500);
+    }
   });
 
   it("leaves a follower soon after it dies, however large the request", async () => {
