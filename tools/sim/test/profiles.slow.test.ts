@@ -57,7 +57,6 @@ it.each([
     [
       "typed: unknown outcome resolved",
       "resend: fatal call failed",
-      "resend: harmless call failed",
       "resend: blocked in a pause",
       "resend: slow call committed",
     ],
@@ -128,6 +127,18 @@ it.each([
   }
   expect(missing).toEqual([]);
   expect(faultCount).toBeGreaterThan(0);
+});
+
+it("checks a harmless call that fails along with a fatal one", { timeout: 240_000 }, async () => {
+  // The two calls must overlap, which the short plan above achieves in only one of 70 seeds.
+  const plan = { clients: 10, operations: 200, meanMsBetweenFaults: 2_000 };
+  let hasFailed = false;
+  for (let seed = 1; seed <= 60 && !hasFailed; seed++) {
+    const { failure, reached } = await runCluster({ profile: "typed", seed, plan });
+    expect(failure).toBeNull();
+    hasFailed = "resend: harmless call failed" in reached;
+  }
+  expect(hasFailed).toBe(true);
 });
 
 it("checks direct reads while a store grows from one voter", { timeout: 240_000 }, async () => {
