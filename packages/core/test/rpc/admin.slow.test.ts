@@ -276,15 +276,18 @@ describe("admin operations", () => {
   });
 
   it("updates an address even if that closes the forwarding connection", async () => {
-    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 66 });
-    const caller = follower();
-    // The side that dialed closes the connection, so try both addresses.
-    for (const { id } of [caller, leader()]) {
-      await world.runUntilSettled(caller.updateAddress(id, `n${id}:7900`));
-      expect(leader().membership()).toContainEqual(
-        expect.objectContaining({ id, address: `n${id}:7900` }),
-      );
-      await world.runUntilSettled(caller.updateAddress(id, `n${id}:7000`));
+    // With some seeds, the closed connection cancels a change that is probing the voters.
+    for (let seed = 60; seed < 80; seed++) {
+      const { world, leader, follower } = await startCluster(keyValueStore, { seed });
+      const caller = follower();
+      // The side that dialed closes the connection, so try both addresses.
+      for (const { id } of [caller, leader()]) {
+        await world.runUntilSettled(caller.updateAddress(id, `n${id}:7900`));
+        expect(leader().membership()).toContainEqual(
+          expect.objectContaining({ id, address: `n${id}:7900` }),
+        );
+        await world.runUntilSettled(caller.updateAddress(id, `n${id}:7000`));
+      }
     }
   });
 

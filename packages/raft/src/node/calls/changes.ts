@@ -90,6 +90,9 @@ export class Changes {
   submit(): ChangeRequest | undefined {
     if (this.#queued.length === 0) return undefined;
     if (this.#isBlocked && !this.#isProbing) return undefined;
+    // The probing call may have been cancelled. Its block would then hold up later changes until
+    // an entry is applied, which never happens in an idle group. `handleResult` blocks again.
+    this.unblock();
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
     this.#submitted = this.#queued.shift() ?? null;
     return this.#submitted?.request;
