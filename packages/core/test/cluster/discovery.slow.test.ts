@@ -104,6 +104,8 @@ describe("bootstrap through DNS", () => {
     const set = new ReplicaSet(4);
     set.start(3, 1, 2, 3);
     await set.world.runUntil(() => [1, 2, 3].every((id) => set.node(id).clusterId !== 0));
+    // Otherwise node 1 would be elected, and write the first entry, as soon as the others can vote.
+    set.node(1).setElectionEnabled(false);
     await set.world.runFor(150);
     expect(set.node(1).status().lastIndex).toBe(0);
     set.stop(1, 2, 3);
