@@ -97,7 +97,7 @@ async function compareWithBackup(
     return 'The continuous backup has lost its head, or belongs to another cluster, which may have replaced this one. Look at it with "octopii backup list".';
   // Entries that are not known to be committed may differ from those that the backup has.
   if (end.index <= Math.min(lastIndex, commitIndex)) return null;
-  return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. Use another survivor, or run "octopii restore" with an empty directory.`;
+  return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. Use another survivor, or run "octopii restore" with an empty directory. The folder "files" may stay in it.`;
 }
 
 function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): string {
