@@ -63,7 +63,7 @@ describe("a restore", () => {
     expect((await cluster.replay()).rows.has("key 1")).toBe(false);
   });
 
-  it("follows the links if the head is missing, but vouches for no later time", async () => {
+  it("follows the links if the head is missing, but reports no later time", async () => {
     const { destination, replay, crash } = await startWithObjects(2);
     crash(1);
     const { rows, createdAt, history } = await replay();
