@@ -51,7 +51,7 @@ export class Dial {
       hostSuffix,
       respondedBy: null,
       onAccepted: (server, chain, config) => this.#accepted(server, chain, config),
-      onRejected: (reason, isIdentity) => this.#onRejected(reason, isIdentity ? "remote" : null),
+      onRejected: (reason) => this.#onRejected(reason, "remote"),
     };
     this.connected = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject };
@@ -136,15 +136,13 @@ export class Dial {
     network.wire.send(endpoint, this.#peerHost, arrive, limitAttempts());
   }
 
-  /** @param by - The side that rejected the other's identity, or null for any other cause. */
-  #onRejected(reason: string, by: IdentityRejection["by"] | null): void {
+  /** @param by - The side that rejected the other's identity. */
+  #onRejected(reason: string, by: IdentityRejection["by"]): void {
     const message = `Connection to ${this.#address} was rejected: ${reason}`;
     this.fail(
-      by === null
-        ? new TransportError("OCTOPII_TRANSPORT_HANDSHAKE_FAILED", message)
-        : new TransportError("OCTOPII_TRANSPORT_PEER_REJECTED", message, {
-            details: { rejection: { by, reason } },
-          }),
+      new TransportError("OCTOPII_TRANSPORT_PEER_REJECTED", message, {
+        details: { rejection: { by, reason } },
+      }),
     );
   }
 

@@ -20,12 +20,8 @@ export interface HandshakeRequest {
     chain: readonly Uint8Array[],
     config: MemoryTransportConfig,
   ) => void;
-  /**
-   * Runs in the dialer's process.
-   * @param isIdentity - True if the dialer's identity was rejected; false if the listener has
-   *   reached its connection limit.
-   */
-  readonly onRejected: (reason: string, isIdentity: boolean) => void;
+  /** Runs in the dialer's process if its identity was rejected. */
+  readonly onRejected: (reason: string) => void;
 }
 
 /** A listener, as the network and the dialer see it. */

@@ -68,13 +68,6 @@ class MemoryTransport implements Transport {
   async #dial(address: string, options: ConnectOptions, hostSuffix: string): Promise<Connection> {
     this.#checkOpen();
     options.signal?.throwIfAborted();
-    const { connections, config } = this.#core;
-    if (connections.size + this.#dials.size >= config.maxConnections) {
-      throw new TransportError(
-        "OCTOPII_TRANSPORT_LIMIT_EXCEEDED",
-        `This transport has reached its limit of ${config.maxConnections} connections (maxConnections). Close a connection first.`,
-      );
-    }
     const dial = new Dial(this.#core, address, options, hostSuffix, (finished) =>
       this.#dials.delete(finished),
     );
@@ -196,14 +189,7 @@ class MemoryListener implements HandshakeListener {
     if (this.#closed || request.respondedBy === this) return;
     request.respondedBy = this;
     const identification = identifyPeer(this.#core.identify, request.chain);
-    if (!identification.accepted) return this.#reject(request, identification.reason, true);
-    if (this.#core.connections.size >= this.#core.config.maxConnections) {
-      return this.#reject(
-        request,
-        `The peer has reached its limit of ${this.#core.config.maxConnections} connections (maxConnections).`,
-        false,
-      );
-    }
+    if (!identification.accepted) return this.#reject(request, identification.reason);
     const { endpoint, network, chain, config } = this.#core;
     const peerHost = request.endpoint.host + request.hostSuffix;
     const connection = createConnection(this.#core, {
@@ -219,9 +205,9 @@ class MemoryListener implements HandshakeListener {
     network.wire.send(endpoint, peerHost, arrive, () => connection.isClosed);
   }
 
-  #reject(request: HandshakeRequest, reason: string, isIdentity: boolean): void {
+  #reject(request: HandshakeRequest, reason: string): void {
     const { endpoint, network } = this.#core;
-    const arrive = (): void => request.endpoint.enter(() => request.onRejected(reason, isIdentity));
+    const arrive = (): void => request.endpoint.enter(() => request.onRejected(reason));
     network.wire.send(endpoint, request.endpoint.host, arrive, limitAttempts());
   }
 

@@ -25,8 +25,6 @@ export interface MemoryTransportLimits {
    * streams are counted separately. Default: 1,024.
    */
   readonly maxStreams?: number;
-  /** The maximum number of concurrent connections. Default: 3,072. */
-  readonly maxConnections?: number;
   /**
    * Whether the transport has `tcp`, as the transport `auto` does. Its connections share the faults
    * of their link, and have those of the host name `HOST.tcp`: `cut("a", "b.tcp")` drops only their
@@ -61,6 +59,5 @@ export const transportTable: OptionTable<MemoryTransportConfig> = {
   connectionWindowBytes: [4 * 1024 * 1024, integer(1, 2 ** 32)],
   sendBufferBytes: [256 * 1024, integer(1, maxSendBufferBytes)],
   maxStreams: [1_024, integer(1, 1_000_000)],
-  maxConnections: [3_072, integer(1, 1_000_000)],
   hasTcp: [false, boolean],
 };

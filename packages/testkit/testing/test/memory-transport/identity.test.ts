@@ -95,26 +95,3 @@ test("reports all invalid limits together", () => {
     }),
   ).toThrow(/idleTimeoutMs.*sendBufferBytes.*maxStreams/);
 });
-
-test("rejects connections beyond maxConnections at either end", async () => {
-  const time = createManualTime();
-  const network = createMemoryNetwork(time.scheduler, time.clock);
-  const server = createMemoryTransport(network, { host: "a", identity: alice, maxConnections: 1 });
-  const client = createMemoryTransport(network, { host: "b", identity: bob, maxConnections: 2 });
-  await server.listen({ address: "a:1", onConnection: () => undefined });
-  const outcomes = Promise.allSettled([
-    client.connect("a:1"),
-    client.connect("a:1"),
-    client.connect("a:1"),
-  ]);
-  await settle(time);
-  const settled = await outcomes;
-  expect(settled.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"]);
-  // Reaching the connection limit is not an identity rejection.
-  expect(settled.slice(1)).toMatchObject([
-    { reason: { code: "OCTOPII_TRANSPORT_HANDSHAKE_FAILED" } },
-    { reason: { code: "OCTOPII_TRANSPORT_LIMIT_EXCEEDED" } },
-  ]);
-  for (const outcome of settled.slice(1))
-    expect(outcome).not.toHaveProperty("reason.details.rejection");
-});
