@@ -1,4 +1,3 @@
-import { anObject, aString, aUint8Array, checkArgument, withMethods } from "@octopii/common";
 import { decodeKey, getTableName } from "../../data/encoding/keys.js";
 import { readStructures } from "../../data/encoding/structures.js";
 import type { EngineReader } from "../../data/engine/engine.js";
@@ -9,8 +8,6 @@ import type { TypesOf } from "../../definition/store.js";
 import type { Key } from "../../definition/table.js";
 import { ReadView } from "./transaction.js";
 
-const anEngine = withMethods("an engine", "get", "range");
-
 /**
  * Returns a live, read-only view of the tables in an engine, for tests and tools. It has no limit
  * on reads and no clock, so it shows expired rows until the leader has deleted them.
@@ -19,8 +16,6 @@ export function readTables<D extends ModuleDefinition>(
   definition: D,
   engine: EngineReader,
 ): ReadonlyDatabase<TypesOf<D>["tables"]> {
-  checkArgument("readTables()", "definition.tables", definition?.tables, anObject);
-  checkArgument("readTables()", "engine", engine, anEngine);
   const source = {
     rows: engine,
     get catalog() {
@@ -45,9 +40,6 @@ export function decodeRow(
   rowKey: string,
   value: Uint8Array,
 ): { table: string; key: Key; value: unknown } {
-  checkArgument("decodeRow()", "engine", engine, anEngine);
-  checkArgument("decodeRow()", "rowKey", rowKey, aString);
-  checkArgument("decodeRow()", "value", value, aUint8Array);
   const table = getTableName(rowKey);
   return { table, key: decodeKey(rowKey), value: readStructures(engine, table).decode(value) };
 }
