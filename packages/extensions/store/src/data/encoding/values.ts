@@ -41,3 +41,12 @@ export function readValue<Value>(
   const bytes = reader.get(rowKey);
   return bytes && (trustedCodec.decode(bytes) as Value);
 }
+
+export function isStorable(value: unknown): boolean {
+  try {
+    encodeValue(value);
+    return true;
+  } catch {
+    return false;
+  }
+}

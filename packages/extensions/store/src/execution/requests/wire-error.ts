@@ -1,6 +1,6 @@
 import { describeCause } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.js";
 import {
   isOverloadRefusal,
   isStoreError,
@@ -74,7 +74,7 @@ function toWireError(error: unknown, causes: number): WireError {
     ...(typeof code === "number" && { code }),
     ...(typeof code === "string" && { code: toText(code) }),
     ...((outcome === "failed" || outcome === "unknown") && { outcome }),
-    ...(details !== undefined && isEncodable(details) && { details }),
+    ...(details !== undefined && isStorable(details) && { details }),
     ...(error.cause !== undefined && causes > 0 && { cause: toWireError(error.cause, causes - 1) }),
   };
 }
@@ -96,12 +96,3 @@ const toText = (text: unknown): string =>
   String(text)
     .slice(0, maxMessageChars)
     .replace(/\p{Surrogate}/gu, "\ufffd");
-
-function isEncodable(value: unknown): boolean {
-  try {
-    encodeValue(value);
-    return true;
-  } catch {
-    return false;
-  }
-}

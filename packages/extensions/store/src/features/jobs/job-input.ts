@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatValue, hasFields, isObject } from "@octopii/common";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { JobDefinition } from "../../definition/jobs.js";
@@ -173,15 +173,6 @@ const getKind = (value: unknown): string => Object.prototype.toString.call(value
 
 const isRecord = (value: unknown): value is Fields =>
   isObject(value) && [Object.prototype, null].includes(Object.getPrototypeOf(value));
-
-function isStorable(value: unknown): boolean {
-  try {
-    encodeValue(value);
-    return true;
-  } catch {
-    return false;
-  }
-}
 
 export const createUnknownJobError = (name: unknown): StoreError =>
   new StoreError(

@@ -1,5 +1,5 @@
 import { encodeKey } from "../../data/encoding/keys.js";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { encodeValue, readValue } from "../../data/encoding/values.js";
 import type { DeadLetter } from "../../definition/jobs.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
@@ -16,10 +16,7 @@ type Reader = Pick<Transaction["reader"], "get">;
 /** The log times at which the last {@link maxInterruptions} leaders started, oldest first. */
 const leaderStartsKey = encodeKey("$settings", "leaderStarts");
 
-function readLeaderStarts(reader: Reader): number[] {
-  const stored = reader.get(leaderStartsKey);
-  return stored === undefined ? [] : (decodeValue(stored) as number[]);
-}
+const readLeaderStarts = (reader: Reader): number[] => readValue(reader, leaderStartsKey) ?? [];
 
 /** Records a new leader for {@link mayHaveStoppedLeaders}, if any job type has a command. */
 export function recordLeaderStart(tx: Transaction, { releaseGate }: JobHost): void {
