@@ -2,7 +2,6 @@ import { defineStore, StoreError, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
 import { rateLimiter } from "../src/index.js";
-import { aName, toSchema } from "../src/module/inputs.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 
 const limit = 20;
@@ -34,11 +33,6 @@ async function start(options?: { maxDataBytes?: number; maxEntryBytes?: number }
         limiter.take(context, { key });
         context.db.rows.set("large", "x".repeat(rowBytes));
         return "x".repeat(resultBytes);
-      },
-      exempt: {
-        input: toSchema<string>(aName),
-        ignoresQuota: true,
-        run: (context, key) => limiter.take(context, { key }),
       },
       fill: ({ db }) => db.rows.set("code", "x".repeat(600)),
       guessLater: ({ schedule }, how: string) => schedule({ key: how, afterMs: 1 }, "guess", how),
@@ -103,7 +97,6 @@ it("judges no guess that a full store cannot count", async () => {
   const { run, commands, guess } = await start({ maxDataBytes: 500 });
   await run(commands.fill());
   for (const how of ["reject", "right"]) expect(await run(guess(how))).toBe("OCTOPII_NO_SPACE");
-  expect(await run(commands.exempt(key))).toMatchObject({ allowed: true });
 });
 
 it("judges exactly the limit through crashes of leaders and power losses", async () => {

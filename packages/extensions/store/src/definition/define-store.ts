@@ -400,7 +400,7 @@ function getEntries(path: string, value: unknown): [string, unknown][] {
 }
 
 function checkHandler(path: string, handler: unknown, kind: "commands" | "queries"): void {
-  const moduleKeys = ["runAll", "protectsTimers", "ignoresQuota"];
+  const moduleKeys = ["runAll", "protectsTimers"];
   const problem = findHandlerProblem(path, handler, kind, moduleKeys);
   if (problem !== null) throw invalid(problem);
   if (typeof handler === "function") return checkSynchronous(path, handler);

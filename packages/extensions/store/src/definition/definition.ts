@@ -22,11 +22,6 @@ export type Handler<Context> =
       readonly runAll?: (context: Context, inputs: never[]) => number[];
       /** Prevents operators from cancelling, retrying or pausing timers that run this command. */
       readonly protectsTimers?: boolean;
-      /**
-       * Lets a command run while the store is full although it grows the data. It is for deletions
-       * that leave a small record, which a later cleanup removes.
-       */
-      readonly ignoresQuota?: boolean;
     };
 
 /**

@@ -78,7 +78,6 @@ type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 /** The time limit under {@link Handlers.guard}. Blocking for longer would trigger an election. */
 export const maxGuardedMs = 1_000;
 const transactionOf = Symbol("transaction");
-const isExempt = Symbol("ignoresQuota");
 
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
@@ -265,13 +264,9 @@ export class Handlers {
     handler: Handler<CommandContext>,
     input?: unknown,
   ): unknown {
-    const { growthBytes } = tx;
-    const result = this.#features.withCommand(tx, (features) =>
+    return this.#features.withCommand(tx, (features) =>
       this.#call("command", tx, subject, handler, features, input),
     );
-    if (typeof handler === "object" && handler.ignoresQuota)
-      tx.exemptBytes += tx.growthBytes - growthBytes;
-    return result;
   }
 
   /**
@@ -363,8 +358,7 @@ export class Handlers {
       return created;
     };
     const now = tx.now - tx.timeOffsetMs;
-    const ignoresQuota = typeof handler === "object" && handler.ignoresQuota;
-    const base = { db: new this.#database(tx, ignoresQuota), now, revision: tx.revision, reject };
+    const base = { db: new this.#database(tx), now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
     if (onVolatile !== undefined) observeReads(base, ["now", "revision"], onVolatile);
     const invoke = (): unknown => {
@@ -475,20 +469,18 @@ function addCounters<Context>(
   );
 }
 
-type DatabaseClass = new (tx: ReadTransaction, ignoresQuota?: boolean) => object;
+type DatabaseClass = new (tx: ReadTransaction) => object;
 
 /** Creates the class of `context.db`. Its getters create a table object only when it is used. */
 function defineDatabase(tables: readonly [string, TableBinding][]): DatabaseClass {
   class Database implements WriteKeeper {
     readonly [transactionOf]: ReadTransaction;
-    readonly [isExempt]: boolean;
-    constructor(tx: ReadTransaction, ignoresQuota = false) {
+    constructor(tx: ReadTransaction) {
       this[transactionOf] = tx;
-      this[isExempt] = ignoresQuota;
     }
     [keepWrite](write: () => void): void {
       // A query has no `keptWrites`, and its `write` throws.
-      addKeptWrite(this[transactionOf] as Transaction, write, this[isExempt]);
+      addKeptWrite(this[transactionOf] as Transaction, write);
     }
   }
   for (const [name, definition] of tables) {

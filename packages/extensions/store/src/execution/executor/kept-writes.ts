@@ -7,8 +7,8 @@ import type { Transaction } from "./transaction.js";
  * The space is checked now, not after the rollback. Otherwise a full store would answer each wrong
  * password with `NO_SPACE` without counting it, and still accept a right one that frees space.
  */
-export function addKeptWrite(tx: Transaction, write: () => void, ignoresQuota: boolean): void {
-  if (tx.keptWrites === undefined || ignoresQuota) write();
+export function addKeptWrite(tx: Transaction, write: () => void): void {
+  if (tx.keptWrites === undefined) write();
   else tx.attemptIfSpace(write);
   tx.keptWrites?.push(write);
 }

@@ -59,7 +59,8 @@ export interface Transaction extends ReadTransaction {
   /** By how much the writes change the data size. Always 0 without a quota or low disk space. */
   readonly growthBytes: number;
   /**
-   * The part of `growthBytes` from `ignoresQuota` commands, which {@link attemptIfSpace} ignores.
+   * The part of `growthBytes` from {@link attemptWithReserve}, which {@link attemptIfSpace}
+   * ignores.
    */
   exemptBytes: number;
   /**
