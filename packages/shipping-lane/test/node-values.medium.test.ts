@@ -295,6 +295,10 @@ describe("the habits of Node.js", () => {
       await expect(send(choose)).rejects.toMatchObject({ code: "OCTOPII_LANE_CORRUPT", message });
     });
 
+    it("names another program and sendFile() if a saved file is gone", async () => {
+      await expect(send(clear)).rejects.toThrow(/removed by another program.*sendFile\(\)/);
+    });
+
     it("arrives after a failed call, if the handler then starts over elsewhere", async () => {
       await expect(send(clear)).rejects.toThrow("earlier batches");
       await send((copy) => `${copy}-2`);

@@ -32,11 +32,11 @@ export class DirectoryCalls {
   async check(callId: string, { root }: Batch): Promise<void> {
     const call = this.#calls.get(callId);
     if (call === undefined) return;
-    if (call.root !== root) throw createLostError(`they were saved to ${call.root}`, root);
+    if (call.root !== root) throw createMovedError(root, call.root);
     if (call.firstEntry === undefined) return;
     const path = resolveEntry(root, call.firstEntry);
     await this.#fileSystem.stat(path, { followLinks: false }).catch((cause: unknown) => {
-      if (getSystemCode(cause) === "ENOENT") throw createLostError(`${path} was removed`, root);
+      if (getSystemCode(cause) === "ENOENT") throw createRemovedError(root, path);
       throw createStorageError(path, "check for", cause);
     });
   }
@@ -57,10 +57,20 @@ export class DirectoryCalls {
   }
 }
 
-function createLostError(cause: string, root: string): LaneError {
+function createMovedError(root: string, earlierRoot: string): LaneError {
   return createLocalError(
     "OCTOPII_LANE_CORRUPT",
-    `${root} lacks the earlier batches of its directory: ${cause}. onOffer runs for each batch, so save all of them to one path, such as one with offer.directoryId, and do not clear it.`,
+    `${root} lacks the earlier batches of its directory: they were saved to ${earlierRoot}. onOffer runs for each batch, so save all of them to one path, such as one with offer.directoryId.`,
     "its handler did not keep the earlier batches of the directory in one place",
+  );
+}
+
+function createRemovedError(root: string, path: string): LaneError {
+  const cause = "another program, or by onOffer, which runs for each batch";
+  const remedy = "Leave the files until the directory is complete, or send each with sendFile()";
+  return createLocalError(
+    "OCTOPII_LANE_CORRUPT",
+    `${root} lacks the earlier batches of its directory: ${path} was removed by ${cause}. ${remedy}.`,
+    `a file of the earlier batches was removed by ${cause}. ${remedy}`,
   );
 }
