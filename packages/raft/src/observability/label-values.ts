@@ -1,6 +1,6 @@
-import type { ChangeRejection, ReplicationState } from "../core/input-output.js";
-import type { MessageType, ProposalRejection } from "../messages.js";
-import type { Ballot, CampaignObstacle, DropReason, ProgressCause, TraceEvent } from "../trace.js";
+import type { ReplicationState } from "../core/input-output.js";
+import type { ProposalRejection } from "../messages.js";
+import type { Ballot, DropReason, ProgressCause, TraceEvent } from "../trace.js";
 import type { EntryKind, Role, StallingPart } from "../types.js";
 
 /**
@@ -25,7 +25,6 @@ export const roles: Values<Role> = {
 };
 export const ballots: Values<Ballot> = { preVote: true, vote: true };
 export const campaignKinds: Values<"timeout" | "transfer"> = { timeout: true, transfer: true };
-export const verdicts: Values<"granted" | "rejected"> = { granted: true, rejected: true };
 export const entryKinds: Values<EntryKind> = {
   command: true,
   noop: true,
@@ -50,15 +49,6 @@ export const changeSteps: Values<ChangeStep> = {
   applied: true,
   leftJoint: true,
   confirmed: true,
-};
-
-export const obstacles: Values<CampaignObstacle> = {
-  leader: true,
-  notVoter: true,
-  restoring: true,
-  inLease: true,
-  stalled: true,
-  unappliedChange: true,
 };
 
 export const stallingParts: Values<StallingPart> = { storage: true, stateMachine: true };
@@ -91,35 +81,13 @@ export const progressCauses: Values<ProgressCause> = {
   unreachable: true,
 };
 
-const coreRejections: Values<ProposalRejection> = {
+export const proposalRejections: Values<ProposalRejection | "busy"> = {
+  busy: true,
   notLeader: true,
   removed: true,
   transferring: true,
   tooManyUncommittedBytes: true,
   entryTooLarge: true,
-};
-
-export const proposalRejections: Values<ProposalRejection | "busy"> = {
-  ...coreRejections,
-  busy: true,
-};
-
-export const changeRejections: Values<ChangeRejection> = {
-  ...coreRejections,
-  changePending: true,
-  probing: true,
-  wouldLoseQuorum: true,
-  alreadyVoter: true,
-  notMember: true,
-  alreadyJoint: true,
-  notJoint: true,
-  noVotersYet: true,
-  noVotersLeft: true,
-  jointRequired: true,
-  tooLarge: true,
-  invalid: true,
-  unknownVersion: true,
-  malformed: true,
 };
 
 export const dropReasons: Values<DropReason> = {
@@ -134,24 +102,4 @@ export const dropReasons: Values<DropReason> = {
   contradictsCommitted: true,
   unknownFormat: true,
   secondLeader: true,
-};
-
-/** `unknown` covers invalid types sent by a peer. */
-export const messageTypes: Values<MessageType | "unknown"> = {
-  AppendEntries: true,
-  AppendEntriesResponse: true,
-  InstallSnapshot: true,
-  SnapshotResumeOffset: true,
-  RequestVote: true,
-  RequestVoteResponse: true,
-  PreVote: true,
-  PreVoteResponse: true,
-  Heartbeat: true,
-  HeartbeatResponse: true,
-  Recover: true,
-  RecoverResponse: true,
-  ReadIndex: true,
-  ReadIndexResponse: true,
-  TimeoutNow: true,
-  unknown: true,
 };

@@ -2,7 +2,6 @@ import { anObject, checkArgument, withMethods } from "@octopii/common";
 import type { MetricLabels, Metrics, NodeId } from "@octopii/interfaces";
 import type { Configuration } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
-import type { MessageType } from "../messages.js";
 import type { RaftNodeEvent } from "../node/node-dependencies.js";
 import type { TraceEvent } from "../trace.js";
 import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
@@ -50,10 +49,7 @@ type Instruments = ReturnType<typeof createInstruments>;
  * scraped as 0.
  */
 function createInstruments(metrics: Metrics, labels: MetricLabels) {
-  const { gauge, counter, histogram, gauges, counters, byBallot } = createFactories(
-    metrics,
-    labels,
-  );
+  const { gauge, counter, histogram, gauges, counters } = createFactories(metrics, labels);
   return {
     role: gauges("role", "role", values.roles),
     members: gauges("members", "part", values.memberParts),
@@ -70,14 +66,11 @@ function createInstruments(metrics: Metrics, labels: MetricLabels) {
     followerLag: gauge("follower_lag_entries_max"),
     stopped: gauge("stopped"),
 
-    campaigns: byBallot("campaigns_total", "kind", values.campaignKinds),
-    campaignsSkipped: counters("campaigns_skipped_total", "obstacle", values.obstacles),
+    campaigns: mapValues(values.ballots, (ballot) =>
+      counters("campaigns_total", "kind", values.campaignKinds, { ballot }),
+    ),
     electionsWon: counter("elections_won_total"),
     leaderChanges: counter("leader_changes_total"),
-    higherTerms: counter("higher_terms_total"),
-    votes: byBallot("votes_total", "verdict", values.verdicts),
-    votesCounted: byBallot("votes_counted_total", "verdict", values.verdicts),
-    votesIgnoredInLease: counters("votes_ignored_in_lease_total", "ballot", values.ballots),
     quorumsLost: counter("quorums_lost_total"),
     entriesLost: counter("entries_lost_total"),
     stalls: counters("stalls_total", "part", values.stallingParts),
@@ -88,19 +81,14 @@ function createInstruments(metrics: Metrics, labels: MetricLabels) {
     entriesTruncated: counter("entries_truncated_total"),
     entriesCommitted: counter("entries_committed_total"),
     entriesApplied: counter("entries_applied_total"),
-    appendMismatches: counter("append_mismatches_total"),
-    appendsRejected: counter("appends_rejected_total"),
     progress: counters("progress_total", "cause", values.progressCauses),
     proposalsDropped: counters("proposals_dropped_total", "reason", values.proposalRejections),
     appendBatch: histogram("append_batch_entries"),
-    commitBatch: histogram("commit_batch_entries"),
 
     changes: counters("changes_total", "step", values.changeSteps),
-    changesRejected: counters("changes_rejected_total", "reason", values.changeRejections),
     snapshots: counters("snapshots_total", "phase", values.snapshotPhases),
     compactions: counter("compactions_total"),
     drops: counters("drops_total", "reason", values.dropReasons),
-    droppedMessages: counters("dropped_messages_total", "type", values.messageTypes),
   };
 }
 
@@ -118,10 +106,8 @@ function createFactories(metrics: Metrics, labels: MetricLabels) {
     more: MetricLabels = {},
   ) =>
     mapValues(all, (value) => metrics.counter(full(name), { ...labels, ...more, [label]: value }));
-  const byBallot = <Value extends string>(name: string, label: string, all: values.Values<Value>) =>
-    mapValues(values.ballots, (ballot) => counters(name, label, all, { ballot }));
   const histogram = (name: string) => metrics.histogram(full(name), labels);
-  return { gauge, counter, histogram, gauges, counters, byBallot };
+  return { gauge, counter, histogram, gauges, counters };
 }
 
 function mapValues<Value extends string, Result>(
@@ -175,20 +161,16 @@ class Recorder {
         return this.#to.appliedIndex.set(event.snapshot.index);
       case "snapshotFailed":
         return this.#to.snapshots.failed.add(1);
-      case "capture":
-      case "logUnreadable":
-        return;
       case "stopped":
         return this.#to.stopped.set(1);
       case "invalidMessage":
-        this.#to.drops.malformed.add(1);
-        return this.#to.droppedMessages.unknown.add(1);
+        return this.#to.drops.malformed.add(1);
       default:
         return this.#traced(event);
     }
   }
 
-  #traced(event: TraceEvent): void {
+  #traced(event: RaftNodeEvent): void {
     const to = this.#to;
     switch (event.type) {
       case "restore":
@@ -201,31 +183,18 @@ class Recorder {
         return this.#setLeader(event.leaderId);
       case "campaign":
         return to.campaigns[event.ballot][event.kind].add(1);
-      case "campaignSkipped":
-        return to.campaignsSkipped[event.obstacle].add(1);
-      case "vote":
-        return to.votes[event.ballot][event.granted ? "granted" : "rejected"].add(1);
-      case "voteCounted":
-        return to.votesCounted[event.ballot][event.granted ? "granted" : "rejected"].add(1);
-      case "inLease":
-        return to.votesIgnoredInLease[event.message.type === "PreVote" ? "preVote" : "vote"].add(1);
       case "quorumLost":
         return to.quorumsLost.add(1);
       case "stalled":
         return to.stalls[event.part].add(1);
-      case "higherTerm":
-        return to.higherTerms.add(1);
       case "transfer":
         return to.transfers[event.phase].add(1);
-      case "voteRequested":
-        // Already counted as a campaign.
-        return;
       default:
         return this.#replicated(event);
     }
   }
 
-  #replicated(event: Exclude<TraceEvent, ElectionLike>): void {
+  #replicated(event: RaftNodeEvent): void {
     const to = this.#to;
     switch (event.type) {
       case "append":
@@ -235,18 +204,6 @@ class Recorder {
         return to.lastIndex.set(event.index - 1);
       case "commit":
         return this.#committed(event.index);
-      case "appendMismatch":
-        return to.appendMismatches.add(1);
-      case "appendRejected":
-        return to.appendsRejected.add(1);
-      case "recovered":
-      case "logDiverged":
-        // Neither has a counter. `recovered` ends a recovery, which `status()` reports while it is
-        // in progress. After `logDiverged`, the node permanently ignores all messages.
-        return;
-      case "voteMoveBlocked":
-        // `status()` reports it for as long as it lasts.
-        return;
       case "entriesLost":
         // A disk that was rolled back can hold an older term's entries in place of the acknowledged
         // ones, and more of them. The difference is then not positive, yet an entry was lost.
@@ -261,7 +218,6 @@ class Recorder {
       case "changeProposed":
         return to.changes.proposed.add(1);
       case "changeRejected":
-        to.changesRejected[event.rejection].add(1);
         return to.changes.rejected.add(1);
       case "changeIgnored":
         return to.changes.ignored.add(1);
@@ -275,8 +231,10 @@ class Recorder {
         to.compactions.add(1);
         return to.compactedIndex.set(event.index);
       case "drop":
-        to.drops[event.reason].add(1);
-        return to.droppedMessages[toTypeLabel(event.message.type)].add(1);
+        return to.drops[event.reason].add(1);
+      default:
+        // The other events have no metric. The log or `status()` reports those that need attention.
+        return;
     }
   }
 
@@ -326,7 +284,6 @@ class Recorder {
 
   #committed(index: Index): void {
     this.#to.entriesCommitted.add(Math.max(0, index - this.#commitIndex));
-    this.#to.commitBatch.record(index - this.#commitIndex);
     this.#commitIndex = index;
     this.#to.commitIndex.set(index);
   }
@@ -360,30 +317,4 @@ class Recorder {
     members.learner.set(learners.length);
     members.nextLearner.set(learnersNext.length);
   }
-}
-
-/** Events handled before the replication events. */
-type ElectionLike = Extract<
-  TraceEvent,
-  {
-    readonly type:
-      | "restore"
-      | "role"
-      | "leader"
-      | "campaign"
-      | "campaignSkipped"
-      | "vote"
-      | "voteCounted"
-      | "voteRequested"
-      | "inLease"
-      | "quorumLost"
-      | "stalled"
-      | "higherTerm"
-      | "transfer";
-  }
->;
-
-/** A dropped message may have an arbitrary type. */
-function toTypeLabel(type: MessageType): MessageType | "unknown" {
-  return typeof type === "string" && Object.hasOwn(values.messageTypes, type) ? type : "unknown";
 }

@@ -69,8 +69,7 @@ class Measured {
       count("octopii_raft_entries_truncated_total{}", event.lastIndex - event.index + 1);
     if (event.type === "snapshot") count(`octopii_raft_snapshots_total{phase="${event.phase}"}`);
     if (event.type === "configuration") count('octopii_raft_changes_total{step="applied"}');
-    if (event.type === "changeRejected")
-      count(`octopii_raft_changes_rejected_total{reason="${event.rejection}"}`);
+    if (event.type === "changeRejected") count('octopii_raft_changes_total{step="rejected"}');
   }
 }
 
@@ -128,8 +127,6 @@ describe("raft metrics", () => {
       const name = key.slice(0, key.indexOf("{"));
       expect(name.endsWith("_total"), key).toBe(kind === "counter");
     }
-    expect(metrics.get('octopii_raft_dropped_messages_total{node="n1",type="unknown"}')).toBe(3);
-    expect(metrics.get('octopii_raft_dropped_messages_total{node="n1",type="Heartbeat"}')).toBe(1);
     expect(metrics.get('octopii_raft_drops_total{node="n1",reason="malformed"}')).toBe(4);
   });
 
@@ -258,5 +255,5 @@ describe("raft metrics", () => {
 it("counts a dropped message whose type cannot be converted to a string", () => {
   const { raft, read } = recorded();
   raft.observe(drop(JSON.parse('{"toString":0}')));
-  expect(read('octopii_raft_dropped_messages_total{type="unknown"}')).toBe(1);
+  expect(read('octopii_raft_drops_total{reason="malformed"}')).toBe(1);
 });
