@@ -18,13 +18,6 @@ export function entryTooLarge(bytes: number, limit: number): RaftError {
   return new RaftError("OCTOPII_RAFT_ENTRY_TOO_LARGE", message, { outcome: "failed" });
 }
 
-/** For callers without a type checker. */
-export function notBytes(command: unknown): TypeError {
-  return new TypeError(
-    `A command must be a Uint8Array, not ${Array.isArray(command) ? "an array" : typeof command}; encode it first.`,
-  );
-}
-
 /** Checks the shape of a membership change. The core validates its values. */
 export function isChange(change: ConfigurationChange): boolean {
   const isStep = ({ type, nodeId, context }: MemberChange): boolean =>

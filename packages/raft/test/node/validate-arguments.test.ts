@@ -21,7 +21,7 @@ describe("argument validation", () => {
     ]) {
       const error = await group.waitFor(catchError(node.propose(value as unknown as Uint8Array)));
       expect(error).toBeInstanceOf(TypeError);
-      expect(String(error)).toMatch(/A command must be a Uint8Array, not .*; encode it first\./);
+      expect(String(error)).toMatch(/A command must be a Uint8Array, got .*\. Encode it first\./);
     }
     expect(node.status().lastIndex).toBe(lastIndex);
     await group.close();

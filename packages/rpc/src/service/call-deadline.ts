@@ -47,7 +47,7 @@ export class CallDeadline {
     const { signal } = this.#options;
     const entry = this.#entry;
     this.#deadline = this.#timing.clock.now() + this.#timeoutMs;
-    entry?.pending.add();
+    entry?.pending.begin();
     return new Promise((resolve, reject) => {
       this.#reject = reject;
       if (signal?.aborted) return this.#fail(toAbortError(signal.reason));
@@ -123,7 +123,7 @@ export class CallDeadline {
     this.#stops = null;
     if (pending === undefined) return;
     // A stream reaches the channel a few microtasks after its last interceptor.
-    if (this.#isUnary) pending.remove();
-    else this.#timing.scheduler.nextTurn(() => pending.remove());
+    if (this.#isUnary) pending.end();
+    else this.#timing.scheduler.nextTurn(() => pending.end());
   }
 }

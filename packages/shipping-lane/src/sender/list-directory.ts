@@ -1,4 +1,4 @@
-import { checkDecision, onAbort, rule } from "@octopii/common";
+import { checkDecision, orAborted, rule } from "@octopii/common";
 import type { FileStats } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import type { ResolvedDependencies } from "../dependencies.js";
@@ -142,12 +142,7 @@ async function runFilter(
   path: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const result = filter(path);
-  const isIncluded = await new Promise<boolean>((resolve, reject) => {
-    const unsubscribe = onAbort(signal, reject);
-    void Promise.resolve(result).then(resolve, reject).then(unsubscribe);
-    signal.throwIfAborted();
-  });
+  const isIncluded = await orAborted(Promise.resolve(filter(path)), signal);
   return checkDecision(`filter("${path}")`, isIncluded, aFilterResult);
 }
 
