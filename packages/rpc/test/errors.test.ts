@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { decodeErrorBody, encodeErrorBody, maxErrorBodyBytes } from "../src/frames/error-body.js";
+import { decodeErrorBody, encodeErrorBody } from "../src/frames/error-body.js";
 import { isRpcError, RpcError, rpcDefaults } from "../src/index.js";
 import { resolveRpcOptions } from "../src/options.js";
 import { rpcStatusNumbers, statusFromNumber } from "../src/status.js";
@@ -70,7 +70,7 @@ describe("error bodies", () => {
 
   it("truncates long messages at a character boundary", () => {
     const bytes = encode("€".repeat(5_000));
-    expect(bytes.length).toBeLessThanOrEqual(maxErrorBodyBytes);
+    expect(bytes.length).toBeLessThanOrEqual(2 + 4_096);
     const body = decodeErrorBody(bytes, 0, bytes.length);
     expect(body?.message).toBe("€".repeat(1_365));
   });

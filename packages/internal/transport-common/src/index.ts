@@ -11,7 +11,6 @@ export {
   isProtocolName,
   maxProtocolNameBytes,
   maxSendBufferBytes,
-  type StreamDirections,
   type StreamError,
   type StreamOwner,
   validateProtocolName,

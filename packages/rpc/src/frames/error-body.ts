@@ -9,12 +9,9 @@ export interface ErrorBody {
 
 /** Longer messages are truncated. */
 const maxMessageBytes = 4_096;
-/** Larger details are omitted. */
+/** Larger details are omitted, so that a body fits within the smallest allowed `maxFrameBytes`. */
 const maxDetailsBytes = 16_384;
 const messageLengthBytes = 2;
-
-/** The largest ERROR body. It fits within the smallest allowed `maxFrameBytes`. */
-export const maxErrorBodyBytes: number = messageLengthBytes + maxMessageBytes + maxDetailsBytes;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
