@@ -22,7 +22,7 @@ const edit = (path: string, changes: Json): void =>
   writeFileSync(path, JSON.stringify({ ...read(path), ...changes }, null, 4));
 
 beforeAll(async () => {
-  expect((await prepareCluster(layout, request)).updates).toBeNull();
+  await prepareCluster(layout, request);
 });
 
 describe("prepareCluster on an existing directory", () => {
@@ -48,7 +48,7 @@ describe("prepareCluster on an existing directory", () => {
   it("writes nothing if nothing differs", async () => {
     const before = hashDirectory(directory);
     const written = statSync(layout.node(1).config).mtimeMs;
-    expect((await prepareCluster(layout, request)).updates).toBeNull();
+    await prepareCluster(layout, request);
     expect(hashDirectory(directory)).toBe(before);
     expect(statSync(layout.node(1).config).mtimeMs).toBe(written);
   });
@@ -58,17 +58,14 @@ describe("prepareCluster on an existing directory", () => {
     edit(layout.node(2).config, { maxEntryBytes: 1_048_576 });
     edit(layout.client.config, { connectTimeoutMs: 1_500 });
     const before = hashDirectory(directory);
-    expect((await prepareCluster(layout, request)).updates).toBeNull();
+    await prepareCluster(layout, request);
     expect(hashDirectory(directory)).toBe(before);
   });
 
-  it("updates and reports the managed fields, and keeps the others", async () => {
+  it("updates the managed fields, and keeps the others", async () => {
     edit(layout.node(1).config, { tuning: { electionTicks: 20 }, directory: "elsewhere" });
     const [basePort = 0] = await reservePorts(2);
-    const { members, updates } = await prepareCluster(layout, { ...request, basePort });
-    expect(updates).toBe(
-      "Updated directory and members in node-1/config.json; members in node-2/config.json; addresses in client.json.",
-    );
+    const members = await prepareCluster(layout, { ...request, basePort });
     expect(members.map(({ address }) => address)).toEqual([
       `127.0.0.1:${basePort}`,
       `127.0.0.1:${basePort + 1}`,
@@ -83,12 +80,7 @@ describe("prepareCluster on an existing directory", () => {
       addresses: members.map(({ address }) => address),
       connectTimeoutMs: 1_500,
     });
-    expect((await prepareCluster(layout, request)).updates).toBeNull();
-  });
-
-  it("reports a port change in one short line", async () => {
-    const { updates } = await prepareCluster(layout, { ...request, basePort: "auto" });
-    expect(updates).toBe("Updated members in node-{1,2}/config.json; addresses in client.json.");
+    expect(await prepareCluster(layout, request)).toEqual(members);
   });
 
   it("rejects a port that is in use only for TCP", async () => {
@@ -104,7 +96,7 @@ describe("prepareCluster on an existing directory", () => {
   it("regenerates removed files", async () => {
     rmSync(layout.node(2).config);
     rmSync(layout.client.config);
-    expect((await prepareCluster(layout, request)).updates).toBeNull();
+    await prepareCluster(layout, request);
     expect(read(layout.node(2).config)).toMatchObject({ id: 2, cluster: "dev" });
     expect(existsSync(layout.client.config)).toBe(true);
   });

@@ -51,7 +51,6 @@ const optionRules: Rules<DevClusterOptions> = {
   fresh: boolean,
   onOutput: aFunction,
   onChange: aFunction,
-  onUpdate: aFunction,
   signal: aSignal,
 };
 
@@ -103,11 +102,6 @@ export interface DevClusterOptions {
   readonly onOutput?: (id: number, line: string) => void;
   /** Called when the state or status of a node may have changed. Must not throw. */
   readonly onChange?: () => void;
-  /**
-   * Called before the nodes start if existing configuration files were updated, with a one-line
-   * summary. Must not throw.
-   */
-  readonly onUpdate?: (message: string) => void;
   /** Aborts the startup and stops any nodes that have started. */
   readonly signal?: AbortSignal;
 }
@@ -182,8 +176,7 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
   const layout = createLayout(resolve(options.directory));
   const lock = await lockDirectory(layout.directory);
   try {
-    const { members, updates } = await prepareCluster(layout, { cluster, nodes, basePort });
-    if (updates !== null) options.onUpdate?.(updates);
+    const members = await prepareCluster(layout, { cluster, nodes, basePort });
     signal?.throwIfAborted();
     const clientConfig = await readClientConfig(layout.client.config);
     const description = { name: cluster, directory: layout.directory, members };

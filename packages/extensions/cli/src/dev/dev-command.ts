@@ -32,7 +32,7 @@ get, del, kill, restart, status, help and quit. Otherwise it reads commands from
 stdin, prints one line per event, and runs until SIGINT or SIGTERM.
 
 You can add node options such as "tickMs" to DIR/node-N/config.json.
-Later runs keep them, and report any members or paths that they update.
+Later runs keep them, but reset the members and the paths.
 
 With --app, each node runs your script, which may listen on 127.0.0.1 at $PORT.
 It starts the node of createNode(readEnvironment(), { stateMachine }), or calls
@@ -160,14 +160,9 @@ async function runDev(options: DevOptions, commands: CommandQueue, io: Io): Prom
   io.stdout.once("error", stopper.request);
   try {
     view?.update();
-    const onUpdate = (message: string): void => {
-      if (view === null) io.stderr.write(`octopii: ${message}\n`);
-      else view.printMessage(` ${message}`);
-    };
     cluster = await openDevCluster({
       ...clusterOptions,
       ...(intercept && { intercept: await loadInterceptor(intercept) }),
-      onUpdate,
       ...(clusterOptions.app &&
         view && { onOutput: (id, line) => printNodeOutput(view, id, line) }),
       onChange: () => view?.update(),

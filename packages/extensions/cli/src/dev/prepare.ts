@@ -3,7 +3,7 @@ import type { Member } from "@octopii/core";
 import { inputError } from "../errors.js";
 import { readIfExists, writeFileAtomic } from "../files/files.js";
 import { prepareCertificates } from "./certificates.js";
-import { describeUpdates, EditableConfig } from "./editable-config.js";
+import { EditableConfig } from "./editable-config.js";
 import type { Layout } from "./layout.js";
 import { findFreePorts, isFree, portsFrom } from "./ports.js";
 
@@ -24,13 +24,6 @@ const defaultNodeCount = 3;
 /** Loopback loses no packets, so a member that takes longer to connect is down or overloaded. */
 const connectTimeoutMs = 500;
 
-/** A development cluster that is ready to start. */
-export interface PreparedCluster {
-  readonly members: readonly Member[];
-  /** A summary of the updates to existing configuration files, or null if there were none. */
-  readonly updates: string | null;
-}
-
 /**
  * Writes the certificates, configurations and manifest that the nodes need to start. Validates the
  * request before writing anything.
@@ -38,7 +31,7 @@ export interface PreparedCluster {
 export async function prepareCluster(
   layout: Layout,
   request: ClusterRequest,
-): Promise<PreparedCluster> {
+): Promise<readonly Member[]> {
   const found = readManifest(layout.manifest);
   checkSameCluster(layout, found, request);
   const { cluster } = request;
@@ -49,20 +42,20 @@ export async function prepareCluster(
   const ports = await choosePorts(found, count, request.basePort);
   const members = ports.map((port, i): Member => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   await prepareCertificates(layout, cluster, ids, found === null);
-  const nodeUpdates = nodeConfigs.map((config, i) => {
+  for (const [i, config] of nodeConfigs.entries()) {
     const id = i + 1;
     const paths = layout.node(id);
     const directory = relative(dirname(paths.config), paths.data);
-    return config.update({
+    config.update({
       cluster,
       id,
       directory,
       members,
       ...getCredentialFields(paths, layout),
     });
-  });
+  }
   const addresses = members.map(({ address }) => address);
-  const clientUpdates = clientConfig.update(
+  clientConfig.update(
     { cluster, addresses, ...getCredentialFields(layout.client, layout) },
     { connectTimeoutMs },
   );
@@ -72,7 +65,7 @@ export async function prepareCluster(
     cluster,
     nodes: ports.map((port, i) => ({ id: i + 1, port })),
   });
-  return { members, updates: describeUpdates(nodeUpdates, clientUpdates) };
+  return members;
 }
 
 function checkSameCluster(

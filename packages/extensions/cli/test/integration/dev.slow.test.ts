@@ -170,9 +170,7 @@ describe("octopii dev", () => {
       "--directory",
       directory,
     );
-    expect(moved.stderr).toMatch(
-      /^octopii: Updated members in node-1\/config\.json; addresses in client\.json\.\n$/,
-    );
+    expect(moved.stderr).toBe("");
     expect((JSON.parse(moved.stdout) as ClusterJson).leader).toBe(1);
   });
 });
