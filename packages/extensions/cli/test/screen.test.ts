@@ -15,7 +15,7 @@ function open(columns = 40, rows = 12) {
   const interrupt = vi.fn<() => void>();
   const input = keyboard as unknown as NodeJS.ReadStream;
   const output = escapeOutput(terminal as unknown as NodeJS.WriteStream);
-  const screen = new Screen(input, output, plain, { line, interrupt, complete: () => ["kill "] });
+  const screen = new Screen(input, output, plain, { line, interrupt });
   const type = async (keys: string): Promise<void> => {
     keyboard.press(keys);
     await new Promise((next) => setImmediate(next));

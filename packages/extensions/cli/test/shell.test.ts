@@ -42,7 +42,7 @@ function open(columns: number, client: object = {}, more: object = {}, signal?: 
     refresh: async () => undefined,
     ...more,
   };
-  const handlers = { line: () => undefined, interrupt: () => undefined, complete: () => [] };
+  const handlers = { line: () => undefined, interrupt: () => undefined };
   const output = escapeOutput(terminal as unknown as NodeJS.WriteStream);
   const streams = [new Keyboard(), output] as unknown as [NodeJS.ReadStream, NodeJS.WriteStream];
   const view = createLiveView(
@@ -60,9 +60,11 @@ const failed = new StoreError("OCTOPII_TIMEOUT", "No leader.");
 const unknown = new StoreError("OCTOPII_TIMEOUT", "No response.", { outcome: "unknown" });
 
 describe("with an application", () => {
-  it("offers deploy in place of the commands for keys", () => {
-    const { shell, view } = open(80, {}, { appUrl: "http://127.0.0.1:3000" });
-    expect(shell.complete("").join("")).toBe("deploy kill restart status help quit ");
+  it("offers deploy in place of the commands for keys", async () => {
+    const { shell, view, rows } = open(80, {}, { appUrl: "http://127.0.0.1:3000" });
+    await shell.execute("help");
+    const names = rows().flatMap((row) => /^ {2}(\w+)/.exec(row)?.[1] ?? []);
+    expect(names.join(" ")).toBe("deploy kill restart status help quit");
     view.close();
   });
 });

@@ -150,7 +150,6 @@ async function runDev(options: DevOptions, commands: CommandQueue, io: Io): Prom
   const input = {
     line: (text: string) => commands.push(text),
     interrupt: () => stopper.request(),
-    complete: (text: string) => commands.complete(text),
   };
   const view: View | null = once
     ? null
@@ -292,10 +291,6 @@ class CommandQueue {
 
   detach(): void {
     this.#shell = null;
-  }
-
-  complete(text: string): string[] {
-    return this.#shell?.complete(text) ?? [];
   }
 
   async #run(): Promise<void> {

@@ -18,8 +18,6 @@ export interface ScreenHandlers {
   readonly line: (text: string) => void;
   /** Called on Ctrl-C, and on Ctrl-D in an empty line. */
   readonly interrupt: () => void;
-  /** Returns the tab completions for `text`. */
-  readonly complete: (text: string) => string[];
 }
 
 /**
@@ -52,10 +50,6 @@ export class Screen {
       prompt: this.#prompt,
       historySize: 200,
       removeHistoryDuplicates: true,
-      completer: (text: string): [string[], string] => [
-        handlers.complete(text),
-        text.split(" ").at(-1) ?? "",
-      ],
     });
     this.#readline.on("line", (text) => {
       this.#entered(text);

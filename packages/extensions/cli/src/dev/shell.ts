@@ -136,22 +136,6 @@ export class Shell {
     return /^\s*(kill|restart|status|help|quit|exit)\b/u.test(line);
   }
 
-  /** Returns the completions for the last word of `text`. */
-  complete(text: string): string[] {
-    const words = text.trimStart().split(/\s+/);
-    const last = words.at(-1) ?? "";
-    const ids = this.#cluster.members.map(({ id }) => String(id));
-    const candidates =
-      words.length === 1
-        ? [...this.#commands.keys()]
-        : words.length === 2 && takesNode(words[0])
-          ? ids
-          : [];
-    return candidates
-      .filter((word) => word.startsWith(last))
-      .map((word) => (words.length === 1 ? `${word} ` : word));
-  }
-
   async #put(rest: string): Promise<void> {
     const { key, value } = splitKey(rest);
     if (key === "" || value === null) return this.#printWarning("Usage: put KEY VALUE");
@@ -331,10 +315,6 @@ export class Shell {
       ),
     );
   }
-}
-
-function takesNode(command: string | undefined): boolean {
-  return command === "kill" || command === "restart";
 }
 
 /**
