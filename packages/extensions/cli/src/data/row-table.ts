@@ -5,7 +5,7 @@ import { showKey, showValue } from "./json.js";
 const maxFields = 12;
 const maxCellColumns = 60;
 const minCellColumns = 10;
-const gap = "  ";
+const defaultGap = "  ";
 
 /**
  * Renders rows for a terminal, with a column for each field if all values are objects. Keys are
@@ -26,7 +26,10 @@ export function renderRows(rows: readonly Row[], width: number | undefined): str
     );
   const widths = measureColumns(shorten(maxCellColumns));
   const measureLine = (limit: number): number =>
-    widths.reduce((sum, one, at) => sum + (at === 0 ? one : gap.length + Math.min(one, limit)), 0);
+    widths.reduce(
+      (sum, one, at) => sum + (at === 0 ? one : defaultGap.length + Math.min(one, limit)),
+      0,
+    );
   let limit = maxCellColumns;
   while (width && limit > minCellColumns && measureLine(limit) > width) limit--;
   return renderColumns(shorten(limit));
@@ -37,7 +40,11 @@ export function renderRows(rows: readonly Row[], width: number | undefined): str
  * characters.
  * @param numeric - The indexes of the columns to align to the right.
  */
-export function renderColumns(lines: readonly string[][], numeric: readonly number[] = []): string {
+export function renderColumns(
+  lines: readonly string[][],
+  numeric: readonly number[] = [],
+  gap: string = defaultGap,
+): string {
   const widths = measureColumns(lines);
   const pad = (cell: string, at: number): string => {
     const space = " ".repeat((widths[at] as number) - measureWidth(cell));

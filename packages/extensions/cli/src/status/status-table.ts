@@ -1,6 +1,7 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
+import { renderColumns } from "../data/row-table.js";
 import type { NodeReport } from "../dev/node-watch.js";
-import { measureWidth, type Paint, type Tone, truncate } from "../terminal/text.js";
+import { measureWidth, type Paint, plain, type Tone, truncate } from "../terminal/text.js";
 
 /** One row of the status table. */
 export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
@@ -24,7 +25,7 @@ interface Cell {
 
 interface Column {
   readonly title: string;
-  readonly numeric: boolean;
+  readonly numeric?: true;
   /**
    * In a narrow terminal, the columns with the highest rank are dropped first. Rank 0 is always
    * shown.
@@ -37,7 +38,7 @@ const nothing: Cell = { text: "-", tone: "quiet" };
 
 const columns: readonly Column[] = [
   { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id ?? undefined) },
-  { title: "role", numeric: false, rank: 0, cell: roleCell },
+  { title: "role", rank: 0, cell: roleCell },
   { title: "term", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.term) },
   {
     title: "commit",
@@ -52,9 +53,9 @@ const columns: readonly Column[] = [
     cell: ({ status }) => numberCell(status?.appliedIndex),
   },
   { title: "lag", numeric: true, rank: 0, cell: lagCell },
-  { title: "address", numeric: false, rank: 1, cell: (row) => ({ text: getAddress(row) }) },
+  { title: "address", rank: 1, cell: (row) => ({ text: getAddress(row) }) },
   { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid ?? undefined) },
-  { title: "state", numeric: false, rank: 0, cell: stateCell },
+  { title: "state", rank: 0, cell: stateCell },
 ];
 
 /** Renders the status table, header first, with no line wider than `width`. */
@@ -63,13 +64,13 @@ export function renderTable(rows: readonly NodeRow[], width: number, paint: Pain
   const known = columns.filter(({ title }) => title !== "pid" || hasPids);
   for (let rank = 2; rank >= 0; rank--) {
     const shown = known.filter((column) => column.rank <= rank);
-    for (const gap of [2, 1]) {
+    for (const gap of ["  ", " "]) {
       const lines = layOut(shown, rows, gap, paint);
       if (lines.every((line) => measureWidth(line) <= width)) return lines;
     }
   }
   const narrow = columns.filter(({ rank }) => rank === 0);
-  return layOut(narrow, rows, 1, (_, text) => text).map((line) => truncate(line, width));
+  return layOut(narrow, rows, " ", plain).map((line) => truncate(line, width));
 }
 
 /** Prefers the node's own address, because the queried one may be a name for all replicas. */
@@ -129,33 +130,17 @@ export function getLag({ status }: NodeRow, leaderCommit: number | null): number
 function layOut(
   shown: readonly Column[],
   rows: readonly NodeRow[],
-  gap: number,
+  gap: string,
   paint: Paint,
 ): string[] {
   const cells = rows.map((row) => shown.map(({ cell }) => cell(row, rows)));
-  const widths = shown.map(({ title }, i) =>
-    Math.max(title.length, ...cells.map((line) => line[i]?.text.length ?? 0)),
-  );
   const head = shown.map(({ title }): Cell => ({ text: title, tone: "quiet" }));
-  return [head, ...cells].map((line) => {
-    const parts = line.map((cell, i) =>
-      alignCell(cell, widths[i] ?? 0, shown[i]?.numeric ?? false, i === shown.length - 1, paint),
-    );
-    return ` ${parts.join(" ".repeat(gap))}`;
-  });
-}
-
-function alignCell(
-  { text, tone }: Cell,
-  width: number,
-  numeric: boolean,
-  isLast: boolean,
-  paint: Paint,
-): string {
-  const space = " ".repeat(width - text.length);
-  const painted = tone === undefined ? text : paint(tone, text);
-  if (numeric) return `${space}${painted}`;
-  return isLast ? painted : `${painted}${space}`;
+  const painted = [head, ...cells].map((line) =>
+    line.map(({ text, tone }) => (tone === undefined ? text : paint(tone, text))),
+  );
+  const numeric = shown.flatMap((column, at) => (column.numeric ? at : []));
+  const lines = renderColumns(painted, numeric, gap).trimEnd().split("\n");
+  return lines.map((line) => ` ${line}`);
 }
 
 function numberCell(value: number | undefined): Cell {
