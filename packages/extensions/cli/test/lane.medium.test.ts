@@ -332,7 +332,7 @@ describe("octopii send and octopii receive", () => {
     );
     expect(second).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining(`The address ${receiver.address} is in use`),
+      stderr: expect.stringContaining(`${receiver.address} is in use`),
     });
     const asClient = await octopii(
       "receive",

@@ -1,6 +1,6 @@
 import { identifyForCluster, readCertificate, withCertificateReload } from "@octopii/certificates";
 import { getErrorMessage, hasTransportCode } from "@octopii/common";
-import type { Connection, Listener, Transport } from "@octopii/interfaces";
+import type { Connection, Transport } from "@octopii/interfaces";
 import { readCredentials } from "../config/certificate-config.js";
 import {
   anyConfigFields,
@@ -13,7 +13,7 @@ import type { ConfigFile } from "../config/config-file.js";
 import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.js";
 import type { TransportChoice } from "../config/select-transport.js";
 import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
-import { CliError, inputError } from "../errors.js";
+import { CliError } from "../errors.js";
 
 /**
  * Creates a transport from the cluster name, certificates and transport fields of a node or client
@@ -88,21 +88,6 @@ export async function connectTo(
     if (!isUnreachable(error)) throw error;
     const message = `Cannot connect to ${address}. Check that a node or "octopii receive" is listening there with the same transport. Cause: ${getErrorMessage(error)}`;
     throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause: error });
-  }
-}
-
-/** @throws `OCTOPII_CLI_INVALID_INPUT`, or the transport's error for an invalid address. */
-export async function listenAt(
-  transport: Transport,
-  address: string,
-  onConnection: (connection: Connection) => void,
-): Promise<Listener> {
-  try {
-    return await transport.listen({ address, onConnection });
-  } catch (error) {
-    if (!hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw error;
-    const message = `The address ${address} is in use. Stop the program that uses it, or choose another address.`;
-    throw inputError(message, { cause: error });
   }
 }
 

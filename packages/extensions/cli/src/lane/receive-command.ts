@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { formatLogLine, noopLogger, sanitizeText } from "@octopii/common";
-import type { Logger } from "@octopii/interfaces";
+import type { Connection, Logger } from "@octopii/interfaces";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
@@ -8,7 +8,7 @@ import type { CommandContext, Io } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { CliError, describeError } from "../errors.js";
-import { listenAt, openTransport } from "../lane/endpoint.js";
+import { openTransport } from "../lane/endpoint.js";
 import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
 import { withExactStdout } from "../terminal/output.js";
@@ -130,11 +130,12 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
       offer.peer.role === "read-only"
         ? offer.reject("a read-only client may not send files. Use a read-write certificate.")
         : onOffer(offer);
-    const { address } = await listenAt(transport, listen, (connection) => {
+    const onConnection = (connection: Connection): void => {
       connections.add(connection.closed);
       void connection.closed.then(() => connections.delete(connection.closed));
       lane.serve(connection);
-    });
+    };
+    const { address } = await transport.listen({ address: listen, onConnection });
     const action = stdout ? "writing to stdout" : `storing files in ${directory}`;
     line.printLine(`Listening on ${address} and ${action}. Press Ctrl-C to stop.`);
     if (json) io.stdout.write(`${JSON.stringify({ event: "listening", address })}\n`);

@@ -5,6 +5,7 @@ import {
   checkOptions,
   integer,
   isObject,
+  isStandardSchema,
   nullable,
   objectOrEmpty,
   optional,
@@ -25,14 +26,7 @@ import type {
 
 const maxPageMessages = 1_000;
 const anOffset = integer(0);
-const aSchema = rule(
-  "a Standard Schema",
-  (value) =>
-    isObject(value) &&
-    isObject(value["~standard"]) &&
-    typeof value["~standard"].validate === "function",
-);
-
+const aSchema = rule("a Standard Schema", isStandardSchema);
 const aMessage = rule("the offset and the time of a message", (value) => {
   if (!isObject(value)) return false;
   const { offset, time } = value;
