@@ -43,6 +43,8 @@ export interface PastSource {
   readonly options: ReadOptions;
 }
 
+const parseRevision = integerParser(0);
+
 export const hasMoment = ({ at, atRevision }: MomentOptions): boolean =>
   (at ?? atRevision) !== undefined;
 
@@ -68,12 +70,6 @@ function parseTime(text: string): number {
   const isRealDay = new Date(text.slice(0, 10)).getUTCDate() === Number(day);
   if (isRealDay && Date.parse(text) >= 0) return Date.parse(text);
   throw new InvalidArgumentError("Expected a time with its zone, such as 2030-01-31T12:00:00Z.");
-}
-
-/** A revision has 16 digits after a restore. */
-function parseRevision(text: string): number {
-  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
-  throw new InvalidArgumentError("Expected an integer of at least 0.");
 }
 
 /** Whether a location is the destination of a continuous backup, as opposed to a backup file. */

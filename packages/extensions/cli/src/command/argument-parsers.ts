@@ -4,8 +4,8 @@ import { InvalidArgumentError } from "commander";
 /** Creates a commander parser for a decimal integer from `min` to `max`, inclusive. */
 export function integerParser(min: number, max?: number): (text: string) => number {
   return (text) => {
-    const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= min && value <= (max ?? value)) return value;
+    const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+    if (value >= min && value <= (max ?? Number.MAX_SAFE_INTEGER)) return value;
     const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;
     throw new InvalidArgumentError(`Expected an integer ${range}.`);
   };
