@@ -56,7 +56,7 @@ Examples:
 Exit codes: 0 intact; 1 unreadable, damaged or too old; 2 invalid input.`;
 
 export function addBackupCommand(program: Command, { io }: CommandContext): void {
-  const command = addClusterOptions(program.command("backup"), 10_000)
+  const command = addClusterOptions(program.command("backup"))
     .description("Write a backup of a running cluster, or list or verify one")
     .enablePositionalOptions(false)
     .argument("<file>", "file to create or replace, or - for stdout", parseOutputPath)

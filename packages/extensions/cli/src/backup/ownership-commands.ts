@@ -37,7 +37,6 @@ Example:
 Exit codes: 0 success; 1 failure; 2 invalid input.`;
 
 const claimTimeoutMs = 600_000;
-const offTimeoutMs = 10_000;
 
 /** Adds `claim`, `off` and `delete` to the command `backup`, whose options they use. */
 export function addOwnershipCommands(backup: Command, io: Io): void {
@@ -79,7 +78,7 @@ async function claim(call: ClusterCall): Promise<void> {
 }
 
 async function turnOff(call: ClusterCall): Promise<void> {
-  const { client, timeoutMs = offTimeoutMs, json, io } = call;
+  const { client, timeoutMs, json, io } = call;
   await runChange((limits) => client.turnOffBackup(limits), {
     what: "the backup was turned off",
     check: "octopii status",

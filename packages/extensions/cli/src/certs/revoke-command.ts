@@ -1,7 +1,7 @@
 import { readCertificate } from "@octopii/certificates";
 import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../client/cluster-command.js";
-import { defaultTimeoutMs, runChange, runRead } from "../client/requests.js";
+import { runChange, runRead } from "../client/requests.js";
 import { type Io, usageError } from "../command/command.js";
 import { readIfExists } from "../files/files.js";
 import { warnOfSecret } from "./warn-of-secret.js";
@@ -27,7 +27,7 @@ const unverifiedWarning =
 
 /** Adds `revoke` and `revoked` to `octopii certs`. */
 export function addRevokeCommands(certs: Command, io: Io): void {
-  const revoke = addClusterOptions(certs.command("revoke"), defaultTimeoutMs)
+  const revoke = addClusterOptions(certs.command("revoke"))
     .description("Revoke a certificate on all nodes, and close its connections")
     .argument("[file]", "the certificate, as a PEM file")
     .option("--serial <hex>", "the serial number, if the file is not available")
@@ -51,7 +51,7 @@ export function addRevokeCommands(certs: Command, io: Io): void {
       io.stdout.write(`${json ? JSON.stringify({ revoked: serialNumber }) : text}\n`);
     });
   });
-  const list = addClusterOptions(certs.command("revoked"), defaultTimeoutMs);
+  const list = addClusterOptions(certs.command("revoked"));
   list.description("List the serial numbers of the revoked certificates").action(() =>
     withCluster(list, io, async ({ client, timeoutMs, json }) => {
       const all = await runRead((limits) => client.listRevokedCertificates(limits), { timeoutMs });

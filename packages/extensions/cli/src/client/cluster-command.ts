@@ -14,6 +14,7 @@ import {
 } from "../config/client-config.js";
 import { inputError } from "../errors.js";
 import type { CoordinationClient } from "./coordination-client.js";
+import { defaultTimeoutMs } from "./requests.js";
 
 /** A cluster client and the options shared by all commands that use one. */
 export interface ClusterCall<Connection = Client> {
@@ -28,11 +29,11 @@ export interface ClusterCall<Connection = Client> {
 export type StoreCall = ClusterCall<CoordinationClient>;
 
 /** Adds `--config` and its alternatives, `--timeout` and `--json`, for {@link withCluster}. */
-export function addClusterOptions(command: Command, defaultTimeoutMs: number): Command {
+export function addClusterOptions(command: Command, defaultMs: number = defaultTimeoutMs): Command {
   return addClientOptions(command)
     .option(
       "--timeout <seconds>",
-      `how long to wait for the cluster (default: ${defaultTimeoutMs / 1_000})`,
+      `how long to wait for the cluster (default: ${defaultMs / 1_000})`,
       integerParser(1, 86_400),
     )
     .option("--json", "print the result as JSON");

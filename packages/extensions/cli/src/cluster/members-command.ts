@@ -152,7 +152,7 @@ const move = (id: number, address: string): MembershipChange => ({
 });
 
 export function addMembersCommand(program: Command, { io }: CommandContext): void {
-  const members = addClusterOptions(program.command("members"), defaultTimeoutMs)
+  const members = addClusterOptions(program.command("members"))
     .description("List and change the members of a cluster")
     .enablePositionalOptions(false)
     .addHelpText("after", help);

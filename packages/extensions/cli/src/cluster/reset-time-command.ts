@@ -15,17 +15,15 @@ Example:
 Exit codes: 0 success; 1 request rejected, no quorum, or unknown outcome; 2
 invalid input.`;
 
-const resetTimeoutMs = 10_000;
-
 export function addResetTimeCommand(program: Command, { io }: CommandContext): void {
-  const command = addClusterOptions(program.command("reset-time"), resetTimeoutMs)
+  const command = addClusterOptions(program.command("reset-time"))
     .description("Set the store's time back to the clocks of the voters")
     .addHelpText("after", help);
   command.action(() => withCluster(command, io, resetTime));
 }
 
 async function resetTime(call: ClusterCall): Promise<void> {
-  const { client, timeoutMs = resetTimeoutMs, json, io } = call;
+  const { client, timeoutMs, json, io } = call;
   await runChange((limits) => client.resetTime(limits), {
     what: "the time was reset",
     check: "octopii status",

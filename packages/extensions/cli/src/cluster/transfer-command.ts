@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import { defaultTimeoutMs, runChange } from "../client/requests.js";
+import { runChange } from "../client/requests.js";
 import { parseNodeId } from "../command/argument-parsers.js";
 import type { CommandContext } from "../command/command.js";
 
@@ -16,7 +16,7 @@ Exit codes: 0 the target is the leader; 1 leadership did not move, moved to
 another node, or the outcome is unknown; 2 invalid input.`;
 
 export function addTransferCommand(program: Command, { io }: CommandContext): void {
-  const command = addClusterOptions(program.command("transfer"), defaultTimeoutMs)
+  const command = addClusterOptions(program.command("transfer"))
     .description("Transfer leadership to another node")
     .argument("<id>", "the new leader, which must be a voter", parseNodeId)
     .addHelpText("after", help);

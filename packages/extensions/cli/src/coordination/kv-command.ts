@@ -48,7 +48,7 @@ outcome; 2 invalid input.`;
 const maxPageKeys = 1_000;
 
 export function addKvCommand(program: Command, { io }: CommandContext): void {
-  const kv = addClusterOptions(program.command("kv"), defaultTimeoutMs)
+  const kv = addClusterOptions(program.command("kv"))
     .description("Read and write the key-value store of a cluster")
     .enablePositionalOptions(false)
     .addHelpText("after", help);

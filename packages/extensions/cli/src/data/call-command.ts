@@ -9,7 +9,7 @@ import {
   withCluster,
 } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import { defaultTimeoutMs, type Limits, runChange, runQuery } from "../client/requests.js";
+import { type Limits, runChange, runQuery } from "../client/requests.js";
 import { parsePath } from "../command/argument-parsers.js";
 import type { CommandContext } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
@@ -53,7 +53,7 @@ interface Handlers {
 
 export function addCallCommand(program: Command, { io }: CommandContext): void {
   const kind = new Option("--kind <kind>", "fail unless the name is of this kind");
-  const command = addClusterOptions(program.command("call [name] [input]"), defaultTimeoutMs)
+  const command = addClusterOptions(program.command("call [name] [input]"))
     .description("Run a command or a query of a store or typed machine")
     .option("--file <file>", 'read the input from a file ("-" for stdin)', parsePath)
     .addOption(kind.choices(["command", "query"]))

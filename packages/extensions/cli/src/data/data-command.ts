@@ -5,7 +5,6 @@ import { openBackup } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { addMomentOptions, hasMoment, withPastFile } from "../backup/backup-source.js";
 import { addClusterOptions, withAdmin, withCluster } from "../client/cluster-command.js";
-import { defaultTimeoutMs } from "../client/requests.js";
 import { integerParser, parseOutputPath, parsePath } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, setDefaultAction, usageError } from "../command/command.js";
 import { type AdminCall, describeStore, type ReadCall } from "../data/calls.js";
@@ -95,7 +94,7 @@ member failed: run it again when that member is back.`;
 
 export function addDataCommand(program: Command, context: CommandContext): void {
   const { io } = context;
-  const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
+  const data = addMomentOptions(addClusterOptions(program.command("data")))
     .description("Read and change a store's tables, or export a typed machine")
     .option("--backup <backup>", "read a backup file or a continuous backup", parsePath)
     .enablePositionalOptions(false)

@@ -3,7 +3,7 @@ import type { CallOptions, JobState } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
-import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
+import { runChange, runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import { type Io, setDefaultAction } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
@@ -71,7 +71,7 @@ export function addQueueCommand<ListOptions>(
   io: Io,
   { name, description, help, status, list, show, changes }: QueueCommand<ListOptions>,
 ): void {
-  const group = addClusterOptions(program.command(name), defaultTimeoutMs)
+  const group = addClusterOptions(program.command(name))
     .description(description)
     .enablePositionalOptions(false)
     .addHelpText("after", help);

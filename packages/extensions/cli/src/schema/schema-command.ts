@@ -1,7 +1,6 @@
 import type { SchemaCheck } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../client/cluster-command.js";
-import { defaultTimeoutMs } from "../client/requests.js";
 import { integerParser, parsePath } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
 import { showValue } from "../data/json.js";
@@ -34,7 +33,7 @@ interface CheckFlags {
 export function addSchemaCommand(program: Command, context: CommandContext): void {
   const { io } = context;
   const schema = program.command("schema").description("Check a definition before deploying it");
-  const check = addClusterOptions(schema.command("check"), defaultTimeoutMs)
+  const check = addClusterOptions(schema.command("check"))
     .description("Report what deploying a definition would do, and change nothing")
     .argument("<module>", "TypeScript or JavaScript that exports the definition", parsePath)
     .option("--export <name>", "the export to check, if there are several")
