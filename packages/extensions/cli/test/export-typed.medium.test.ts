@@ -100,19 +100,17 @@ it("exports one log index of a large state that keeps changing", async () => {
   expect((await exportState("--at-revision", `${header.index}`)).lines).toEqual(lines);
 });
 
-it("splits the named collections, and explains what needs a store", async () => {
+it("explains what needs a store", async () => {
   const service = await Service.create(ledger, [1]);
   await service.start([1]);
   await service.add(1);
-  const split = await octopii("data", "export", "-", "--split", "rows.*.tags", "--split", "typo");
-  expect(split.stdout).toContain('{"path":["rows",0,"tags",0],"value":"new"}\n');
-  expect(split.stderr).toMatch(/^Warning: --split typo matches no collection.\nExported/);
+  const exported = await octopii("data", "export", "-");
   expect(await octopii("data", "export", "-", "rows")).toMatchObject(failure(2, "no tables"));
   expect(await octopii("data", "export", "-", "--format", "csv")).toMatchObject(
     failure(2, "only as JSON Lines"),
   );
   const file = service.locate("state.jsonl");
-  writeFileSync(file, split.stdout);
+  writeFileSync(file, exported.stdout);
   for (const args of [[], ["scan", "rows"], ["set", "rows", "a", "1"], ["import", file]])
     expect(await octopii("data", ...args)).toMatchObject(failure(2, "data export"));
 
@@ -121,9 +119,6 @@ it("splits the named collections, and explains what needs a store", async () => 
   await using _ = app.node;
   expect(await octopii("data", "import", file, ...app.admin)).toMatchObject(
     failure(2, "typed machine cannot be imported"),
-  );
-  expect(await octopii("data", "export", "-", "--split", "a", ...app.admin)).toMatchObject(
-    failure(2, "is for a typed machine"),
   );
 });
 

@@ -17,18 +17,8 @@ it.for(Object.entries(collections))(
       const rows = create(items);
       const listValues = (...args: Parameters<typeof splitState>) =>
         Array.from(splitState(...args), ({ value }) => value);
-      expect(listValues(rows, new Map(), () => false)).toEqual([create([]), ...items]);
-      expect(listValues({ shop: { rows } }, declared, () => false)).toEqual([
-        {},
-        {},
-        create([]),
-        ...items,
-      ]);
-      expect(listValues([{ id: 1, rows }], new Map(), (path) => path[1] === "rows")).toEqual([
-        [],
-        { id: 1, rows: create([]) },
-        ...items,
-      ]);
+      expect(listValues(rows, new Map())).toEqual([create([]), ...items]);
+      expect(listValues({ shop: { rows } }, declared)).toEqual([{}, {}, create([]), ...items]);
     }
   },
 );
@@ -36,7 +26,7 @@ it.for(Object.entries(collections))(
 it("keeps a row on one line, except for the rows of its Maps", () => {
   const row = { tags: new Set(["a"]), address: { lines: ["b"] }, ["__proto__"]: 1 };
   const state = { acme: { ...row, years: [new Map([[7, row]])] } };
-  expect([...splitState(state, new Map(), () => false)]).toEqual([
+  expect([...splitState(state, new Map())]).toEqual([
     { path: [], value: {} },
     { path: ["acme"], value: { ...row, years: [new Map()] } },
     { path: ["acme", "years", 0, 7], value: row },

@@ -64,8 +64,7 @@ store with the admin role, and of the exported tables with any other.
 The export of a defineStateMachine() is of one log index, and needs the
 permission of a backup. Each line between the first and the last is
 {"path":[KEY,…],"value":…}. Every Map, and each collection of the initial state,
-is written empty, followed by a line for each row. To do that for an array, a
-Set or an object inside a row, name it: --split 'rooms.*.messages'.`;
+is written empty, followed by a line for each row.`;
 
 const importHelp = `
 Without --table, reads what export writes, for the same store and version.
@@ -192,13 +191,8 @@ function addFileCommands(data: Command, io: Io): void {
         "csv",
       ]),
     )
-    .option(
-      "--split <path>",
-      "typed machine: a line for each item of this collection",
-      (path: string, earlier: string[] | undefined) => [...(earlier ?? []), path],
-    )
     .addHelpText("after", exportHelp)
-    .action((file: string, tables: string[], options: Pick<ExportRequest, "format" | "split">) =>
+    .action((file: string, tables: string[], options: Pick<ExportRequest, "format">) =>
       withExactStdout(file === "-", io, () =>
         (readsPast(data) ? exportPast : exportLive)(data, io, { ...options, file, tables }),
       ),
@@ -235,7 +229,6 @@ async function exportLive(data: Command, io: Io, request: ExportRequest): Promis
       if (isOtherMachine(error)) return false;
       throw error;
     }
-    refuseSplit(request);
     await exportCluster(request.file, request.tables, call, request.format);
     return true;
   });
@@ -248,14 +241,9 @@ function exportPast(data: Command, io: Io, request: ExportRequest): Promise<void
     const info = await verifyBackup(path);
     if (info.isTyped || !info.stateMachine?.startsWith("store/"))
       return exportTypedBackup(request, { ...info, path }, output);
-    refuseSplit(request);
     return exportBackup(request.file, request.tables, path, output, request.format);
   }
   return withPastFile(data, io, exportFile, "export");
-}
-
-function refuseSplit({ split }: ExportRequest): void {
-  if (split !== undefined) throw usageError("--split is for a typed machine. Omit it for a store");
 }
 
 const isOtherMachine = (error: unknown): boolean =>

@@ -6,7 +6,6 @@ import type { ClusterCall } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { usageError } from "../command/command.js";
 import { inputError } from "../errors.js";
-import { printNote } from "../terminal/output.js";
 import {
   chunkChars,
   type Export,
@@ -27,14 +26,9 @@ export interface ExportRequest {
   readonly file: string;
   readonly tables: readonly string[];
   readonly format?: ExportFormat;
-  /** Paths such as `rooms.*.messages`. */
-  readonly split?: readonly string[];
 }
 
 type BackupFile = BackupInfo & { readonly path: string };
-
-/** A longer line causes a hint on stderr. It does not affect the file. */
-const longLineChars = 1024 * 1024;
 
 /** Exports through a backup, so the node checks that permission, and the state is of one index. */
 export async function exportTypedCluster(request: ExportRequest, call: ClusterCall): Promise<void> {
@@ -45,7 +39,7 @@ export async function exportTypedCluster(request: ExportRequest, call: ClusterCa
     withTemporaryDirectory("export", run.signal, async (directory) => {
       const path = join(directory, "backup");
       const info = await takeBackup(path, call, run);
-      await writeState({ ...info, path }, request, run);
+      await writeState({ ...info, path }, run);
     }),
   );
 }
@@ -58,7 +52,7 @@ export async function exportTypedBackup(
   if (!backup.isTyped) throw cannotExportError();
   validateRequest(request);
   validateTarget(request.file, backup.path);
-  await runExport(request.file, "jsonl", output, (run) => writeState(backup, request, run));
+  await runExport(request.file, "jsonl", output, (run) => writeState(backup, run));
 }
 
 function validateRequest({ file, tables, format }: ExportRequest): void {
@@ -70,28 +64,18 @@ function validateRequest({ file, tables, format }: ExportRequest): void {
     );
 }
 
-async function writeState(backup: BackupFile, request: ExportRequest, run: Export): Promise<void> {
-  const { io, progress, signal } = run;
+async function writeState(backup: BackupFile, run: Export): Promise<void> {
+  const { progress, signal } = run;
   const { stateMachine, index, cluster } = backup;
   progress.show("Reading the state");
   const { state, version, fields } = await decodeTypedState(readState(backup.path, signal));
   const createdAt = new Date(systemClock.wallTime()).toISOString();
   const header = { format: 1, stateMachine, version, index, cluster, createdAt };
-  const patterns = (request.split ?? []).map((text) => text.split("."));
-  const unused = new Set(patterns);
-  function select(path: StateLine["path"]): boolean {
-    const matching = patterns.filter((pattern) => matches(pattern, path));
-    for (const pattern of matching) unused.delete(pattern);
-    return matching.length > 0;
-  }
   let values = 0;
-  let longLine: StateLine | undefined;
   async function* formatChunks(): AsyncGenerator<string> {
     let chunk = `${showValue({ $export: header })}\n`;
-    for (const line of splitState(state, fields, select)) {
-      const text = formatStateLine(line);
-      if (text.length > longLineChars) longLine ??= line;
-      chunk += `${text}\n`;
+    for (const line of splitState(state, fields)) {
+      chunk += `${formatStateLine(line)}\n`;
       values++;
       if (chunk.length < chunkChars) continue;
       yield chunk;
@@ -102,10 +86,6 @@ async function writeState(backup: BackupFile, request: ExportRequest, run: Expor
     yield `${chunk}${endMark}\n`;
   }
   if (!(await writeChunks(formatChunks(), run))) return;
-  for (const pattern of unused)
-    io.stderr.write(`Warning: --split ${pattern.join(".")} matches no collection.\n`);
-  if (longLine !== undefined)
-    printNote(io.stderr, `${describeLongLine(longLine, "exceeds 1 MiB")}\n`);
   printSummary(`the state at log index ${index}`, { values, index }, run);
 }
 
@@ -116,18 +96,12 @@ async function* readState(path: string, signal: AbortSignal): AsyncGenerator<Uin
   }
 }
 
-const matches = (pattern: readonly string[], path: StateLine["path"]): boolean =>
-  pattern.length === path.length &&
-  pattern.every((key, at) => key === "*" || key === String(path[at]));
-
 function formatStateLine(line: StateLine): string {
   try {
     return showValue(line);
   } catch (cause) {
     if (!(cause instanceof RangeError)) throw cause;
-    throw inputError(describeLongLine(line, `cannot be written (${cause.message})`), { cause });
+    const message = `The line of ${showValue(line.path)} cannot be written (${cause.message}). Keep a large collection in a Map, whose rows get their own lines.`;
+    throw inputError(message, { cause });
   }
 }
-
-const describeLongLine = ({ path }: StateLine, problem: string): string =>
-  `The line of ${showValue(path)} ${problem}. If it holds a large collection, name that with --split, as in --split 'rooms.*.messages'.`;
