@@ -1,33 +1,23 @@
 import { describe, expect, it } from "vitest";
 import {
+  escapeText,
   formatDuration,
   formatSize,
   measureWidth,
-  showBytes,
   truncate,
   wantsColour,
   wrap,
 } from "../src/terminal/text.js";
 
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-
-describe("showBytes", () => {
-  it("shows UTF-8 as text", () => {
-    expect(showBytes(bytes("grün 你好"), 40)).toBe("grün 你好");
+describe("escapeText", () => {
+  it("keeps printable text", () => {
+    expect(escapeText("grün 你好")).toBe("grün 你好");
   });
 
   it("escapes control and bidirectional formatting characters", () => {
-    expect(showBytes(bytes("a\x1b[2Jb\x07\r\n\t\u202ec"), 60)).toBe(
-      "a\\u{1b}[2Jb\\u{7}\\u{d}\\n\\t\\u{202e}c",
+    expect(escapeText("a\x1b[2Jb\x07\r\n\t\u202ec")).toBe(
+      "a\\u001b[2Jb\\u0007\\u000d\\u000a\\u0009\\u202ec",
     );
-  });
-
-  it("shows only the size of binary data", () => {
-    expect(showBytes(new Uint8Array([0xff, 0xfe, 0]), 40)).toBe("3 B of binary data");
-  });
-
-  it("truncates to the given width", () => {
-    expect(showBytes(bytes("x".repeat(100)), 10)).toBe(`${"x".repeat(9)}…`);
   });
 });
 

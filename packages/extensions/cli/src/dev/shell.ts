@@ -11,8 +11,8 @@ import {
   formatSize,
   measureWidth,
   type Paint,
-  showBytes,
   type Tone,
+  truncate,
   wrap,
 } from "../terminal/text.js";
 import type { DevCluster } from "./cluster.js";
@@ -114,9 +114,7 @@ export class Shell {
     if (command === undefined) {
       const hint =
         suggest(name, [...this.#commands.keys()]) || '; type "help" to list the commands';
-      return this.#printWarning(
-        `Unknown command "${showBytes(new TextEncoder().encode(name), 20)}"${hint}`,
-      );
+      return this.#printWarning(`Unknown command "${this.#show(name, 20)}"${hint}`);
     }
     try {
       await command.run(rest);
@@ -158,7 +156,11 @@ export class Shell {
     );
     if (entry === undefined)
       this.#printResult(`key "${this.#show(key)}" not found`, started, "warning");
-    else this.#printResult(showBytes(toBytes(entry), this.#output.columns() - 14), started);
+    else
+      this.#printResult(
+        this.#show(toBytes(entry).toString(), this.#output.columns() - 14),
+        started,
+      );
   }
 
   async #delete(rest: string): Promise<void> {
@@ -293,8 +295,8 @@ export class Shell {
     return null;
   }
 
-  #show(text: string): string {
-    return showBytes(new TextEncoder().encode(text), 30);
+  #show(text: string, columns = 30): string {
+    return truncate(escapeText(text), columns);
   }
 
   #printResult(text: string, started: number, tone?: Tone): void {

@@ -114,29 +114,6 @@ function measureFittingPrefix(text: string, columns: number, begin: number): num
   return index;
 }
 
-/**
- * Formats bytes for a terminal: UTF-8 text with control characters escaped, or only the size for
- * binary data.
- */
-export function showBytes(bytes: Uint8Array, columns: number): string {
-  const text = decode(bytes);
-  if (text === null) return `${formatSize(bytes.length)} of binary data`;
-  const shown = text.replace(/\p{Cc}|\p{Cf}|\p{Zl}|\p{Zp}/gu, (character) => {
-    if (character === "\n") return "\\n";
-    if (character === "\t") return "\\t";
-    return `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`;
-  });
-  return truncate(shown, columns);
-}
-
-function decode(bytes: Uint8Array): string | null {
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return null;
-  }
-}
-
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];
 
 /** Formats a size in binary units, with one decimal below 100. */
