@@ -23,6 +23,8 @@ describe("compare-and-swap", () => {
   it("writes only if the value matches", async () => {
     expect(await kv("put colour red --if-value green")).toMatchObject(notMet);
     await kv("put colour green");
+    // A revision has 16 digits after a restore.
+    expect(await kv(`put colour red --if-revision ${2 ** 52}`)).toMatchObject(notMet);
     expect(await kv("put colour red --if-value green")).toMatchObject({ code: 0 });
     expect(await kv("put colour blue --if-value green")).toMatchObject(notMet);
     expect(await kv("del colour --if-value green")).toMatchObject(notMet);
