@@ -1,10 +1,11 @@
 import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
-import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
+import { asNode, getAddress, getSystem, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { toRpcError } from "../../src/client/index.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import type { EmbeddedNode } from "../../src/internal.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
+import { queryMethod } from "../../src/protocol/methods.js";
 import { counter, counterClient } from "../support/counter.js";
 import { bytes, text } from "../support/nodes.js";
 import { captureError } from "../support/promises.js";
@@ -168,4 +169,16 @@ describe("runOnLeader", () => {
       outcome: "failed",
     });
   });
+});
+
+it("denies a member's query that names its caller in malformed JSON, and logs no error", async () => {
+  const { world, run, leader, follower, logs } = await startCluster(keyValueStore);
+  const process = world.process("member", { identity: asNode(follower().id) });
+  const client = createClient({ addresses: [getAddress(leader().id)] }, getSystem(process));
+  const call = client.call(queryMethod, bytes(""), { metadata: { "octopii.forwarded": "{" } });
+  await expect(run(call)).rejects.toMatchObject({
+    code: "OCTOPII_PERMISSION_DENIED",
+    outcome: "failed",
+  });
+  expect(logs.filter((line) => line.includes("RPC handler failed"))).toEqual([]);
 });
