@@ -41,8 +41,7 @@ import { maxConfigurationMembers } from "@octopii/raft/internal";
  * complete footer is incomplete.
  *
  * The data passes through CRC-32, as in the files of etcd and RocksDB. On a processor without SHA
- * instructions, hashing it with SHA-256 took 40% of the time to write or load a snapshot. Version
- * 1, which is still read, did that: its checksums cover the data in place of its CRC-32.
+ * instructions, hashing it with SHA-256 took 40% of the time to write or load a snapshot.
  */
 const snapshotFormatVersion = 2;
 
@@ -66,7 +65,6 @@ export const maxHeaderBytes: number = configurationOffset + maxConfigurationByte
 
 /** A decoded header. */
 export interface SnapshotHeader {
-  readonly version: number;
   readonly group: GroupId;
   readonly metadata: SnapshotMetadata;
   readonly byteLength: number;
@@ -90,11 +88,9 @@ function computeChecksum(...parts: readonly Uint8Array[]): Uint8Array {
 export function computeChunkChecksum(
   previous: Uint8Array,
   data: Uint8Array,
-  version: number = snapshotFormatVersion,
 ): Uint8Array {
   const summary = new Uint8Array(chunkLengthBytes + 4);
   writeU32(summary, 0, data.length);
-  if (version === 1) return computeChecksum(previous, summary.subarray(0, chunkLengthBytes), data);
   writeU32(summary, chunkLengthBytes, crc32(data));
   return computeChecksum(previous, summary);
 }
@@ -136,7 +132,7 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   const version = readU32(bytes, versionOffset);
   const configurationLength = readU32(bytes, configurationLengthOffset);
   const end = configurationOffset + configurationLength;
-  if (version !== snapshotFormatVersion && version !== 1) {
+  if (version !== snapshotFormatVersion) {
     // A flipped bit in the version would look like another release's file, which is refused instead
     // of repaired. If the checksum matches with this release's version in its place, the field is
     // corrupt, and the checks below report that.
@@ -156,7 +152,6 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   if (!configuration.accepted)
     throw corruptionError(path, configurationOffset, configuration.rejection.message);
   return {
-    version,
     group: readU64(bytes, idsOffset),
     metadata: {
       index: readU64(bytes, idsOffset + 8),

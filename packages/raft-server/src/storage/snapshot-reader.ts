@@ -77,7 +77,6 @@ export async function* readSnapshotChunks(
     const expected = computeChunkChecksum(
       checksum,
       found.subarray(chunkLengthBytes, end),
-      header.version,
     );
     if (!bytesEqual(found.subarray(end, end + checksumBytes), expected))
       throw corruptionError(path, position, "a chunk checksum does not match");
