@@ -141,8 +141,6 @@ export interface NodeDependencies {
    * share one. Closing the runtime closes its nodes. Default: a private runtime.
    */
   readonly runtime?: Runtime;
-  /** Whether closing the node also closes `runtime`. Default: false. */
-  readonly ownsRuntime?: boolean;
 }
 
 /** The dependencies of `createEmbeddedNode`: those of any node, and the hooks of a layer. */
@@ -214,8 +212,6 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
   readonly tasks: TaskGroup;
-  /** Cancels the tasks and timers, and closes the runtime if the node owns it. */
-  readonly closeTasks: () => Promise<void>;
 }
 
 /** @throws {CoreError} `CONFIGURATION_INVALID` */
@@ -267,7 +263,6 @@ export function validateDependencies(
       continuousBackup: withMethods("the export of @octopii/backup", "configure"),
       faults: withMethods("a fault table", "of"),
       runtime: withMethods("a runtime", "group"),
-      ownsRuntime: boolean,
     },
     "dependencies",
   );
@@ -355,10 +350,5 @@ export function resolveDependencies(
     continuousBackup: provided.continuousBackup ?? null,
     faults: provided.faults ?? null,
     tasks,
-    closeTasks: async () => {
-      await tasks.close();
-      // A runtime that is already closing waits for this node, so awaiting it would deadlock.
-      if (provided.ownsRuntime === true && runtime.state === "open") await runtime.close();
-    },
   };
 }

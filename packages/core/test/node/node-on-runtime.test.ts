@@ -7,7 +7,6 @@ import {
   keyValueClient,
   keyValueStore,
   type Node,
-  type NodeDependencies,
 } from "../../src/index.js";
 import { bytes, createIdentity, text } from "../support/nodes.js";
 
@@ -18,7 +17,7 @@ interface Host {
   readonly process: SimulatedProcess;
   readonly runtime: Runtime;
   readonly events: RuntimeEvent[];
-  node(name: string, dependencies?: Partial<NodeDependencies>): Node;
+  node(name: string): Node;
   start(...nodes: Node[]): Promise<void>;
 }
 
@@ -37,12 +36,12 @@ function createHost(seed: number): Host {
     },
   );
   let port = 7000;
-  const node = (name: string, dependencies: Partial<NodeDependencies> = {}): Node => {
+  const node = (name: string): Node => {
     const members = [{ id: 1, address: `n1:${port++}` }];
     const transport = process.createTransport();
     return createNode(
       { id: 1, cluster: "test", directory: `/${name}`, members, tickMs: 20 },
-      { stateMachine: keyValueStore(), random, fileSystem, transport, runtime, ...dependencies },
+      { stateMachine: keyValueStore(), random, fileSystem, transport, runtime },
     );
   };
   const start = async (...nodes: Node[]): Promise<void> => {
@@ -78,19 +77,9 @@ describe("a node on a supplied runtime", () => {
     expect(runtime.stats()).toMatchObject({ tasks: 0, timers: 0 });
   });
 
-  it("closes the runtime if ownsRuntime is set", async () => {
-    const { runtime, world, node, start } = createHost(3);
-    const only = node("only", { ownsRuntime: true });
-    await start(only);
-    await world.runUntilSettled(only.close());
-    expect(runtime.state).toBe("closed");
-  });
-
-  it.each([false, true])(
-    "shuts down cleanly when the runtime closes (ownsRuntime: %s)",
-    async (ownsRuntime) => {
+  it("shuts down cleanly when the runtime closes", async () => {
       const { runtime, world, process, events, node, start } = createHost(4);
-      const one = node("one", { ownsRuntime });
+      const one = node("one");
       await start(one);
       await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
       const pending = one.propose(bytes("late")).catch((error: unknown) => error);
@@ -105,8 +94,7 @@ describe("a node on a supplied runtime", () => {
       await expect(one.propose(bytes("x"))).rejects.toMatchObject({
         code: "OCTOPII_CLOSED",
       });
-    },
-  );
+  });
 
   it("releases its tasks and timers if startup fails", async () => {
     const { runtime, world, process, node } = createHost(7);
