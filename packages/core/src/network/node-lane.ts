@@ -104,35 +104,27 @@ export function createNodeLane(
 ): NodeLane {
   return {
     async sendFile(member, path, options = {}) {
-      checkArgument("sendFile()", "member", member, integer(1));
       checkArgument("sendFile()", "path", path, aPath);
-      checkArgument("sendFile()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+      const sendOptions = prepareSend("sendFile()", member, options);
       const file = anchorPath(path, fileSystem);
       return routes.run(member, options, (over) => lane.sendFile(over, file, sendOptions));
     },
     async sendDirectory(member, path, options = {}) {
-      checkArgument("sendDirectory()", "member", member, integer(1));
       checkArgument("sendDirectory()", "path", path, aPath);
-      checkArgument("sendDirectory()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+      const sendOptions = prepareSend("sendDirectory()", member, options);
       const root = anchorPath(path, fileSystem);
       return routes.run(member, options, (over) => lane.sendDirectory(over, root, sendOptions));
     },
     async sendBytes(member, bytes, options) {
-      checkArgument("sendBytes()", "member", member, integer(1));
       checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
-      checkArgument("sendBytes()", "options", options, anObject);
-      const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+      const sendOptions = prepareSend("sendBytes()", member, options);
       const stamped = stampBytes(bytes);
       return routes.run(member, options, (over) => lane.sendBytes(over, stamped, sendOptions));
     },
     async sendStream(member, source, options) {
       checkArgument("sendStream()", "source", source, anAsyncIterable);
       return withSource("sendStream()", source, async (taken) => {
-        checkArgument("sendStream()", "member", member, integer(1));
-        checkArgument("sendStream()", "options", options, anObject);
-        const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+        const sendOptions = prepareSend("sendStream()", member, options);
         // A stream can be read only once, so it could not be sent again if the bulk TCP connection
         // failed. Send it on the member's main connection.
         const { shared } = await routes.find(member, options);
@@ -159,4 +151,16 @@ export function createNodeLane(
     cleanUp: (directory) => lane.cleanUp(directory),
     stats: () => lane.stats(),
   };
+}
+
+/** Checks the arguments that every kind of send has, and returns the options for the lane. */
+function prepareSend<Options extends NodeSendOptions>(
+  call: string,
+  member: NodeId,
+  options: Options,
+): Omit<Options, "connectTimeoutMs"> {
+  checkArgument(call, "member", member, integer(1));
+  checkArgument(call, "options", options, anObject);
+  const { connectTimeoutMs, ...sendOptions } = copyMetadata(options);
+  return sendOptions;
 }

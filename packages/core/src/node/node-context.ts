@@ -55,13 +55,8 @@ export function createNodeContext(
   };
 }
 
-/** The result of `openNode`. */
-export interface OpenedNode extends Pick<EmbeddedNode, "listenLocally"> {
-  readonly components: Components;
-  readonly features: Features;
+/** A started node. Only the code that wires the node sees all of it. */
+export interface RunningNode extends Components, Features, Pick<EmbeddedNode, "listenLocally"> {
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }
-
-/** A started node. Only the code that wires the node sees all of it. */
-export type RunningNode = Components & Features & Pick<OpenedNode, "listenLocally" | "close">;

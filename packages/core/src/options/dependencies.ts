@@ -35,10 +35,8 @@ import {
 } from "@octopii/system";
 import type { MessageTap, NetworkFaults } from "../network/network-faults.js";
 import type { BackupExtension } from "../types/backup-extension.js";
-import type { BaseDependencies } from "../types/base-dependencies.js";
 import { configurationError } from "../types/errors.js";
 import type { Alarm, NodeEvent } from "../types/events.js";
-import type { RunContained } from "../types/executor-hooks.js";
 import type { Authorize } from "../types/operation.js";
 import {
   type EmbeddedStateMachine,
@@ -180,36 +178,29 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly waitsForPredecessor?: boolean;
 }
 
+/** The dependencies that have no default. They are null if the application passes none. */
+type WithoutDefault =
+  | "transport"
+  | "onEvent"
+  | "onMessage"
+  | "services"
+  | "onOffer"
+  | "onRequest"
+  | "authorize"
+  | "beforeClose"
+  | "replicatedTime"
+  | "getVersions"
+  | "continuousBackup"
+  | "faults";
+type Provided = Required<EmbeddedNodeDependencies>;
+type Nullable = { readonly [Name in WithoutDefault]: Provided[Name] | null };
+
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
-export interface ResolvedDependencies extends BaseDependencies {
-  readonly stateMachine: EmbeddedStateMachine;
-  readonly transport: Transport | null;
-  readonly fileSystem: FileSystem;
-  readonly openLog: OpenLog | undefined;
+export interface ResolvedDependencies
+  extends Omit<Provided, WithoutDefault | "runtime" | "openLog">,
+    Nullable {
+  readonly openLog?: OpenLog | undefined;
   readonly polls: PollScheduler;
-  readonly random: Random;
-  readonly resolveHost: ResolveHost;
-  readonly measureMemory: () => MemoryUsage;
-  readonly runContained: RunContained;
-  readonly onEvent: ((event: NodeEvent) => void) | null;
-  readonly onMessage: MessageTap | null;
-  readonly services: RpcRouter | null;
-  readonly serviceOperations: NonNullable<EmbeddedNodeDependencies["serviceOperations"]>;
-  readonly onOffer: OfferHandler | null;
-  readonly onRequest: RequestHandler | null;
-  readonly allowLaneClients: boolean;
-  readonly authorize: Authorize | null;
-  readonly remoteProposals: boolean;
-  readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
-  readonly replicatedTime: ReplicatedTime | null;
-  readonly mayHandOverTo: (id: number) => boolean;
-  readonly measureLeaderWork: () => number;
-  readonly findAlarms: () => readonly Alarm[];
-  readonly canUseState: () => boolean;
-  readonly getVersions: ((isRunning: boolean) => Versions) | null;
-  readonly waitsForPredecessor: boolean;
-  readonly continuousBackup: BackupExtension | null;
-  readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
   readonly tasks: TaskGroup;
 }

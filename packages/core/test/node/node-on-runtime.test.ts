@@ -2,12 +2,7 @@ import { createRuntime, type Runtime, type RuntimeEvent } from "@octopii/runtime
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import {
-  createNode,
-  keyValueClient,
-  keyValueStore,
-  type Node,
-} from "../../src/index.js";
+import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { bytes, createIdentity, text } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
@@ -78,22 +73,22 @@ describe("a node on a supplied runtime", () => {
   });
 
   it("shuts down cleanly when the runtime closes", async () => {
-      const { runtime, world, process, events, node, start } = createHost(4);
-      const one = node("one");
-      await start(one);
-      await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
-      const pending = one.propose(bytes("late")).catch((error: unknown) => error);
-      expect(await world.runUntilSettled(runtime.close())).toEqual({
-        cancelled: [],
-        abandoned: [],
-      });
-      expect(one.status().role).toBe("stopped");
-      expect(process.disk.openFiles).toBe(0);
-      expect(await world.runUntilSettled(pending)).toBeDefined();
-      expect(events.map(({ type }) => type)).toEqual(["closing", "closed"]);
-      await expect(one.propose(bytes("x"))).rejects.toMatchObject({
-        code: "OCTOPII_CLOSED",
-      });
+    const { runtime, world, process, events, node, start } = createHost(4);
+    const one = node("one");
+    await start(one);
+    await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
+    const pending = one.propose(bytes("late")).catch((error: unknown) => error);
+    expect(await world.runUntilSettled(runtime.close())).toEqual({
+      cancelled: [],
+      abandoned: [],
+    });
+    expect(one.status().role).toBe("stopped");
+    expect(process.disk.openFiles).toBe(0);
+    expect(await world.runUntilSettled(pending)).toBeDefined();
+    expect(events.map(({ type }) => type)).toEqual(["closing", "closed"]);
+    await expect(one.propose(bytes("x"))).rejects.toMatchObject({
+      code: "OCTOPII_CLOSED",
+    });
   });
 
   it("releases its tasks and timers if startup fails", async () => {

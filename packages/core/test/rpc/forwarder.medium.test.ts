@@ -1,5 +1,11 @@
 import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
-import { asNode, getAddress, getSystem, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
+import {
+  asNode,
+  getAddress,
+  getSystem,
+  startCluster,
+  type TestCluster,
+} from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { toRpcError } from "../../src/client/index.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";

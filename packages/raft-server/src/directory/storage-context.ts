@@ -82,6 +82,7 @@ export interface StorageContext {
   readonly dependencies: ResolvedStorageDependencies;
 }
 
+/** Fills in the defaults. */
 export function resolveStorageDependencies(
   provided: StorageDependencies,
 ): ResolvedStorageDependencies {

@@ -85,10 +85,7 @@ function computeChecksum(...parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Returns the checksum of a chunk that follows the checksum `previous`. */
-export function computeChunkChecksum(
-  previous: Uint8Array,
-  data: Uint8Array,
-): Uint8Array {
+export function computeChunkChecksum(previous: Uint8Array, data: Uint8Array): Uint8Array {
   const summary = new Uint8Array(chunkLengthBytes + 4);
   writeU32(summary, 0, data.length);
   writeU32(summary, chunkLengthBytes, crc32(data));

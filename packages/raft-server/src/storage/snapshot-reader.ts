@@ -74,10 +74,7 @@ export async function* readSnapshotChunks(
       throw corruptionError(path, position, `a chunk has an invalid length of ${length} bytes`);
     if (found.length < end + checksumBytes)
       throw corruptionError(path, position + found.length, "the file is truncated");
-    const expected = computeChunkChecksum(
-      checksum,
-      found.subarray(chunkLengthBytes, end),
-    );
+    const expected = computeChunkChecksum(checksum, found.subarray(chunkLengthBytes, end));
     if (!bytesEqual(found.subarray(end, end + checksumBytes), expected))
       throw corruptionError(path, position, "a chunk checksum does not match");
     checksum = expected;

@@ -5,10 +5,10 @@ import type { ManagedTransport } from "../../network/transport/managed-transport
 import { encodeRevoke } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
 import { type SerialNumbers, serialNumbersMethod } from "../../protocol/methods.js";
+import type { AttemptLimits } from "../../protocol/retry.js";
 import { parseSerialNumber } from "../../protocol/serial-number.js";
 import { unwrapResult } from "../../replication/apply-result.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
-import type { CallOptions } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
 
 /** Bounds the list, which every snapshot and checkpoint contains. */
@@ -22,7 +22,6 @@ export interface RevocationParts {
   readonly peers: ConnectedPeers;
   readonly managedTransport: ManagedTransport | null;
 }
-type Limits = CallOptions & { readonly timeoutMs: number };
 
 /** Responds to the leader's check before a revocation. */
 export function serveSerialNumbers({
@@ -46,7 +45,7 @@ export async function revokeOnLeader(
   leader: RevocationParts,
   text: string,
   caller: PeerIdentity | undefined,
-  limits: Limits,
+  limits: AttemptLimits,
 ): Promise<void> {
   const serialNumber = parseSerialNumber(text) ?? text;
   const { raft, stateMachine } = leader.group;
@@ -115,7 +114,7 @@ export async function revokeOnLeader(
  */
 async function fetchSerialNumbers(
   { group, memberCalls, peers, managedTransport }: RevocationParts,
-  limits: Limits,
+  limits: AttemptLimits,
 ): Promise<Map<NodeId, string | null>> {
   const { id: ownId, configuration } = group.raft.status();
   const found = new Map([[ownId, managedTransport?.serialNumber ?? null]]);

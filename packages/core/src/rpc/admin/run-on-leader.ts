@@ -5,10 +5,10 @@ import type { AdminRequest } from "../../protocol/admin-request.js";
 import { encodeSkip } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
 import { statusMethod } from "../../protocol/methods.js";
+import type { AttemptLimits } from "../../protocol/retry.js";
 import { unwrapResult } from "../../replication/apply-result.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
-import type { CallOptions } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
 
 /**
@@ -16,12 +16,6 @@ import { CoreError } from "../../types/errors.js";
  * skip.
  */
 const statusTimeoutMs = 1_000;
-
-/** The deadline and cancellation of one step. */
-interface Limits {
-  readonly timeoutMs: number;
-  readonly signal?: AbortSignal;
-}
 
 /**
  * Runs an admin operation on the leader. On any other node it fails, usually with Raft's
@@ -33,7 +27,7 @@ export async function runOnLeader(
     AdminRequest,
     { type: "revoke" | "resetTime" | "claimBackup" | "turnOffBackup" }
   >,
-  limits: Limits,
+  limits: AttemptLimits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
   const { membership } = leader;
@@ -59,13 +53,17 @@ export async function runOnLeader(
   }
 }
 
-async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Promise<void> {
+async function promote(raft: RaftNode<unknown>, id: NodeId, limits: AttemptLimits): Promise<void> {
   if (await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits))
     return;
   await raft.addVoter(id, { ...limits, membersOnly: true });
 }
 
-async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
+async function transfer(
+  raft: RaftNode<unknown>,
+  target: NodeId,
+  limits: AttemptLimits,
+): Promise<void> {
   if (
     await isAlreadyDone(
       raft,
@@ -84,7 +82,7 @@ async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits)
 async function isAlreadyDone(
   raft: RaftNode<unknown>,
   isDone: (status: RaftStatus) => boolean,
-  limits: Limits,
+  limits: AttemptLimits,
 ): Promise<boolean> {
   const appearsDone = (status: RaftStatus): boolean => status.role === "leader" && isDone(status);
   if (!appearsDone(raft.status())) return false;
@@ -107,7 +105,7 @@ interface LeaderContext {
 async function skipOnLeader(
   leader: LeaderContext,
   index: Index,
-  limits: CallOptions & { readonly timeoutMs: number },
+  limits: AttemptLimits,
 ): Promise<void> {
   const { raft, stateMachine } = leader.group;
   const { id, role, configuration } = raft.status();
@@ -149,10 +147,10 @@ const rejectedError = (why: string): CoreError =>
 async function fetchAppliedIndex(
   { memberCalls }: LeaderContext,
   member: NodeId,
-  { timeoutMs, signal }: CallOptions,
+  { timeoutMs, signal }: AttemptLimits,
 ): Promise<Index> {
   const options = {
-    timeoutMs: Math.min(statusTimeoutMs, timeoutMs ?? statusTimeoutMs),
+    timeoutMs: Math.min(statusTimeoutMs, timeoutMs),
     ...(signal !== undefined && { signal }),
   };
   try {

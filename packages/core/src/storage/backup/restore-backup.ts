@@ -4,6 +4,7 @@ import { RaftServerError } from "@octopii/raft-server";
 import {
   hasUnfinishedRestore,
   markUnfinishedRestore,
+  resolveStorageDependencies,
   restoreMember,
 } from "@octopii/raft-server/internal";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
@@ -15,7 +16,6 @@ import { applicationFolder } from "../directory/application-folder.js";
 import { createDirectoryOwner } from "../directory/directory-owner.js";
 import {
   checkStorageDependencies,
-  resolveStorageDependencies,
   type StorageContext,
   type StorageDependencies,
 } from "../directory/recover-cluster.js";

@@ -1,14 +1,10 @@
-import { adoptAuthorities } from "@octopii/raft-server/internal";
+import { adoptAuthorities, resolveStorageDependencies } from "@octopii/raft-server/internal";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeOptions } from "../../types/node-options.js";
 import { createDirectoryOwner } from "./directory-owner.js";
-import {
-  checkStorageDependencies,
-  resolveStorageDependencies,
-  type StorageDependencies,
-} from "./recover-cluster.js";
+import { checkStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
 
 /**
  * Makes a stopped node's data directory accept the secret or the certificate authorities in

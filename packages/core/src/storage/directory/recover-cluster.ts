@@ -1,6 +1,6 @@
-import { adaptLogger, aFunction, checkDependencies, noopLogger } from "@octopii/common";
+import { aFunction, checkDependencies } from "@octopii/common";
 import { type RaftRecoveryInfo, recoverRaftServer } from "@octopii/raft-server";
-import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { resolveStorageDependencies } from "@octopii/raft-server/internal";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import type { NodeDependencies } from "../../options/dependencies.js";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
@@ -70,20 +70,6 @@ export function recoverCluster(
 /** @throws TypeError for an unknown or invalid dependency. */
 export function checkStorageDependencies(call: string, provided: StorageDependencies): void {
   checkDependencies(call, provided, { openLog: aFunction });
-}
-
-/** Fills in the defaults. */
-export function resolveStorageDependencies(
-  provided: StorageDependencies,
-): StorageContext["dependencies"] {
-  return {
-    fileSystem: provided.fileSystem ?? nodeFileSystem,
-    clock: provided.clock ?? systemClock,
-    scheduler: provided.scheduler ?? systemScheduler,
-    random: provided.random ?? systemRandom,
-    logger: adaptLogger(provided.logger ?? noopLogger),
-    openLog: provided.openLog,
-  };
 }
 
 async function recoverNode(
