@@ -1,12 +1,6 @@
 import { expect, test } from "vitest";
 import { openWalrus } from "../src/index.js";
-import {
-  dumpWalrus,
-  inspectWalrus,
-  repairWalrus,
-  tailWalrus,
-  verifyWalrus,
-} from "../src/tools/index.js";
+import { dumpWalrus, inspectWalrus, repairWalrus, verifyWalrus } from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const bytes = new Uint8Array(1);
@@ -48,10 +42,6 @@ test.each<[string, () => unknown]>([
     () => verifyWalrus("/log", wrong({ fileSystem: new CrashDisk() })),
   ],
   ["onRecord must be a function", () => dumpWalrus("/log", wrong({}))],
-  [
-    "options.pollIntervalMs must be a number",
-    () => tailWalrus("/log", () => undefined, { pollIntervalMs: wrong("5") }),
-  ],
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);
 });

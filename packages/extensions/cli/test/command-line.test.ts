@@ -53,7 +53,7 @@ describe("octopii", () => {
 
   it.each([
     [[], ["dev", "node", "status"]],
-    [["wal"], ["info", "dump", "verify", "repair", "tail"]],
+    [["wal"], ["info", "dump", "verify", "repair"]],
     [["kv"], ["put", "get", "del", "keys", "watch"]],
   ])("lists the commands on stderr if none follows %j", async (args, names) => {
     const { code, stdout, stderr } = await octopii(...args);

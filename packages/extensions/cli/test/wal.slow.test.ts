@@ -2,7 +2,6 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { PassThrough, Writable } from "node:stream";
 import { openWalrus } from "@octopii/walrus";
-import { tailWalrus } from "@octopii/walrus/tools";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Io } from "../src/command/command.js";
 import { run } from "../src/program.js";
@@ -131,7 +130,7 @@ describe("octopii wal", () => {
       code: 1,
       stderr: `octopii: No log found in ${empty}.\n`,
     });
-    for (const action of ["dump", "repair", "tail"]) {
+    for (const action of ["dump", "repair"]) {
       expect(await octopii("wal", action, empty)).toMatchObject({
         code: 1,
         stdout: "",
@@ -145,33 +144,6 @@ describe("octopii wal", () => {
         `${directory}/nowhere does not exist. Check the path. Cause: ENOENT`,
       ),
     });
-  });
-
-  it("tail yields records in order across segments while a writer has the log open", async () => {
-    const log = await openWalrus({ directory, segmentBytes: 4096 });
-    const controller = new AbortController();
-    const seen: number[] = [];
-    const following = tailWalrus(
-      directory,
-      ({ type, index }) => void (type === "append" && seen.push(index)),
-      {
-        signal: controller.signal,
-        pollIntervalMs: 5,
-      },
-    );
-    await expect
-      .poll(
-        async () => {
-          await log.append("jobs", new Uint8Array(700));
-          return seen.length;
-        },
-        { timeout: 20_000 },
-      )
-      .toBeGreaterThan(10);
-    controller.abort();
-    await following;
-    expect(seen).toEqual(Array.from({ length: seen.length }, (_, at) => (seen[0] ?? 0) + at));
-    await log.close();
   });
 });
 
@@ -210,38 +182,5 @@ describe("octopii wal dump", () => {
 
   it("fails if stdout cannot be written", async () => {
     expect(await dumpTo(failing("ENOSPC"))).toBe(1);
-  });
-});
-
-describe("octopii wal tail", () => {
-  /** Appends entries until the command exits. */
-  async function tailTo(stdout: Writable): Promise<number> {
-    const log = await openWalrus({ directory, sync: "never" });
-    const ended = run(["wal", "tail", directory], {
-      stdout,
-      stderr: new PassThrough(),
-      env: {},
-    } as unknown as Io);
-    while ((await Promise.race([ended, Promise.resolve(null)])) === null)
-      await log.append("jobs", new Uint8Array(1));
-    await log.close();
-    return ended;
-  }
-
-  it("applies back-pressure for a slow reader and exits when the pipe closes", async () => {
-    let [lines, mostWaiting] = [0, 0];
-    const stdout = new Writable({
-      highWaterMark: 1,
-      write(_, __, done) {
-        mostWaiting = Math.max(mostWaiting, this.writableLength);
-        setImmediate(done, ++lines < 10 ? null : failure("EPIPE"));
-      },
-    });
-    expect(await tailTo(stdout)).toBe(0);
-    expect(mostWaiting).toBeLessThan(70);
-  });
-
-  it("fails if stdout cannot be written", async () => {
-    expect(await tailTo(failing("ENOSPC"))).toBe(1);
   });
 });

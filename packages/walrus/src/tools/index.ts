@@ -1,5 +1,5 @@
 /**
- * Tools that inspect, verify, follow and repair the directory of a log.
+ * Tools that inspect, verify and repair the directory of a log.
  *
  * @packageDocumentation
  */
@@ -10,5 +10,4 @@ export { inspectWalrus, type LogSummary } from "./inspect.js";
 export { containsWalrus, type Progress } from "./log-directory.js";
 export { repairWalrus } from "./repair/repair.js";
 export type { LogContents, RepairReport } from "./repair/types.js";
-export { tailWalrus } from "./tail-log.js";
 export { type VerifyReport, verifyWalrus } from "./verify.js";

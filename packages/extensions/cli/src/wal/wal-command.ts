@@ -9,13 +9,11 @@ import {
   inspectWalrus,
   type Progress,
   repairWalrus,
-  tailWalrus,
   verifyWalrus,
 } from "@octopii/walrus/tools";
 import type { Command } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
 import { describeError } from "../errors.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
 import { isBrokenPipe } from "../terminal/output.js";
@@ -58,7 +56,6 @@ const subcommands = [
     description: "Copy the intact entries into a new log and report losses",
     action: repair,
   },
-  { name: "tail", description: "Print records as they are written, until Ctrl-C", action: tail },
 ] as const;
 
 export function addWalCommand(program: Command, context: CommandContext): void {
@@ -67,7 +64,7 @@ export function addWalCommand(program: Command, context: CommandContext): void {
     .command("wal")
     .description("Inspect and repair a write-ahead log")
     .enablePositionalOptions(false)
-    .option("--json", "print JSON; for dump and tail, one object per line")
+    .option("--json", "print JSON; for dump, one object per line")
     .addHelpText("after", help);
   for (const { name, description, action } of subcommands) {
     const command = wal.command(name);
@@ -230,27 +227,6 @@ async function repair({ directory, json, dryRun, acceptLoss, io }: Call): Promis
       `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, that node quarantines it at its next start, and the leader repairs the node. Without a quorum of other voters, see "octopii recover".\n`,
     );
   if (report.backup !== null) io.stdout.write(`The original files are in ${report.backup}.\n`);
-  return 0;
-}
-
-async function tail({ directory, json, io }: Call): Promise<number> {
-  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
-  const output = new AbortController();
-  const { signal } = output;
-  const interruption = new Interruption("Interrupted.");
-  interruption.signal.addEventListener("abort", () => output.abort(null));
-  const fail = (error: unknown): void => output.abort(error);
-  io.stdout.once("error", fail);
-  try {
-    await tailWalrus(directory, (record) => void io.stdout.write(formatRecord(record, json)), {
-      signal,
-      ready: () => waitForDrain(io, output),
-    });
-    if (signal.reason !== null && !isBrokenPipe(signal.reason)) throw signal.reason;
-  } finally {
-    interruption.release();
-    io.stdout.removeListener("error", fail);
-  }
   return 0;
 }
 

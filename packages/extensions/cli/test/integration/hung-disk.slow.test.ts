@@ -1,9 +1,8 @@
 import { execFileSync } from "node:child_process";
-import { dirname, join } from "node:path";
-import { openWalrus } from "@octopii/walrus";
+import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, eventually, program, type Run, start } from "../support/program.js";
+import { checkBuild, program, type Run, start } from "../support/program.js";
 import { createSingleNode } from "../support/single-node.js";
 
 const root = temporaryDirectory();
@@ -59,24 +58,14 @@ describe("octopii node with a hung disk", () => {
   });
 });
 
-describe("other commands with a hung disk", { timeout: 60_000 }, () => {
-  it("end a few seconds after one signal", async () => {
+describe("octopii receive with a hung disk", { timeout: 60_000 }, () => {
+  it("ends a few seconds after one signal", async () => {
     const { directory, configure } = await createSingleNode(join(root, "receive"));
     const options = ["--config", configure("receiver", {}), "--directory", join(root, "inbox")];
     const receive = startHangable(directory, ["receive", "--listen", "127.0.0.1:0", ...options]);
-    const log = join(root, "tail", "log");
-    const wal = await openWalrus({ directory: log });
-    onTestFinished(() => wal.close());
-    const tail = startHangable(dirname(log), ["wal", "tail", log]);
     await receive.seen(/Listening on/);
-    await eventually(async () => {
-      await wal.append("events", Uint8Array.of(1));
-      return tail.output.stdout.includes("events");
-    }, "the tail prints a record");
-
-    const runs = [receive, tail];
-    await Promise.all(runs.map(hang));
-    for (const { child } of runs) child.kill("SIGTERM");
-    for (const { ended } of runs) expect((await ended).signal).toBe("SIGTERM");
+    await hang(receive);
+    receive.child.kill("SIGTERM");
+    expect((await receive.ended).signal).toBe("SIGTERM");
   });
 });

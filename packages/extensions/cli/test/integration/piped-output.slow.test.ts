@@ -44,7 +44,7 @@ describe.each([
     expectExit(startPiped(line), output, code);
 
   /** Starts a command that runs until a signal. Returns it with a function that stops it. */
-  function startService(line: string): { run: Run; isRunning(): boolean; stop(): void } {
+  function startService(line: string): { run: Run; stop(): void } {
     const run = startPiped(line);
     const isRunning = (): boolean => !/exit \d+\n$/.test(run.output.stderr);
     const pidFile = join(directory, `${line.split(" ")[0]}.pid`);
@@ -52,7 +52,7 @@ describe.each([
       if (isRunning()) process.kill(Number(readFileSync(pidFile, "utf8")));
     };
     onTestFinished(stop);
-    return { run, isRunning, stop };
+    return { run, stop };
   }
 
   it("runs the commands that need no running node", async ({ skip }) => {
@@ -112,12 +112,7 @@ describe.each([
 
     const node = startService("node --config node.json --inbox inbox");
     await node.run.seen(/Node started/);
-    const tail = startService("wal tail data/log");
-    // It prints only new records, and ends by itself if a write fails.
-    do await runClient("kv put a piped");
-    while (tail.isRunning() && tail.run.output.stdout === "");
-    tail.stop();
-    await expectExit(tail.run);
+    await runClient("kv put a piped");
     await runClient("kv get a", "piped");
     await runClient("kv keys", "a");
     await runClient("kv del a");
