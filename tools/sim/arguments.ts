@@ -41,7 +41,6 @@ only with --seed:
                    run
   --trace FILE     write every event, one JSON object per line
   --view FILE      write an HTML page with a timeline of each node
-  --edn FILE       write the client history in Jepsen's EDN format
   --history FILE   write the client history as JSON
 
 mixes, in which the seed selects the profile:
@@ -90,7 +89,6 @@ export interface Arguments {
   readonly plan: Partial<ClusterPlan>;
   readonly trace: string | null;
   readonly view: string | null;
-  readonly edn: string | null;
   readonly history: string | null;
 }
 
@@ -111,7 +109,6 @@ const options = {
   plan: text,
   trace: text,
   view: text,
-  edn: text,
   history: text,
   "until-failure": flag,
   help: { type: "boolean", short: "h" },
@@ -156,14 +153,13 @@ export function readArguments(): Arguments {
     plan: readPlan(values.plan),
     trace: values.trace ?? null,
     view: values.view ?? null,
-    edn: values.edn ?? null,
     history: values.history ?? null,
   };
   if (!read.help) validateArguments(read, Object.keys(values));
   return read;
 }
 
-const forOneSeed: readonly string[] = ["plan", "trace", "view", "edn", "history"];
+const forOneSeed: readonly string[] = ["plan", "trace", "view", "history"];
 const forManySeeds: readonly string[] = [
   "seeds",
   "start",
@@ -178,7 +174,7 @@ const forManySeeds: readonly string[] = [
  * @param given - the names of the options on the command line.
  */
 function validateArguments(read: Arguments, given: readonly string[]): void {
-  const { seed, plan, json, trace, view, edn, history, report, shrinkSeconds } = read;
+  const { seed, plan, json, trace, view, history, report, shrinkSeconds } = read;
   const profile = chooseProfile(read.profile, seed ?? read.start);
   const unused = given.find((name) => (seed === null ? forOneSeed : forManySeeds).includes(name));
   if (unused !== undefined)
@@ -187,10 +183,10 @@ function validateArguments(read: Arguments, given: readonly string[]): void {
     );
   if (seed !== null && given.includes("watchdog") && report === null && shrinkSeconds === 0)
     throw new RangeError("--watchdog with --seed requires --shrink or --report");
-  if ((edn ?? history) !== null && !hasHistory(profile))
-    throw new RangeError(`--edn and --history cannot be used with --profile ${profile}`);
+  if (history !== null && !hasHistory(profile))
+    throw new RangeError(`--history cannot be used with --profile ${profile}`);
   if (seed !== null) createPlan({ seed, profile, plan });
-  for (const path of [json === standardOutput ? null : json, trace, view, edn, history])
+  for (const path of [json === standardOutput ? null : json, trace, view, history])
     if (path !== null) checkFile(path);
   if (report !== null) checkDirectory(resolve(report));
 }

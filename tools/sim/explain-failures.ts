@@ -148,7 +148,7 @@ async function writeTrace(
     plan,
     trace: `${name}.ndjson`,
     view: `${name}.html`,
-    edn: hasHistory(profile) ? `${name}.edn` : null,
+    history: hasHistory(profile) ? `${name}.history.json` : null,
   });
   printLine(
     typeof outcome === "string" ? `  no trace written: ${outcome}` : `  page: ${name}.html`,

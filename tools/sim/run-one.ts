@@ -1,12 +1,8 @@
 import { writeFileSync } from "node:fs";
-import {
-  encodeEdn,
-  encodeJson,
-  type HistoryEvent,
-  type StoreInput,
-  type StoreOutput,
-  storeJepsen,
-  toJepsen,
+import type {
+  HistoryEvent,
+  StoreInput,
+  StoreOutput,
 } from "../../packages/testkit/simulator/src/linearizability/index.js";
 import type {
   ClusterRunOptions,
@@ -19,7 +15,7 @@ import { runCluster } from "./run-cluster.js";
 
 /** One run and its optional output files. */
 export type SingleRun = { readonly seed: number } & Pick<Arguments, "profile"> &
-  Partial<Pick<Arguments, "plan" | "trace" | "view" | "edn" | "history">>;
+  Partial<Pick<Arguments, "plan" | "trace" | "view" | "history">>;
 
 /** Runs one seed on this thread and writes the requested files. */
 export async function runOne({
@@ -28,7 +24,6 @@ export async function runOne({
   plan = {},
   trace = null,
   view = null,
-  edn = null,
   history = null,
 }: SingleRun): Promise<ClusterRunResult> {
   const records: TraceRecord[] = [];
@@ -41,7 +36,6 @@ export async function runOne({
   if (trace !== null)
     writeFileSync(trace, records.map((record) => `${JSON.stringify(record)}\n`).join(""));
   if (view !== null) writeFileSync(view, renderPage(result, records));
-  if (edn !== null) writeFileSync(edn, encodeEdn(toJepsen(events, storeJepsen)));
-  if (history !== null) writeFileSync(history, encodeJson(toJepsen(events, storeJepsen)));
+  if (history !== null) writeFileSync(history, `${JSON.stringify(events, null, 2)}\n`);
   return result;
 }

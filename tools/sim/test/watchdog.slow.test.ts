@@ -30,7 +30,6 @@ it("times out seeds that hang in a worker, in a rerun or while being traced", as
     plan: {},
     trace: null,
     view: null,
-    edn: null,
     history: null,
   };
   const output: string[] = [];

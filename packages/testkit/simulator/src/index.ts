@@ -7,7 +7,6 @@
 export { type Explanation, explain } from "./explain.js";
 export { sometimes } from "./io/current-run.js";
 export * from "./linearizability/index.js";
-export type { JepsenEvent, JepsenValue } from "./linearizability/jepsen.js";
 export type { HistoryOperation } from "./linearizability/model.js";
 export type { AppendMapInput, AppendMapOutput } from "./linearizability/models/append-map.js";
 export type { Cell, Scalar } from "./linearizability/models/cell.js";

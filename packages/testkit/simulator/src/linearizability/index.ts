@@ -2,11 +2,10 @@
 
 export { checkEvents, checkLinearizability, type LinearizabilityResult } from "./check.js";
 export type { HistoryEvent } from "./history.js";
-export { encodeEdn, encodeJson, toJepsen } from "./jepsen.js";
 export { type Model, partitionBy } from "./model.js";
 export { appendMapModel } from "./models/append-map.js";
 export { registerModel } from "./models/register.js";
-export { type StoreInput, type StoreOutput, storeJepsen, storeModel } from "./models/store.js";
+export { type StoreInput, type StoreOutput, storeModel } from "./models/store.js";
 export {
   createHistoryRecorder,
   type HistoryRecorder,

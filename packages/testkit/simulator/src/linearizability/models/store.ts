@@ -1,4 +1,3 @@
-import type { JepsenCodec, JepsenValue } from "../jepsen.js";
 import { type HistoryOperation, type Model, partitionBy } from "../model.js";
 import { type Cell, hashCell, mismatch, sameCell, shareInputs, show, unseen } from "./cell.js";
 
@@ -23,8 +22,6 @@ export type StoreOutput =
   | { readonly kind: "compare-and-set"; readonly swapped: boolean };
 
 const modelName = "store";
-/** Represents an absent key in exported histories. */
-const missing = false;
 
 /**
  * Creates the model of a key-value store with get, put, delete and compare-and-set. Partitioned by
@@ -44,32 +41,6 @@ export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput
     describe,
     describeState: (state) => show(state.value),
   };
-}
-
-/**
- * Exports each key as an independent register, to be checked with Knossos' `(cas-register false)`.
- * An absent key is `false`, because Knossos accepts a read of nil in any state. A delete is a write
- * of `false`, and `existed` is dropped.
- */
-export const storeJepsen: JepsenCodec<StoreInput, StoreOutput> = {
-  invoke: (input) => ({ f: jepsenNames[input.kind], value: [input.key, argument(input)] }),
-  complete: (input, output) => ({
-    type: output.kind === "compare-and-set" && !output.swapped ? "fail" : "ok",
-    value: [input.key, output.kind === "get" ? (output.value ?? missing) : argument(input)],
-  }),
-};
-
-const jepsenNames = {
-  get: "read",
-  put: "write",
-  delete: "write",
-  "compare-and-set": "cas",
-} as const;
-
-function argument(input: StoreInput): JepsenValue {
-  if (input.kind === "get") return null;
-  if (input.kind === "delete") return missing;
-  return input.kind === "put" ? input.value : [input.expected ?? missing, input.value ?? missing];
 }
 
 function step(
@@ -106,9 +77,7 @@ function simplify(
   }
   return shareInputs(history, (input) => {
     if (input.kind === "get") return undefined;
-    return input.kind === "put" && !seen.has(input.value)
-      ? unseen
-      : JSON.stringify(argument(input));
+    return input.kind === "put" && !seen.has(input.value) ? unseen : JSON.stringify(input);
   });
 }
 
