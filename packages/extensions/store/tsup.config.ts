@@ -6,7 +6,6 @@ export default defineConfig({
   entry: {
     index: "src/index.ts",
     admin: "src/admin.ts",
-    conformance: "src/conformance.ts",
     "opentelemetry/index": "src/opentelemetry/index.ts",
     testing: "src/testing.ts",
   },

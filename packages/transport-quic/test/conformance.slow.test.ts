@@ -1,9 +1,6 @@
 import { systemScheduler } from "@octopii/system";
-import {
-  rejectionReason,
-  testTransport,
-  testTransportArguments,
-} from "@octopii/testing/transport-conformance";
+import { testTransportArguments } from "@octopii/test-helpers/transport-arguments";
+import { rejectionReason, testTransport } from "@octopii/testing/transport-conformance";
 import { describe, it } from "vitest";
 import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
 import { createQuicTransport } from "../src/index.js";

@@ -1,9 +1,9 @@
 import { type AddressInfo, createServer, type Server } from "node:net";
+import { testTransportArguments } from "@octopii/test-helpers/transport-arguments";
 import {
   createRelayedTransport,
   rejectionReason,
   testTransport,
-  testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";

@@ -2,11 +2,11 @@ import { type AddressInfo, createServer } from "node:net";
 import { readCertificate } from "@octopii/certificates";
 import type { Scheduler, Transport } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
+import { testTransportArguments } from "@octopii/test-helpers/transport-arguments";
 import {
   createRelayedTransport,
   rejectionReason,
   testTransport,
-  testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, describe, it } from "vitest";

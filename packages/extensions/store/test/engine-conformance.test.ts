@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { engineSuite } from "../src/conformance.js";
 import { memoryEngine } from "../src/index.js";
+import { engineSuite } from "./engine-suite.js";
 
 for (const { name, run } of engineSuite({ createEngine: memoryEngine })) it(name, run);

@@ -12,7 +12,6 @@ import {
   realScheduler,
   tlsSuiteTotals,
 } from "../io/tls-fixture.js";
-import { type CreateTransport, expectRejection, wrongCalls } from "./argument-cases.js";
 import { callbackCases } from "./callback-cases.js";
 import { connectionCases } from "./connection-cases.js";
 import { creditCases } from "./credit-cases.js";
@@ -112,15 +111,4 @@ export function testTlsTransport(
     ...suiteOptions,
     scheduler: realScheduler,
   });
-}
-
-/**
- * Returns cases that check that a transport reports wrong arguments as the built-in ones do. The
- * `Transport` contract does not require this.
- */
-export function testTransportArguments(create: CreateTransport): readonly TransportCase[] {
-  return Object.keys(wrongCalls).map((message) => ({
-    name: `rejects a wrong argument with: ${message}`,
-    run: () => expectRejection(create, message),
-  }));
 }

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
-import { aFunction, checkArgument } from "@octopii/common";
 import type { StatePersistence } from "@octopii/core";
-import type { Engine, EngineReader } from "./engine.js";
+import type { Engine, EngineReader } from "../src/data/engine/engine.js";
 
 /** The engine that {@link engineSuite} tests. */
-export interface EngineSuiteOptions {
+interface EngineSuiteOptions {
   readonly createEngine: () => Engine;
   /**
    * Returns a new, empty directory, which the caller removes afterwards. Required for an engine
@@ -14,7 +13,7 @@ export interface EngineSuiteOptions {
 }
 
 /** One conformance test. */
-export interface EngineCase {
+interface EngineCase {
   readonly name: string;
   /** Rejects with an `AssertionError` if the engine does not conform. */
   run(): Promise<void>;
@@ -130,7 +129,6 @@ const persistenceCases: Record<string, Case> = {
 
 /** Returns the tests that every engine must pass. */
 export function engineSuite(options: EngineSuiteOptions): EngineCase[] {
-  checkArgument("engineSuite()", "options.createEngine", options?.createEngine, aFunction);
   const all = { ...cases, ...(options.createDirectory !== undefined && persistenceCases) };
   return Object.entries(all).map(([name, body]) => ({ name, run: () => runCase(options, body) }));
 }

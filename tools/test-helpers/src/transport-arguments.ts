@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import type { Transport } from "@octopii/interfaces";
+import type { Transport } from "../../../packages/interfaces/src/index.js";
 
 /** Creates a transport with valid options and the given dependencies, which may be invalid. */
-export type CreateTransport = (dependencies: never) => Transport | Promise<Transport>;
+type CreateTransport = (dependencies: never) => Transport | Promise<Transport>;
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;
 
 /** Calls with a wrong argument, by the message that they must fail with. */
-export const wrongCalls: Readonly<
+const wrongCalls: Readonly<
   Record<string, (transport: Transport, create: CreateTransport) => unknown>
 > = {
   "dependencies.idleTimeoutMs is unknown": (_, create) => create(wrong({ idleTimeoutMs: 1 })),
@@ -20,11 +20,22 @@ export const wrongCalls: Readonly<
     transport.connect("127.0.0.1:1", wrong({ timeout: 1 })),
 };
 
-export async function expectRejection(create: CreateTransport, message: string): Promise<void> {
-  const transport = await create(wrong({}));
-  try {
-    await assert.rejects(async () => wrongCalls[message]?.(transport, create), new RegExp(message));
-  } finally {
-    await transport.close();
-  }
+/**
+ * Returns cases that check how the built-in transports report wrong arguments. The `Transport`
+ * contract does not require this.
+ */
+export function testTransportArguments(
+  create: CreateTransport,
+): { name: string; run(): Promise<void> }[] {
+  return Object.entries(wrongCalls).map(([message, call]) => ({
+    name: `rejects a wrong argument with: ${message}`,
+    async run() {
+      const transport = await create(wrong({}));
+      try {
+        await assert.rejects(async () => call(transport, create), new RegExp(message));
+      } finally {
+        await transport.close();
+      }
+    },
+  }));
 }
