@@ -1,6 +1,5 @@
 import { access, mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { Logger } from "@octopii/interfaces";
 import type {
   IncomingOffer,
   OfferHandler,
@@ -104,21 +103,5 @@ async function receive(
     if (entries === null || result.directory !== undefined) onEvent({ event: "received", result });
   } catch (error) {
     onEvent({ event: "failed", name, peer, error });
-  }
-}
-
-/** Logs completed and failed transfers. */
-export function logInboxEvent(logger: Logger, update: InboxEvent): void {
-  if (update.event === "received") {
-    const { name, peer, bytes, resumedBytes, checksum, path } = update.result;
-    logger.info(
-      { file: name, peer: peer.name, bytes, resumedBytes, checksum, path },
-      "File received",
-    );
-  } else if (update.event === "failed") {
-    logger.warn(
-      { file: update.name, peer: update.peer, err: update.error },
-      "Failed to receive file",
-    );
   }
 }

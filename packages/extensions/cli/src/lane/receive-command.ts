@@ -32,8 +32,7 @@ is 0.
 
 The configuration needs "cluster", "certificate", "privateKey", "authorities"
 and optionally "transport". The certificate must be a node certificate: see
-"octopii certs issue --node". A running node can receive files too: see
-"octopii node --inbox".
+"octopii certs issue --node".
 
 Examples:
   octopii receive --config node-9.json --listen 0.0.0.0:7700 --directory inbox

@@ -58,7 +58,7 @@ export function addSendCommand(program: Command, context: CommandContext): void 
   program
     .command("send <files...>")
     .description("Send files or directories to a receiver")
-    .requiredOption("--to <address>", 'host:port of a node with an inbox, or of "octopii receive"')
+    .requiredOption("--to <address>", 'host:port of "octopii receive"')
     .option("--name <name>", "file name at the receiver; for a single file only")
     .option("--max-bytes-per-second <n>", "rate limit (default: none)", integerParser(1))
     .option(

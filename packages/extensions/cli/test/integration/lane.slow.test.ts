@@ -42,28 +42,6 @@ beforeAll(async () => {
 });
 
 describe("octopii send", () => {
-  it("delivers a file to the inbox of a node in another process", async () => {
-    const inbox = path("inbox");
-    const run = start(["node", "--config", node.configure("with-inbox", {}), "--inbox", inbox]);
-    await run.seen(/Node started/);
-    const { code, stdout } = await octopii(
-      "send",
-      path("file.bin"),
-      "--to",
-      `127.0.0.1:${node.port}`,
-      "--config",
-      client,
-    );
-    expect({ code, stdout }).toEqual({
-      code: 0,
-      stdout: `${digest(path("file.bin"))}  file.bin\n`,
-    });
-    expect(digest(join(inbox, "file.bin"))).toBe(digest(path("file.bin")));
-    run.child.kill("SIGTERM");
-    expect((await run.ended).code).toBe(0);
-    expect(run.output.stderr).toMatch(/File received/);
-  });
-
   it("delivers over a transport module, and exits although it holds a handle", async () => {
     writeFileSync(
       path("tunnel.mjs"),
@@ -80,32 +58,19 @@ describe("octopii send", () => {
       };`,
     );
     const flags = ["--transport", path("tunnel.mjs"), "--config"];
-    const run = start(["node", ...flags, node.configure("tunnel", {}), "--inbox", path("tunnel")]);
-    await run.seen(/Node started/);
+    const inbox = ["--listen", `127.0.0.1:${node.port}`, "--directory", path("tunnel")];
+    const run = start([
+      "receive",
+      ...flags,
+      node.configure("tunnel", {}),
+      ...inbox,
+      "--count",
+      "1",
+    ]);
+    await run.seen(/Listening on/);
     const sent = await octopii("send", client, "--to", `127.0.0.1:${node.port}`, ...flags, client);
-    run.child.kill("SIGTERM");
     expect([sent.code, (await run.ended).code]).toEqual([0, 0]);
     expect(readdirSync(path("tunnel"))).toEqual(["client.json"]);
-  });
-
-  it("explains how to enable the inbox of a node that has none", async () => {
-    const run = start(["node", "--config", node.configure("without-inbox", {})]);
-    await run.seen(/Node started/);
-    const { code, stderr } = await octopii(
-      "send",
-      path("file.bin"),
-      "--to",
-      `127.0.0.1:${node.port}`,
-      "--config",
-      client,
-    );
-    expect({ code, stderr }).toEqual({
-      code: 1,
-      stderr:
-        "octopii: node-1 rejected the transfer: this node has no inbox; start it with --inbox DIR.\n",
-    });
-    run.child.kill("SIGTERM");
-    expect((await run.ended).code).toBe(0);
   });
 
   it("exits with 1 if the receiver is killed, and resumes from the partial file", async () => {

@@ -110,7 +110,7 @@ describe.each([
       ],
     });
 
-    const node = startService("node --config node.json --inbox inbox");
+    const node = startService("node --config node.json");
     await node.run.seen(/Node started/);
     await runClient("kv put a piped");
     await runClient("kv get a", "piped");
@@ -127,7 +127,6 @@ describe.each([
     await runClient("transfer 1");
     await runClient("snapshot");
     await runClient("skip 1", "halted", 1);
-    await runClient(`send client.pem --to ${address}`, "client.pem");
     node.stop();
     await expectExit(node.run);
 
