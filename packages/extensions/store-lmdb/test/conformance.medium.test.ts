@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { engineSuite } from "@octopii/test-helpers/engine-suite";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { afterAll, expect, it } from "vitest";
-import { engineSuite } from "../../store/test/engine-suite.js";
 import { lmdbEngine } from "../src/index.js";
 
 const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
-import type { StatePersistence } from "@octopii/core";
-import type { Engine, EngineReader } from "../src/data/engine/engine.js";
+import type { StatePersistence } from "../../../packages/core/src/index.js";
+import type {
+  Engine,
+  EngineReader,
+} from "../../../packages/extensions/store/src/data/engine/engine.js";
 
 /** The engine that {@link engineSuite} tests. */
 interface EngineSuiteOptions {
