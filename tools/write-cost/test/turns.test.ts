@@ -58,8 +58,9 @@ describe("a busy follower", () => {
     const client = counter.client(cluster.node((cluster.leader().id % 3) + 1));
     // Wait for the initial state.
     await cluster.run(client.read());
-    // The write ends with a read index, so that the follower has applied it.
-    expect.soft(await countTurns(cluster, () => client.write())).toBe(9);
+    // The write ends with a read index, so that the follower has applied it. About half
+    // of the writes take one turn more, so the median depends on the seed.
+    expect.soft(await countTurns(cluster, () => client.write())).toBeOneOf([9, 10]);
     expect.soft(await countTurns(cluster, () => client.read())).toBe(4);
   });
 });
