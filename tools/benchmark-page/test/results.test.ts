@@ -34,7 +34,7 @@ it("has the worst row that the README describes", () => {
   const [worst] = losses.sort((a, b) => b.factor - a.factor);
   const remedy = "Correct the text in README.md and docs/benchmarks.md";
   expect(worst?.name, remedy).toBe("typed/scan/command-reads-dates");
-  // The README says "dozens of times".
-  expect(worst?.factor, remedy).toBeGreaterThan(24);
-  expect(worst?.factor, remedy).toBeLessThan(120);
+  // The README says "about 100 times".
+  expect(worst?.factor, remedy).toBeGreaterThan(70);
+  expect(worst?.factor, remedy).toBeLessThan(130);
 });
