@@ -35,7 +35,8 @@ async function startMember({ host, transport, credentials, options }: MemberSett
     },
     async restore(chunks: AsyncIterable<Uint8Array>) {
       state.bytes = (await buffer(chunks)).length;
-      state.restores += 1;
+      // Every restart begins with a restore of the empty first snapshot, which no peer has sent.
+      if (state.bytes > 0) state.restores += 1;
     },
   };
   if (host === "core") {
@@ -79,7 +80,7 @@ const operations = {
   async compact(id: number) {
     await getMember(id).node.snapshot();
   },
-  /** Returns how many snapshots the member has restored since its start. */
+  /** Returns how many snapshots with data the member has restored since its start. */
   async waitForBytes(id: number, bytes: number) {
     const { state } = getMember(id);
     while (state.bytes < bytes) await sleep(20);
