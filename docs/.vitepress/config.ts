@@ -31,7 +31,7 @@ function adaptMarkdown(markdown: MarkdownRenderer): void {
  */
 function boostDocument(url: string): number {
   if (url.includes("/api/")) return 0.001;
-  return /\/(guides|store|tutorial)\//.test(url) ? 2 : 1;
+  return /\/(guides|tutorial)\//.test(url) ? 2 : 1;
 }
 
 /**
