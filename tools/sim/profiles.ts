@@ -343,6 +343,9 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     service: "jobs",
     faults: [...faultKinds, ...storeFaults],
     operations: [30, 70],
+    // A job runs only if its claim commits within its lease of one second. With one entry in each
+    // append and a lossy link, the workers' renewals alone can delay every commit beyond that.
+    tuning: { maxAppendBytes: 1024 * 1024 },
   },
   "store-clocks": {
     ...everything,
