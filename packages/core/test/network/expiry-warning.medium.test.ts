@@ -53,7 +53,11 @@ describe.each(["tcp", "quic", "auto"] as const)("a transport on %s", (name) => {
   async function start(credentials: TlsCredentials) {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date"] });
     const warnings: string[] = [];
-    const logger = { ...noopLogger, warn: (_: unknown, text: string) => void warnings.push(text) };
+    const warn = (_: unknown, text: string): void => {
+      // On a platform without QUIC, `auto` also warns about that.
+      if (text !== "QUIC is unavailable; using TCP") warnings.push(text);
+    };
+    const logger = { ...noopLogger, warn };
     const { transport } = await listen({ ...choice, credentials }, { logger });
     return { transport, warnings };
   }
