@@ -38,10 +38,10 @@ The configuration needs "cluster", "certificate", "privateKey", "authorities"
 and optionally "transport". Any node or client configuration works.
 
 Examples:
-  octopii send report.pdf --to 10.0.0.2:7001
+  octopii send report.pdf --to 10.0.0.2:7700
   octopii send *.png --to 127.0.0.1:7700 --config node-2.json --json
   octopii send site --to 10.0.0.2:7700
-  tar c photos | octopii send - --name photos.tar --to 10.0.0.2:7001
+  tar c photos | octopii send - --name photos.tar --to 10.0.0.2:7700
 
 Exit codes: 0 all files were sent; 1 a file was not sent; 2 invalid input.`;
 
