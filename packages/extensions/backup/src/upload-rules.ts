@@ -33,7 +33,8 @@ export type Verdict =
  *
  * A copied or rolled-back data directory has the right cluster ID, but may have other entries at
  * the uploaded indexes. The cluster must therefore also have the term of the head's writer, which a
- * random nonce identifies, up to the index that the head records.
+ * random nonce identifies, up to the index that the head records. A cluster that has moved to
+ * another destination fails this check too, because it drops the nonces before its newest head's.
  */
 export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
   const refuse = (reason: string): Verdict => ({ action: "refuse", reason });
@@ -49,7 +50,7 @@ export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
     return refuse(`its history ${head.history} belongs to another cluster, named ${head.cluster}`);
   if (own.nonceIndex < head.writer.index)
     return refuse(
-      `its history ${head.history} has entries that this cluster lacks, so a data directory was copied or rolled back`,
+      `its history ${head.history} does not match this cluster's log. A data directory was copied or rolled back, or the cluster has used another destination since`,
     );
   return head.key === own.key
     ? { action: "continue" }

@@ -114,6 +114,26 @@ describe("the owner of a backup", () => {
     expect((await owner.replay()).rows).toEqual(owner.acknowledged);
   });
 
+  it("needs a claim to return to a destination after it has used another one", async () => {
+    const { destination, owner } = await startOwner();
+    const restartWith = async (next: MemoryDestination): Promise<void> => {
+      owner.crash(1);
+      await owner.startNode(1, { options: { backup: { destination: next } } });
+      await owner.write();
+    };
+    const other = new MemoryDestination();
+    await restartWith(other);
+    await owner.claim();
+    // The next leader continues that history, and forgets the nonces before its head's.
+    await restartWith(other);
+    await restartWith(destination);
+    expect(owner.getAlarm()).toMatch(/has used another destination.*octopii backup claim/);
+    await owner.claim();
+    await owner.write();
+    expect(owner.getAlarm()).toBeUndefined();
+    expect((await owner.replay()).rows).toEqual(owner.acknowledged);
+  });
+
   it("changes only by a claim, which leaves the old history alone", async () => {
     const { destination, owner, getHead } = await startOwner();
     const { history } = getHead();

@@ -147,7 +147,12 @@ export class Scenario {
     for (const site of this.#sites) for (const id of site.ids) site.start(id);
     await this.#work(settleMs * 0.75);
     const { last, hasDeletions } = this.#checker;
-    const mayContinue = !hasDeletions && last?.key === last?.site.backup.publicKey;
+    // A cluster counts as an owner only after its first head is stored. If it crashes in between and
+    // restarts without the share, it backs up locally. Its empty history on the share then needs a
+    // new claim.
+    const hasMoved =
+      last?.head.last === 0 && last.site.localDestinations.some(({ objects }) => objects.size > 0);
+    const mayContinue = !hasDeletions && !hasMoved && last?.key === last?.site.backup.publicKey;
     await this.#expectOwner(mayContinue ? last?.site : undefined);
     const claimers = this.#sites.filter((site) => site.leader !== undefined);
     if (claimers.length === 0) return;
@@ -211,9 +216,9 @@ export class Scenario {
 
   #addSite(ids: readonly number[], images: DiskImage[] = []): Site {
     const site = new Site(this.#world, `site${this.#count++}`, ids, (process) => {
-      const stored = site.isUnmounted
-        ? new MemoryDestination()
-        : this.#checker.watch(site, this.#violate);
+      const local = site.isUnmounted ? new MemoryDestination() : null;
+      if (local !== null) site.localDestinations.push(local);
+      const stored = local ?? this.#checker.watch(site, this.#violate);
       const destination = this.#connect(process, stored);
       return {
         backup: { destination, retentionMs, maxLagMs: 1_000, ...site.backup },

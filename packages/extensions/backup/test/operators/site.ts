@@ -1,6 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { createNode, type Node, type NodeOptions, type StateMachine } from "@octopii/core";
 import type { Transport } from "@octopii/interfaces";
+import type { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { asNode, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import type { SimulatedProcess, World } from "@octopii/testing";
 import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
@@ -38,6 +39,8 @@ export class Site {
   backup: Partial<ContinuousBackupOptions> = {};
   /** Whether nodes that start now see an empty directory in place of the destination. */
   isUnmounted = false;
+  /** What the nodes that started without the share have used in its place. */
+  readonly localDestinations: MemoryDestination[] = [];
   /** How many more histories an operator has told this cluster to start. */
   claims = 0;
   readonly #world: World;
