@@ -1,5 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import type { GroupId, Message } from "@octopii/raft";
+import type { Message } from "@octopii/raft";
 
 /** The default interval of heartbeats. */
 const intervalMs = 100;
@@ -15,7 +15,7 @@ const intervalMs = 100;
  */
 export class HeartbeatRepeater {
   readonly #clock: Clock;
-  readonly #latest = new Map<GroupId, Message>();
+  #latest: Message | null = null;
   #deliveredAt = 0;
 
   constructor(clock: Clock) {
@@ -26,7 +26,7 @@ export class HeartbeatRepeater {
   record(messages: readonly Message[]): void {
     this.#deliveredAt = this.#clock.now();
     for (const message of messages) {
-      if (message.type === "Heartbeat") this.#latest.set(message.group, message);
+      if (message.type === "Heartbeat") this.#latest = message;
       else if (message.type === "AppendEntries") this.#recordAppend(message);
     }
   }
@@ -36,12 +36,11 @@ export class HeartbeatRepeater {
     const now = this.#clock.now();
     if (now - this.#deliveredAt < intervalMs) return [];
     this.#deliveredAt = now;
-    return [...this.#latest.values()];
+    return this.#latest === null ? [] : [this.#latest];
   }
 
   /** A new leader may send a long append before any heartbeat, so an empty append stands in. */
   #recordAppend(append: Extract<Message, { type: "AppendEntries" }>): void {
-    const latestTerm = this.#latest.get(append.group)?.term ?? 0;
-    if (append.term > latestTerm) this.#latest.set(append.group, { ...append, entries: [] });
+    if (append.term > (this.#latest?.term ?? 0)) this.#latest = { ...append, entries: [] };
   }
 }
