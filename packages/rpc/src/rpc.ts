@@ -23,7 +23,7 @@ import {
 import type { Endpoint } from "./connection/endpoint.js";
 import { rejectStream } from "./connection/frame-stream.js";
 import { RpcServer } from "./connection/server.js";
-import { rpcProtocol, rpcStreamCodes } from "./frames/frame-format.js";
+import { rpcStreamCodes } from "./frames/frame-format.js";
 import { type RpcOptions, resolveRpcOptions } from "./options.js";
 import { createRouter, type RpcRouter } from "./router.js";
 import { createCounters, type RpcStats } from "./stats.js";
@@ -43,11 +43,6 @@ export interface RpcDependencies {
    * checks. Their requests must be at most 1 KiB, and their responses small. Default: none.
    */
   readonly priorityMethods?: readonly string[];
-  /**
-   * The protocol name of the endpoint's streams, which the peer must use too. Endpoints with
-   * different names can share a connection, each with its own limits. Default: `octopii/rpc/1`.
-   */
-  readonly protocol?: string;
 }
 
 /** Options of {@link Rpc.close}. */
@@ -98,7 +93,6 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
   checkDependencies("createRpc()", dependencies, {
     router: withMethods("a router", "find", "findOneWay", "findStream"),
     priorityMethods: arrayOf(aString),
-    protocol: aString,
   });
   const {
     clock = systemClock,
@@ -106,7 +100,6 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
     logger = createDefaultLogger(),
     router = createRouter(),
     priorityMethods = [],
-    protocol = rpcProtocol,
   } = dependencies;
   const config = resolveRpcOptions(options);
   const deadlines = new DeadlineQueue(clock, scheduler);
@@ -119,7 +112,6 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
       counters: createCounters(),
       deadlines,
       priorityMethods,
-      protocol,
     },
     router,
   );

@@ -12,7 +12,6 @@ export interface Endpoint {
   readonly deadlines: Deadlines;
   /** Small requests to these methods bypass `maxHandlers`, and responses `maxMemoryBytes`. */
   readonly priorityMethods: readonly string[];
-  readonly protocol: string;
 }
 
 type DeadlineEntry = { readonly deadline: number; heapIndex: number; expire(): void };

@@ -1,5 +1,5 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import { rpcStreamCodes } from "../frames/frame-format.js";
+import { rpcProtocol, rpcStreamCodes } from "../frames/frame-format.js";
 import type { RpcRouter } from "../router.js";
 import { Drain } from "./drain.js";
 import type { Endpoint } from "./endpoint.js";
@@ -60,7 +60,7 @@ export class RpcServer implements ServerStreamOwner {
 
   /** Takes over a stream if it uses the RPC protocol, and returns whether it does. */
   accept(stream: Stream, connection: Connection): boolean {
-    if (stream.protocol !== this.endpoint.protocol) return false;
+    if (stream.protocol !== rpcProtocol) return false;
     const load = this.#getLoad(connection);
     if (this.closing && !this.#isAwaitingPeers) rejectStream(stream, rpcStreamCodes.closed);
     else if (load.streams >= maxInboundStreams) {
