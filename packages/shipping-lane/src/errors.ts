@@ -1,4 +1,4 @@
-import { defineError, defineErrorGuard, findPermissionRemedy } from "@octopii/common";
+import { copyError, defineError, defineErrorGuard, findPermissionRemedy } from "@octopii/common";
 import type {
   CodedError,
   CodedErrorClass,
@@ -76,8 +76,7 @@ export const isLaneError: CodedErrorGuard<LaneError> = defineErrorGuard("LaneErr
  */
 export function withDetails(error: unknown, extra: Readonly<Record<string, unknown>>): unknown {
   if (!(error instanceof LaneError)) return error;
-  const { code, message, outcome, cause, details } = error;
-  return new LaneError(code, message, { outcome, cause, details: { ...details, ...extra } });
+  return copyError(error, { details: { ...error.details, ...extra } });
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   between,
   checkArgument,
   checkOptions,
+  copyError,
   defineErrorGuard,
   integer,
   noopLogger,
@@ -228,18 +229,9 @@ export class ClientTransfers {
       isInterrupted = error.code === "OCTOPII_LANE_INTERRUPTED";
       if (isInterrupted && error.outcome === "failed")
         await this.#connections.checkAdmitted(lease.connection);
-      throw withMember(error, id);
+      throw copyError(error, { details: { ...error.details, member: id } });
     } finally {
       lease.release(isInterrupted);
     }
   }
-}
-
-/** Returns a copy, because a closing lane rejects all of its transfers with one error. */
-function withMember(error: LaneError, member: NodeId): Error {
-  const { message, cause, stack, details } = error;
-  const copy = new Error(message, { cause });
-  Object.assign(copy, error, { stack, details: { ...details, member } });
-  Object.setPrototypeOf(copy, Object.getPrototypeOf(error));
-  return copy;
 }

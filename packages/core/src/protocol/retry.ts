@@ -1,6 +1,7 @@
 import {
   anything,
   boolean,
+  copyError,
   findOptionsError,
   formatValue,
   getErrorMessage,
@@ -227,6 +228,5 @@ export function deadlineError(last: unknown, outcome: Outcome = "failed"): unkno
 /** Replaces the outcome of a `CoreError`. Other errors pass through. */
 export function withOutcome(error: unknown, outcome: Outcome): unknown {
   if (!isCoreError(error) || error.outcome === outcome) return error;
-  const { code, message, details } = error;
-  return new CoreError(code, message, { outcome, cause: error, details });
+  return copyError(error, { outcome, cause: error });
 }

@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { closeMessages, copyBytes, describeCause, takeMessages } from "@octopii/common";
+import { closeMessages, copyBytes, copyError, describeCause, takeMessages } from "@octopii/common";
 import {
   bytesCodec,
   type CallTarget,
@@ -146,13 +146,7 @@ function toMemberError(cause: unknown): unknown {
 
 function withUnknownOutcome(cause: unknown): unknown {
   if (!isRpcError(cause) && !isCoreError(cause)) return cause;
-  const options = { outcome: "unknown", details: cause.details ?? {}, cause } as const;
-  return isRpcError(cause)
-    ? new RpcError(cause.status, cause.message, {
-        ...options,
-        ...(cause.method && { method: cause.method }),
-      })
-    : new CoreError(cause.code, cause.message, options);
+  return copyError(cause, { outcome: "unknown", cause });
 }
 
 type Read<Message> = Promise<IteratorResult<Message>>;

@@ -40,6 +40,19 @@ export function defineErrorGuard<Instance extends CodedError>(
     (code === undefined || getErrorCode(error) === code);
 }
 
+/**
+ * Copies an error of any class, with another outcome, cause or details. The original stays
+ * unchanged, because several calls may be rejected with one error.
+ */
+export function copyError<Original extends Error>(
+  error: Original,
+  { cause = error.cause, ...fields }: CodedErrorOptions,
+): Original {
+  const copy = new Error(error.message, cause === undefined ? undefined : { cause });
+  Object.assign(copy, error, { stack: error.stack }, fields);
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(error));
+}
+
 /** Returns the `code` property of a thrown value, such as `ENOENT`, or `undefined`. */
 export function getErrorCode(error: unknown): unknown {
   return (error as { readonly code?: unknown } | null | undefined)?.code;

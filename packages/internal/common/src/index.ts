@@ -64,6 +64,7 @@ export { containsInheritedName } from "./contains-inherited-name.js";
 export { dateClassNames } from "./date-class-names.js";
 export { type DeadlineEntry, DeadlineQueue } from "./deadline-queue.js";
 export {
+  copyError,
   defineError,
   defineErrorGuard,
   describeCause,

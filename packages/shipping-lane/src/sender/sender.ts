@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { describeCause, toHex } from "@octopii/common";
+import { copyError, describeCause, toHex } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
 import { LaneError, withDetails } from "../errors.js";
@@ -216,11 +216,7 @@ export class Sender {
    */
   #withOutcome(reason: unknown): unknown {
     if (!(reason instanceof LaneError)) return reason;
-    return new LaneError(reason.code, reason.message, {
-      outcome: this.#protocol.outcome,
-      cause: reason.cause,
-      details: reason.details,
-    });
+    return copyError(reason, { outcome: this.#protocol.outcome });
   }
 
   #createTimeoutError(): LaneError {
