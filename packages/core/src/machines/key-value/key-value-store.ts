@@ -20,8 +20,6 @@ import {
 const snapshotVersion = 1;
 const lengthsBytes = 8;
 const encoder = new TextEncoder();
-/** Larger than any command. A longer field means corruption, so no memory is allocated for it. */
-const maxFieldBytes = 2 ** 30;
 /** The target size of a snapshot chunk. */
 const snapshotChunkBytes = 256 * 1024;
 
@@ -166,13 +164,7 @@ async function* readSnapshot(
     lengths !== null;
     lengths = await reader.read(lengthsBytes)
   ) {
-    const key = await readField(reader, readU32(lengths, 0));
-    yield [decoder.decode(key), await readField(reader, readU32(lengths, 4))];
+    const key = await reader.expect(readU32(lengths, 0));
+    yield [decoder.decode(key), await reader.expect(readU32(lengths, 4))];
   }
-}
-
-function readField(reader: ChunkReader, length: number): Promise<Uint8Array> {
-  if (length > maxFieldBytes)
-    throw new Error(`The key-value snapshot is corrupt: it declares a field of ${length} bytes.`);
-  return reader.expect(length);
 }
