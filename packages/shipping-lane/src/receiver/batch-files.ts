@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Semaphore } from "@octopii/common";
+import { ifMissing, type Semaphore } from "@octopii/common";
 import type { File, FileAttributes, FileStats, FileSystem } from "@octopii/interfaces";
 import { type FileStep, runFileJob, type StepResult } from "@octopii/system";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
@@ -391,10 +391,7 @@ export function createExistsError(path: string): LaneError {
 }
 
 function findEntry(fileSystem: FileSystem, path: string): Promise<FileStats | null> {
-  return fileSystem.stat(path, { followLinks: false }).catch((error: unknown) => {
-    if (getSystemCode(error) === "ENOENT") return null;
-    throw error;
-  });
+  return fileSystem.stat(path, { followLinks: false }).catch(ifMissing(null));
 }
 
 async function statDirectory(fileSystem: FileSystem, path: string): Promise<FileStats> {
