@@ -190,7 +190,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   }
   // Opening the segment fails if the process may not write to it. Do that before removing the
   // marker, so that a failed open does not make a cleanly closed log look like a crashed one.
-  const active = await segments.open(segment, end, previous, true);
+  const active = await segments.open(segment, end, previous);
   await removeShutdownMarker(context).catch(async (error: unknown) => {
     await active.close().catch(() => undefined);
     throw error;

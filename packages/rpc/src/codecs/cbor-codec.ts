@@ -191,12 +191,8 @@ export function encodeCbor(
  *   The outcome is `unknown`: a handler may decode something after a side effect, and `failed`
  *   would let its caller retry.
  */
-export function decodeCbor(
-  bytes: Uint8Array,
-  maxDepth: number,
-  maxItems: number = defaultMaxItems,
-): unknown {
-  rejectProblem(findCborProblem(bytes, maxDepth, maxItems));
+export function decodeCbor(bytes: Uint8Array): unknown {
+  rejectProblem(findCborProblem(bytes, defaultCborDepth, defaultMaxItems));
   return decodeValid(bytes, cbor);
 }
 

@@ -66,7 +66,7 @@ function encodeDetails(
 function decodeDetails(bytes: Uint8Array): ErrorBody["details"] {
   if (bytes.length === 0 || bytes.length > maxDetailsBytes) return undefined;
   try {
-    const details = decodeCbor(bytes, defaultCborDepth);
+    const details = decodeCbor(bytes);
     const isRecord =
       typeof details === "object" &&
       details !== null &&

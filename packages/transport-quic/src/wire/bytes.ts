@@ -32,12 +32,11 @@ export const maxVarintBytes = 8;
  */
 export class Reader {
   readonly bytes: Uint8Array;
-  offset: number;
+  offset = 0;
   failed = false;
 
-  constructor(bytes: Uint8Array, offset = 0) {
+  constructor(bytes: Uint8Array) {
     this.bytes = bytes;
-    this.offset = offset;
   }
 
   byte(): number {

@@ -37,15 +37,14 @@ export class SegmentWriter {
 
   /**
    * Opens an existing segment for writing at its end. `previous` is the checksum of its last frame.
-   * If `used` is false, the segment has only its checkpoint, and takes the next frame however
-   * large.
    */
-  async open(number: number, end: number, previous: bigint, used: boolean): Promise<ActiveSegment> {
-    const segment = this.#describe(number, end, previous, used);
+  async open(number: number, end: number, previous: bigint): Promise<ActiveSegment> {
+    const segment = this.#describe(number, end, previous, true);
     await this.#context.logFiles.run(segment.planOpen());
     return segment;
   }
 
+  /** Unless `used`, the segment has only its checkpoint, and takes the next frame however large. */
   #describe(number: number, end: number, previous: bigint, used: boolean): ActiveSegment {
     const { logFiles, preallocateBytes, limits } = this.#context;
     const path = this.path(number);
