@@ -70,7 +70,7 @@ export class SessionQueue {
       };
       const expire = (): void => {
         const message =
-          "The command was not sent: it timed out behind earlier calls of its session. Check that the cluster is available, or raise timeoutMs.";
+          "The command was not sent: it timed out behind earlier calls of its session. Check that the cluster is available, make fewer calls at once, or raise timeoutMs.";
         fail(new CoreError("OCTOPII_TIMEOUT", message));
       };
       const start = (commands: PendingCommands): void => {
