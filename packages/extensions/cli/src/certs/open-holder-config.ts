@@ -16,7 +16,8 @@ export interface HolderFlags {
 /** Returns the configuration of a certificate's holder, from a file, the flags or the variables. */
 export function openHolderConfig({ config, certificates, node }: HolderFlags): ConfigFile {
   const defaultPath = certificates === undefined ? process.env.OCTOPII_CONFIG?.trim() : undefined;
-  const file = new ConfigFile(config ?? (defaultPath || undefined), anyConfigFields);
+  const file = new ConfigFile(config ?? (defaultPath || undefined));
+  file.rejectUnknown(anyConfigFields);
   if (hasSecret(file))
     throw inputError(
       `${file.path} has a secret, so it has no certificate to renew. To replace the secret, see "octopii certs secret --help".`,

@@ -108,7 +108,7 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
   if (directory && (addresses || certificates))
     throw usageError("--directory cannot be combined with --addresses or --certificates");
   if (!dev && !directory && !certificates) {
-    const named = source === "default" ? undefined : openClientConfig(config, null, flagAdvice);
+    const named = source === "default" ? undefined : openClientConfig(config, flagAdvice);
     const withSecret = selectSecretConfig(named, flags.secretFile);
     if (withSecret) return readSecretConfig(withSecret, flags);
     if (named)
@@ -153,7 +153,7 @@ export function selectSecretConfig(
   secretFile?: string,
 ): ConfigFile | undefined {
   const isGiven = findSecretSource(secretFile, process.env) !== undefined;
-  const file = named ?? new ConfigFile(process.env.OCTOPII_CONFIG?.trim() || undefined, null);
+  const file = named ?? new ConfigFile(process.env.OCTOPII_CONFIG?.trim() || undefined);
   const hasCertificate = (file.get("certificates") ?? file.get("certificate")) !== undefined;
   const usesSecret = hasSecret(file) || secretFile !== undefined || (isGiven && !hasCertificate);
   if (!usesSecret) return undefined;
@@ -232,7 +232,7 @@ export async function readClientConfig(
   path: string,
   override?: TransportChoice,
 ): Promise<ClientConfig> {
-  return readClientFields(openClientConfig(path, null, flagAdvice), override);
+  return readClientFields(openClientConfig(path, flagAdvice), override);
 }
 
 async function readClientFields(
@@ -283,13 +283,9 @@ function readConnectTimeout(file: ConfigFile): Pick<ClientConfig, "connectTimeou
  * create it, because the user never typed that path.
  * @param extraAdvice - Appended to that explanation.
  */
-export function openClientConfig(
-  path: string,
-  known: readonly string[] | null,
-  extraAdvice = "",
-): ConfigFile {
+export function openClientConfig(path: string, extraAdvice = ""): ConfigFile {
   const unreadable = `Run "octopii dev" in this directory, or pass --config${extraAdvice}`;
-  return new ConfigFile(path, known, path === defaultClientConfigPath ? { unreadable } : {});
+  return new ConfigFile(path, path === defaultClientConfigPath ? { unreadable } : {});
 }
 
 /** Reads the field `cluster`, and records a problem if it is invalid. */

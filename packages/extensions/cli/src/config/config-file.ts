@@ -20,16 +20,14 @@ export class ConfigFile {
 
   /**
    * @param path - Undefined if there is no file, and all fields come from {@link addDefaults}.
-   * @param known - The allowed fields. Null if the caller reports unknown fields.
    * @throws `OCTOPII_CLI_INVALID_INPUT` if the file is unreadable or not a JSON object.
    */
-  constructor(path: string | undefined, known: readonly string[] | null, remedies: Remedies = {}) {
+  constructor(path: string | undefined, remedies: Remedies = {}) {
     this.path = path ?? "in the OCTOPII_* variables (no --config was given)";
     this.#fields = path === undefined ? {} : readObject(path, remedies);
     for (const name of this.names)
       if (name !== "secret" && containsSecret(JSON.stringify(this.get(name))))
         throw createConfigError(this.path, [`${name} ${misplacedSecretReason}`]);
-    if (known !== null) this.rejectUnknown(known);
   }
 
   /** Records a problem for each field that is not in `known`. */
@@ -64,7 +62,7 @@ export class ConfigFile {
   }
 
   /** Reads the file that a path field names. On failure, records a problem and returns "". */
-  fileText(name: string, path: string = this.filePath(name)): string {
+  fileText(name: string, path: string): string {
     if (path === "") return "";
     try {
       return readSmallFile(path);

@@ -101,7 +101,7 @@ function openNodeConfig(path: string | undefined): ConfigFile {
   const defaults = readNodeVariables();
   if (path === undefined && Object.keys(defaults).length === 0)
     throw usageError("pass --config <file>, or set the OCTOPII_* variables");
-  const file = new ConfigFile(path, null);
+  const file = new ConfigFile(path);
   file.addDefaults(defaults);
   return file;
 }

@@ -29,10 +29,10 @@ export async function openTransport(
   override: TransportChoice | undefined,
   { mustListen = false }: { readonly mustListen?: boolean } = {},
 ): Promise<Transport> {
-  const named = path === undefined ? undefined : openClientConfig(path, null);
+  const named = path === undefined ? undefined : openClientConfig(path);
   const withSecret = selectSecretConfig(named);
   if (withSecret) return openWithSecret(withSecret, override, mustListen);
-  const file = named ?? openClientConfig(defaultClientConfigPath, null);
+  const file = named ?? openClientConfig(defaultClientConfigPath);
   file.rejectUnknown(anyConfigFields);
   const cluster = readClusterName(file);
   const transport = await readTransportConfig(file, override);
