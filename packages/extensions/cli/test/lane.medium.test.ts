@@ -363,11 +363,7 @@ describe("octopii send and octopii receive", () => {
       members: [{ id: 9, address: `127.0.0.1:${port}` }],
       tickMs: 10,
     });
-    const onOffer = await openInbox(
-      path("node-inbox"),
-      { replace: false, maxBytes: null },
-      () => undefined,
-    );
+    const onOffer = await openInbox(path("node-inbox"), {}, () => undefined);
     const node = createNode(readNodeConfig(config), {
       stateMachine: keyValueStore(),
       onOffer,

@@ -31,13 +31,14 @@ export type InboxEvent =
 
 /** Options of {@link openInbox}. */
 export interface InboxOptions {
-  readonly replace: boolean;
+  /** Whether to overwrite existing files. Default: false. */
+  readonly replace?: boolean;
   /** Whether to accept directories. Default: false. */
   readonly recursive?: boolean;
   /** Whether to create the symbolic links that stay within a directory. Default: false. */
   readonly links?: boolean;
-  /** The maximum file size, or null for the shipping lane's default. */
-  readonly maxBytes: number | null;
+  /** The maximum file size. Default: that of the shipping lane. */
+  readonly maxBytes?: number;
 }
 
 /**
@@ -56,7 +57,7 @@ export async function openInbox(
     const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
     throw inputError(message, { cause: error });
   }
-  const { replace, recursive = false, links = false } = options;
+  const { replace = false, recursive = false, links = false } = options;
   return async (offer) => {
     if (offer.entries !== null && !recursive) return offer.reject(directoryRejection);
     await receive(offer, options, onEvent, (limits) =>
@@ -99,7 +100,7 @@ async function receive(
 ): Promise<void> {
   const onProgress: OnProgress = (progress) => onEvent({ event: "progress", name, peer, progress });
   try {
-    const result = await accept({ ...(maxBytes !== null && { maxBytes }), onProgress });
+    const result = await accept({ ...(maxBytes !== undefined && { maxBytes }), onProgress });
     if (entries === null || result.directory !== undefined) onEvent({ event: "received", result });
   } catch (error) {
     onEvent({ event: "failed", name, peer, error });

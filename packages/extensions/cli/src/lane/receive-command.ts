@@ -9,7 +9,7 @@ import { Interruption } from "../command/interruption.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { CliError, describeError } from "../errors.js";
 import { openTransport } from "../lane/endpoint.js";
-import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
+import { type InboxEvent, type InboxOptions, openInbox, pipeFirstOffer } from "../lane/inbox.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
 import { withExactStdout } from "../terminal/output.js";
 import { formatSize } from "../terminal/text.js";
@@ -45,15 +45,11 @@ input.`;
 /** How long to wait for senders to disconnect after the last file has arrived. */
 const disconnectTimeoutMs = 2_000;
 
-interface ReceiveOptions {
+interface ReceiveOptions extends InboxOptions {
   readonly transport?: TransportChoice;
   readonly config: string;
   readonly listen: string;
   readonly directory: string;
-  readonly replace?: boolean;
-  readonly recursive?: boolean;
-  readonly links?: boolean;
-  readonly maxBytes?: number;
   readonly count?: number;
   readonly json?: boolean;
   readonly stdout?: boolean;
@@ -96,11 +92,6 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
 async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const { config, listen, directory, stdout = false, json = false } = options;
   const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
-  const inbox = {
-    ...options,
-    replace: options.replace ?? false,
-    maxBytes: options.maxBytes ?? null,
-  };
   const transport = await openTransport(config, options.transport, { mustListen: true });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);
@@ -123,8 +114,8 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   };
   try {
     const onOffer = stdout
-      ? pipeFirstOffer(io.stdout, inbox, onEvent)
-      : await openInbox(directory, inbox, onEvent);
+      ? pipeFirstOffer(io.stdout, options, onEvent)
+      : await openInbox(directory, options, onEvent);
     lane.onOffer = (offer) =>
       offer.peer.role === "read-only"
         ? offer.reject("a read-only client may not send files. Use a read-write certificate.")
