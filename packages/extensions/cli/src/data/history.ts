@@ -11,8 +11,8 @@ import { usageError } from "../command/command.js";
 import { writeAndDrain } from "../terminal/output.js";
 import type { ReadCall } from "./calls.js";
 import { hasBound } from "./diff.js";
-import { showKey, showValue } from "./json.js";
-import { showTime } from "./row-table.js";
+import { showValue } from "./json.js";
+import { formatChange } from "./watch.js";
 
 /** The options of `octopii data history`. Both ends of the window are inclusive. */
 export interface HistoryOptions {
@@ -98,12 +98,4 @@ export async function findLaterChanges(
   const { history: own, histories } = await read({});
   for (const history of histories.slice(histories.indexOf(own) + 1)) await read({ history });
   return later;
-}
-
-function formatChange({ value, ...change }: LoggedChange, json: boolean): string {
-  if (json)
-    return showValue({ ...change, ...(value === undefined ? { deleted: true } : { value }) });
-  const key = showKey(change.key);
-  const what = value === undefined ? `delete ${key}` : `set ${key} ${showValue(value)}`;
-  return `${change.revision} ${showTime(change.time)} ${what}`;
 }

@@ -7,6 +7,7 @@ import { writeAndDrain } from "../terminal/output.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { parseKey, showKey, showValue } from "./json.js";
 import { parsePrefix } from "./read.js";
+import { showTime } from "./row-table.js";
 
 /** The options of `octopii data watch` and `octopii kv watch`. */
 export interface WatchOptions {
@@ -57,10 +58,15 @@ export async function watchTable(
   }
 }
 
-function formatChange({ revision, key, value }: Change, json: boolean): string {
+/** Returns the line of `watch` or `history` for a change. Only the latter knows its time. */
+export function formatChange(
+  { revision, time, key, value }: Change & { readonly time?: number },
+  json: boolean,
+): string {
+  const moment = time === undefined ? { revision } : { revision, time };
   if (json)
-    return showValue({ revision, key, ...(value === undefined ? { deleted: true } : { value }) });
-  return value === undefined
-    ? `${revision} delete ${showKey(key)}`
-    : `${revision} set ${showKey(key)} ${showValue(value)}`;
+    return showValue({ ...moment, key, ...(value === undefined ? { deleted: true } : { value }) });
+  const what =
+    value === undefined ? `delete ${showKey(key)}` : `set ${showKey(key)} ${showValue(value)}`;
+  return `${revision} ${time === undefined ? "" : `${showTime(time)} `}${what}`;
 }
