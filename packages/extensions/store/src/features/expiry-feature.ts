@@ -1,6 +1,6 @@
 import { catalogKey } from "../data/machine/catalog.js";
 import { decodeExpiry, expiriesTable, findRowExpiry } from "../data/tables/expiries.js";
-import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js";
+import { maxRowsPerSweep, sweepRows } from "../data/tables/write-row.js";
 import { isStoreError } from "../definition/errors.js";
 import { paceSteps } from "../execution/executor/paced-steps.js";
 import type { ReadTransaction } from "../execution/executor/transaction.js";
@@ -29,10 +29,7 @@ function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
     const hasMoreKeys = deleteExpiredKeys(tx, limit);
     return deleteExpiredRecords(tx, limit) || hasMoreKeys;
   });
-  const sweepRows = paceSteps(parts, (tx) => {
-    deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
-    return findRowExpiry(tx) <= tx.now;
-  });
+  const sweepTables = paceSteps(parts, sweepRows);
   let isSweeping = false;
   const schedule = (rowExpiry: number): void => {
     loop.runBy(Math.max(rowExpiry, executor.now() + minSleepMs));
@@ -49,7 +46,7 @@ function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
       let hasRows = reads.read(findRowExpiry) <= executor.now();
       while ((hasRequests || hasRows) && !signal.aborted) {
         if (hasRequests) hasRequests = await sweepRequests();
-        if (hasRows) hasRows = await sweepRows();
+        if (hasRows) hasRows = await sweepTables();
       }
       nextAt = reads.read(findRowExpiry);
       if (nextAt === Infinity && reads.read(findRequestExpiry) === Infinity) nextAt = null;

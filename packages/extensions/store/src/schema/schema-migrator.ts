@@ -10,8 +10,7 @@ import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
 import type { CheckedRows } from "../data/machine/checked-rows.js";
-import { findRowExpiry } from "../data/tables/expiries.js";
-import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js";
+import { sweepRows } from "../data/tables/write-row.js";
 import { isExpiryBacklog, StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
@@ -392,12 +391,8 @@ export class SchemaMigrator {
    * before that, so one that hits this limit is run again after this method.
    */
   async deleteBacklog(signal: AbortSignal): Promise<void> {
-    const sweep = (tx: Transaction): boolean => {
-      deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
-      return findRowExpiry(tx) <= tx.now;
-    };
     for (let hasMore = true; hasMore && !signal.aborted; )
-      hasMore = await this.#parts.executor.submit(sweep);
+      hasMore = await this.#parts.executor.submit(sweepRows);
   }
 
   /**

@@ -8,7 +8,7 @@ import {
 import { type Expiry, isExplicit, noExpiry, readExpiry, withExpiry } from "../encoding/expiry.js";
 import { decodeKey, getTableName } from "../encoding/keys.js";
 import { isSameIndex, type StoredIndex } from "../machine/catalog.js";
-import { extendRow, getRowExpiry, listDueRows, moveExpiry } from "./expiries.js";
+import { extendRow, findRowExpiry, getRowExpiry, listDueRows, moveExpiry } from "./expiries.js";
 import {
   findOwner,
   type IndexEntries,
@@ -203,4 +203,10 @@ export function deleteExpiredRows(access: RowAccess, limit: number, isFull: () =
     }
     if (readBytes >= maxDeletedBytes || isFull()) return;
   }
+}
+
+/** Deletes as many expired rows as suit one transaction, and returns whether more are due. */
+export function sweepRows(tx: RowAccess & { readonly isLarge: boolean }): boolean {
+  deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
+  return findRowExpiry(tx) <= tx.now;
 }
