@@ -2,7 +2,6 @@ import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole, NodeId } from "@octopii/interfaces";
 import { CertificatesError } from "./errors.js";
-import { parseValidity } from "./io/issue.js";
 import { type CertificateSubject, isName, parseSubject } from "./names.js";
 
 /** The parsed fields of a certificate. */
@@ -95,8 +94,8 @@ function describe(certificate: X509Certificate): CertificateInfo {
     // An empty subject is undefined.
     subject: (certificate.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",
     issuer: certificate.issuer.replaceAll("\n", ", "),
-    notBeforeMs: parseValidity(certificate.validFrom),
-    notAfterMs: parseValidity(certificate.validTo),
+    notBeforeMs: Date.parse(certificate.validFrom),
+    notAfterMs: Date.parse(certificate.validTo),
     fingerprint: certificate.fingerprint256,
     dnsNames: parseAlternativeNames(certificate.subjectAltName, "DNS:"),
     uris,

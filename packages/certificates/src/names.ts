@@ -37,9 +37,6 @@ const rolesBySegment = new Map<string | undefined, ClientRole>([
   ["read-only", "read-only"],
 ]);
 
-/** The scheme of the URIs that name subjects. */
-const uriScheme: string = "octopii://";
-
 /**
  * Returns whether `text` is a valid cluster name: 1 to 63 of `a-z`, `0-9` and `-`, starting and
  * ending with a letter or digit. Must match the rule in `@octopii/core`.
@@ -68,7 +65,7 @@ function isNodeId(value: unknown): value is NodeId {
 
 /** The URI of a subject: `octopii://<cluster>/authority`, `…/node/<id>` or `…/<role>/<name>`. */
 export function formatSubject(subject: CertificateSubject): string {
-  const base = `${uriScheme}${subject.cluster}`;
+  const base = `octopii://${subject.cluster}`;
   switch (subject.kind) {
     case "authority":
       return `${base}/authority`;
