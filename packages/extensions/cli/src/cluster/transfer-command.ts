@@ -1,3 +1,4 @@
+import { CoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
@@ -26,11 +27,24 @@ export function addTransferCommand(program: Command, { io }: CommandContext): vo
 async function transfer(id: number, call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
   const status = await fetchLeaderStatus(client, config, timeoutMs);
+  const problem = findTargetProblem(status, id);
+  if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
+  const what = `node ${id} is the leader`;
   if (status.leaderId !== id)
     await runChange((limits) => client.transferLeadership(id, limits), {
-      what: `node ${id} is the leader`,
+      what,
       check: "octopii status",
       timeoutMs,
     });
   io.stdout.write(json ? `${JSON.stringify({ leader: id })}\n` : `Node ${id} is the leader.\n`);
+}
+
+/** Returns why the node cannot become leader, or null if it can. */
+function findTargetProblem({ members }: NodeStatus, id: number): string | null {
+  const member = members.find((candidate) => candidate.id === id);
+  if (member === undefined)
+    return `Node ${id} is not a member. Run "octopii members" to list the members.`;
+  return member.membership === "learner"
+    ? `Node ${id} is a learner and cannot become leader. Run "octopii members promote ${id}" first.`
+    : null;
 }

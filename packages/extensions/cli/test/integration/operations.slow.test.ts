@@ -158,7 +158,7 @@ describe("the administration commands", () => {
   it("explain in one line why a request is invalid", async () => {
     const { leader, members: listed } = await members();
     const cases: [args: string[], code: number, message: RegExp][] = [
-      [["transfer", "9"], 1, /the target is not a voter/],
+      [["transfer", "9"], 1, /Node 9 is not a member/],
       [["members", "promote", "9"], 1, /Node 9 is not a member/],
       [["members", "remove", "9"], 1, /Node 9 is not a member/],
       [["members", "add", String(leader), "127.0.0.1:1"], 1, /is already a voter/],
