@@ -147,9 +147,9 @@ export class Scenario {
     for (const site of this.#sites) for (const id of site.ids) site.start(id);
     await this.#work(settleMs * 0.75);
     const { last, hasDeletions } = this.#checker;
-    // A cluster counts as an owner only after its first head is stored. If it crashes in between
-    // and restarts without the share, it backs up locally. Its empty history on the share then
-    // needs a new claim.
+    // A cluster counts as an owner only after its first head is stored. If it crashes during its
+    // first claim and restarts without the share, it backs up locally. Its empty history on the
+    // share then needs a new claim.
     const hasMoved =
       last?.head.last === 0 && last.site.localDestinations.some(({ objects }) => objects.size > 0);
     const mayContinue = !hasDeletions && !hasMoved && last?.key === last?.site.backup.publicKey;
