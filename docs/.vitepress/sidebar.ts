@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { DefaultTheme } from "vitepress";
 
@@ -6,6 +6,7 @@ const docs = join(import.meta.dirname, "..");
 
 /** Lists the pages of a folder: those in `first`, then the others by name. */
 function listFolder(folder: string, ...first: string[]): string[] {
+  if (!existsSync(join(docs, folder))) return [];
   const names = readdirSync(join(docs, folder)).map((file) => file.replace(/\.md$/, ""));
   return [...new Set([...first, ...names.sort()])].map((name) => `${folder}/${name}`);
 }
@@ -26,6 +27,9 @@ const linkToStore = (...names: string[]) => linkTo(...names.map((name) => `store
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install") },
   { text: "Tutorials", items: linkToTutorials("first-state-machine", "deploy") },
+  { text: "Build", items: linkTo(...listFolder("build")) },
+  { text: "Parts", items: linkTo(...listFolder("parts")) },
+  { text: "Operate", items: linkTo(...listFolder("operate")) },
   {
     text: "The framework",
     items: [
