@@ -56,12 +56,12 @@ export class ChunkReader {
   }
 
   /**
-   * Reads a version byte, and throws unless it is `expected`.
+   * Reads and returns a version byte. Throws unless it is between `oldest` and `expected`.
    * @param items - Names the data that follows, in the plural.
    */
-  async expectVersion(items: string, expected: number): Promise<void> {
-    const [version] = await this.expect(1);
-    if (version === expected) return;
+  async expectVersion(items: string, expected: number, oldest: number = expected): Promise<number> {
+    const version = (await this.expect(1))[0] as number;
+    if (version >= oldest && version <= expected) return version;
     throw new Error(
       `The snapshot's ${items} have format ${version}, but this release reads format ${expected}. Run the release that wrote it.`,
     );
