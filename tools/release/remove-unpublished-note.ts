@@ -5,8 +5,8 @@ const notes: readonly (readonly [RegExp, string])[] = [
   [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
   [/use yet, is not on npm, and/, "use yet, and"],
   [
-    /To \[install packages\]/,
-    "Install a package with `npm install @octopii/NAME`. To [use a copy of the source]",
+    /To \[install the packages\]/,
+    "Install a package with `npm install @octopii/NAME`. To [install from the source]",
   ],
   [
     /\*\*The packages are not published to npm yet\.\*\* Install them/,

@@ -27,7 +27,7 @@ export interface RunOptions {
 }
 
 /**
- * Returns an environment that has the programs of the root `devDependencies` on its PATH, and that
+ * Returns an environment that has the programs of tools/package.json on its PATH, and that
  * disables telemetry, update checks and colors.
  */
 export function createToolEnvironment(): NodeJS.ProcessEnv {

@@ -1,0 +1,81 @@
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, it, onTestFinished } from "vitest";
+import { parseCodeBlocks } from "../../docs/code-blocks.js";
+import { runStep } from "../../release/run-step.js";
+import { listFiles } from "../../shared/files.js";
+import { findProgram } from "../../shared/find-program.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { run } from "../../shared/run.js";
+import { listEntries, listPublicPackages } from "../../shared/workspace.js";
+import { resolveThirdParty } from "../vendor-packages.js";
+
+const timeout = 900_000;
+const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
+const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
+const blocks = parseCodeBlocks("README.md", readme);
+
+/** Commits the working tree to a new repository, because this copy may have no `.git`. */
+async function commitSource(cwd: string): Promise<void> {
+  for (const path of listFiles(repositoryRoot, ".", () => true))
+    cpSync(join(repositoryRoot, path), join(cwd, path));
+  await runStep({ cwd }, "git", "init");
+  await runStep({ cwd }, "git", "add", "--all");
+  const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+  await runStep({ cwd }, "git", ...author, "commit", "--no-gpg-sign", "--message=test");
+}
+
+it("runs the README's examples after its install line", { timeout }, async ({ skip }) => {
+  skip(findProgram("git") === null, "git is not installed.");
+  const probe = ["view", "tsx", "version", "--fetch-retries=0"];
+  const { code } = await run("npm", probe, {
+    env,
+    cwd: tmpdir(),
+    timeoutMs: 60_000,
+    output: "capture",
+  });
+  skip(code !== 0, "The npm registry is unreachable.");
+
+  const root = mkdtempSync(join(tmpdir(), "octopii-git-"));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const [source, cwd] = [join(root, "source"), join(root, "project")];
+  await commitSource(source);
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, "package.json"), "{}");
+  const context = { cwd, env, timeoutMs: timeout };
+  const install = (...specs: string[]) =>
+    runStep(context, "npm", "install", "--no-audit", ...specs);
+
+  expect(blocks.some((block) => block.code.startsWith("npm install git+URL"))).toBe(true);
+  await install("--allow-git=all", `git+${pathToFileURL(source)}`);
+  // A later install must keep the links to the packages.
+  const added = resolveThirdParty({ "@types/node": "catalog:", "@trpc/server": "catalog:" });
+  await install("--allow-git=all", ...Object.entries(added).map((entry) => entry.join("@")));
+
+  const examples = blocks.filter(({ flags }) => flags.includes("run"));
+  const files = examples.map(({ source }, index) => {
+    writeFileSync(join(cwd, `example-${index}.mts`), source);
+    return `example-${index}.mts`;
+  });
+  const tsc = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
+  const options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"];
+  await runStep(context, process.execPath, tsc, ...options, ...files);
+  const outputs: string[] = [];
+  for (const file of files) {
+    const program = file.replace(".mts", ".mjs");
+    const user = { cwd, env: { HOME: root }, timeoutMs: 60_000, output: "capture" } as const;
+    const result = await run(process.execPath, [program], user);
+    expect(result.code, result.output).toBe(0);
+    outputs.push(result.stdout.trim());
+  }
+  expect(outputs).toEqual(["2", "tea", "Hello, Ada"]);
+
+  const names = listPublicPackages(repositoryRoot).map(({ manifest }) => listEntries(manifest)[0]);
+  const imports = names.map((entry) => `import "${entry?.specifier}";`).join("\n");
+  await runStep(context, process.execPath, "--input-type=module", "--eval", imports);
+  expect(await runStep(context, "npm", "exec", "--no", "--", "octopii", "--help")).toContain(
+    "status",
+  );
+});
