@@ -1,6 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, posix, resolve } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
 import { checkQuic } from "../suite/check-quic.js";
 import { syntaxCheckers } from "./check-syntax.js";
@@ -27,7 +27,7 @@ export async function checkPages(
   const pages = Object.entries(texts).map(([page, text]) => parseCodeBlocks(page, text));
   const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
   try {
-    const inherited = Object.entries(texts).map(([page, text]) => readContinuedPage(page, text));
+    const inherited = Object.keys(texts).map((page) => readContinuedPage(page, texts));
     const examples = writeExamples(root, pages, inherited);
     const problems = [...pages.flatMap(checkFences), ...checkTypes(examples)];
     const queue = examples.filter(
@@ -59,11 +59,11 @@ export async function checkPages(
 }
 
 /** Returns the blocks of the page that a `<!-- continues PATH -->` comment names. */
-function readContinuedPage(page: string, text: string): CodeBlock[] {
-  const target = /^<!-- continues (\S+) -->$/m.exec(text)?.[1];
+function readContinuedPage(page: string, texts: Readonly<Record<string, string>>): CodeBlock[] {
+  const target = /^<!-- continues (\S+) -->$/m.exec(texts[page] ?? "")?.[1];
   if (target === undefined) return [];
-  const path = resolve(repositoryRoot, dirname(page), target);
-  return parseCodeBlocks(path, readFileSync(path, "utf8"));
+  const path = posix.join(dirname(page), target);
+  return parseCodeBlocks(path, texts[path] ?? readFileSync(resolve(repositoryRoot, path), "utf8"));
 }
 
 /** Checks the flags of each block, and the syntax of languages other than TypeScript. */
