@@ -29,6 +29,11 @@ export {
   maxConfigurationMembers,
   memberLists,
 } from "./configuration.js";
-export { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";
+export {
+  decodeConfiguration,
+  encodeBootstrap,
+  encodeConfiguration,
+  readInitialVersion,
+} from "./configuration-codec.js";
 export type { MemberProgress, Membership, MembershipOutcome } from "./membership.js";
 export { findConfigurationError } from "./validate.js";

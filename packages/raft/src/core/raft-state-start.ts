@@ -8,6 +8,7 @@ export interface RaftStateStart {
   readonly id: NodeId;
   readonly storageId?: number | undefined;
   readonly mayReplace?: ((id: NodeId, storageId: number) => boolean) | undefined;
+  readonly getInitialVersion?: (() => number) | undefined;
   readonly group: GroupId;
   readonly hardState: HardState;
   readonly configuration: Configuration;

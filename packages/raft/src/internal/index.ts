@@ -13,6 +13,7 @@ export {
   encodeConfigurationChange,
   maxChangeContextBytes,
   maxConfigurationMembers,
+  readInitialVersion,
 } from "../configuration/index.js";
 export { findNewestSnapshot, replayMembership } from "../node/load-node-start.js";
 export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";

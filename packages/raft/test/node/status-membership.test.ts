@@ -21,7 +21,9 @@ it("reports the configuration as of the applied index, before the core's next st
     },
   }));
   await group.until(() => joiner.node.status().appliedIndex === appliedIndex);
+  // The commands that follow the change form a batch of their own.
   expect(views).toMatchObject([
+    { appliedIndex: 4, configuration, configurationIndex, members: [1, 2, 4] },
     { appliedIndex, configuration, configurationIndex, members: [1, 2, 4] },
   ]);
   await group.close();
