@@ -56,6 +56,9 @@ export function createBank(parent: string): StateMachine & { close(): void } {
       rollback() {
         if (db.isTransaction) db.exec("ROLLBACK");
       },
+      savepoint: () => db.exec("SAVEPOINT command"),
+      rollbackToSavepoint: () => db.exec("ROLLBACK TO command"),
+      releaseSavepoint: () => db.exec("RELEASE command"),
     },
     // Commands wait for the backup, and continue while the node reads the copy.
     async snapshot() {

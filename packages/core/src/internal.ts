@@ -38,6 +38,7 @@ export {
 } from "./types/executor-hooks.js";
 export type { NodeTuning, TransportOptions } from "./types/node-options.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";
+export { listBatchProblems } from "./types/state-machine.js";
 export type {
   Instrumentation,
   MemberStatus,

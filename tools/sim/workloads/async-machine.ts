@@ -9,6 +9,7 @@ import { sleep } from "../../../packages/internal/common/src/index.js";
 export function createAsyncMachine(scheduler: Scheduler): StateMachine {
   const store = keyValueStore();
   let isInTransaction = false;
+  let hasSavepoint = false;
   let calls = 0;
   const check = (method: string, expected: boolean): void => {
     if (isInTransaction !== expected)
@@ -22,6 +23,12 @@ export function createAsyncMachine(scheduler: Scheduler): StateMachine {
   const toggle = (method: string, from: boolean) => async () => {
     await wait(method, from);
     isInTransaction = !from;
+    hasSavepoint = false;
+  };
+  const toggleSavepoint = (method: string, from: boolean) => (): void => {
+    check(method, true);
+    if (hasSavepoint !== from) throw new Error(`${method}() ran twice in a row`);
+    hasSavepoint = !from;
   };
   return {
     ...store,
@@ -32,6 +39,10 @@ export function createAsyncMachine(scheduler: Scheduler): StateMachine {
       begin: toggle("begin", false),
       commit: toggle("commit", true),
       rollback: toggle("rollback", true),
+      savepoint: toggleSavepoint("savepoint", false),
+      // The key-value store rejects a command before it writes, so there is nothing to undo.
+      rollbackToSavepoint: () => wait("rollbackToSavepoint", true),
+      releaseSavepoint: toggleSavepoint("releaseSavepoint", true),
     },
     digest() {
       check("digest", false);

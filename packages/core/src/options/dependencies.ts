@@ -4,6 +4,7 @@ import {
   anything,
   boolean,
   checkOptions,
+  integer,
   isDebugging,
   rule,
   runContained,
@@ -21,6 +22,7 @@ import type {
   Transport,
 } from "@octopii/interfaces";
 import type { OpenLog } from "@octopii/raft-server";
+import { latestClusterVersion } from "@octopii/raft-server/internal";
 import type { RpcRouter } from "@octopii/rpc";
 import { createRuntime, type Runtime, type TaskGroup } from "@octopii/runtime";
 import type { OfferHandler, RequestHandler } from "@octopii/shipping-lane";
@@ -41,6 +43,7 @@ import type { Authorize } from "../types/operation.js";
 import {
   type EmbeddedStateMachine,
   isStateMachineName,
+  listBatchProblems,
   type StateMachine,
 } from "../types/state-machine.js";
 import type { Versions } from "../types/status.js";
@@ -91,6 +94,11 @@ export interface NodeDependencies {
    * no limit while a debugger can attach.
    */
   readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;
+  /**
+   * The newest cluster version that the node announces. The simulator lowers it to stand in for an
+   * older release. Default: the newest that this release supports.
+   */
+  readonly maxClusterVersion?: number;
   /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */
   readonly logger?: Logger;
   /** Called synchronously for every internal event. Must not throw. */
@@ -229,6 +237,7 @@ export function validateDependencies(
       resolveHost: aFunction,
       measureMemory: aFunction,
       runContained: aFunction,
+      maxClusterVersion: integer(1, latestClusterVersion),
       services: rule(
         "a router created by createRouter() of @octopii/rpc",
         withMethods("a router", "find").accepts,
@@ -266,9 +275,7 @@ function validateStateMachine(machine: Partial<EmbeddedStateMachine>): string[] 
   if ((machine.snapshot === undefined) !== (machine.restore === undefined))
     problems.push("stateMachine must have both snapshot() and restore(), or neither");
   const { persistence, integrity, batch } = machine;
-  const steps = [batch?.begin, batch?.commit, batch?.rollback];
-  if (batch !== undefined && steps.some((method) => typeof method !== "function"))
-    problems.push("stateMachine.batch needs begin(), commit() and rollback()");
+  problems.push(...listBatchProblems(batch));
   if (batch !== undefined && persistence !== undefined)
     problems.push(
       "stateMachine cannot have both batch and persistence, because a restart would repeat the commands committed after the checkpoint; commit only in persist()",
@@ -320,6 +327,7 @@ export function resolveDependencies(
     runContained:
       provided.runContained ??
       ((run, timeoutMs) => (isDebugging() ? run() : runContained(run, timeoutMs))),
+    maxClusterVersion: provided.maxClusterVersion ?? latestClusterVersion,
     logger,
     onEvent: provided.onEvent ?? null,
     onMessage: provided.onMessage ?? null,

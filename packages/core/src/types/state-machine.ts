@@ -35,8 +35,8 @@ export interface StateMachine {
    *   `toString`. Do not modify them. Copy any part you keep, or it retains the whole batch it
    *   arrived in.
    * @returns The result. It is copied, as is that of `query`, so the state may keep or reuse it.
-   * @throws {Rejection} to reject the command. The state must be unchanged. The caller receives the
-   *   rejection, and later commands are applied as usual.
+   * @throws {Rejection} to reject the command. The state must be unchanged, unless `batch` undoes
+   *   the writes. The caller receives the rejection, and later commands are applied as usual.
    */
   apply(command: Uint8Array, context: ApplyContext): Uint8Array | Promise<Uint8Array>;
   /** Lets consecutive commands share one transaction. Cannot be combined with `persistence`. */
@@ -132,9 +132,27 @@ export interface StateBatch {
   commit(): unknown;
   /**
    * Replaces `commit` if a command halts the replica. All callers in the batch then get `HALTED`,
-   * with an unknown outcome. A `Rejection` does not roll the batch back.
+   * with an unknown outcome.
    */
   rollback(): unknown;
+  /** Marks the state before a command, like SQL's `SAVEPOINT`. Savepoints are never nested. */
+  savepoint(): unknown;
+  /** Undoes the writes of a command that threw a `Rejection`, like SQL's `ROLLBACK TO`. */
+  rollbackToSavepoint(): unknown;
+  /** Discards the mark after each command, also a rejected one, like SQL's `RELEASE`. */
+  releaseSavepoint(): unknown;
+}
+
+/** Lists what a state machine's `batch` lacks. Empty if it is complete or absent. */
+export function listBatchProblems(batch: Partial<StateBatch> | undefined): string[] {
+  const lacks = (...names: (keyof StateBatch)[]): boolean =>
+    batch !== undefined && names.some((name) => typeof batch?.[name] !== "function");
+  if (lacks("begin", "commit", "rollback"))
+    return ["stateMachine.batch needs begin(), commit() and rollback()"];
+  if (!lacks("savepoint", "rollbackToSavepoint", "releaseSavepoint")) return [];
+  return [
+    "stateMachine.batch needs savepoint(), rollbackToSavepoint() and releaseSavepoint(), or a rejected command would keep its writes (add them with SQL's SAVEPOINT, ROLLBACK TO and RELEASE, and leave apply() as it is; if the database has no savepoints, remove batch, and use one transaction in each apply())",
+  ];
 }
 
 /** The state machine of `createEmbeddedNode`. */

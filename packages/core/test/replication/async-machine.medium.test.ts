@@ -8,6 +8,13 @@ import { getOutcome } from "../support/promises.js";
 
 type Sleep = (ms: number) => Promise<void>;
 
+/** Enough for a state machine that rejects a command before it writes. */
+const noSavepoints = {
+  savepoint: () => undefined,
+  rollbackToSavepoint: () => undefined,
+  releaseSavepoint: () => undefined,
+};
+
 /** A counter with transactions, in which every call takes time. It records calls that overlap. */
 class Database {
   value = 0;
@@ -47,6 +54,7 @@ class Database {
         return `${this.committed}`;
       },
       batch: {
+        ...noSavepoints,
         begin: () => {
           check("begin", true);
           this.isOpen = true;
@@ -143,7 +151,9 @@ describe("an asynchronous state machine", () => {
   it("stops the node if a commit fails, and shows no query the open transaction", async () => {
     const { run, write, node, world, events } = await start((_db, sleep) => {
       const commit = () => sleep(100).then(() => Promise.reject(new Error("ENOSPC")));
-      return { batch: { begin: () => undefined, commit, rollback: () => undefined } };
+      return {
+        batch: { ...noSavepoints, begin: () => undefined, commit, rollback: () => undefined },
+      };
     });
     const written = getOutcome(write());
     await world.runFor(50);
@@ -224,7 +234,7 @@ describe("a snapshot during writes", () => {
         const buffer = bytes("000");
         const commit = () => buffer.set(bytes(`${db.value}`.padStart(3, "0")));
         return {
-          batch: { begin: () => undefined, commit, rollback: () => undefined },
+          batch: { ...noSavepoints, begin: () => undefined, commit, rollback: () => undefined },
           snapshot: () => [buffer],
         };
       },

@@ -1,3 +1,4 @@
+import { AddressBook } from "@octopii/raft-server/internal";
 import { expect, it } from "vitest";
 import { encodePlain, encodeRevoke } from "../../src/protocol/envelope.js";
 import {
@@ -15,7 +16,7 @@ it("applies a revocation, but no command, after it has halted", async () => {
     query: () => new Uint8Array(),
   };
   const intact = { description: null, signal: new AbortController().signal } as Damage;
-  const applier = new CommandApplier(machine, intact, () => undefined);
+  const applier = new CommandApplier(machine, new AddressBook([]).version, intact, () => undefined);
   const command = encodePlain(Uint8Array.of(1));
   const log = [command, encodeRevoke("1234"), command];
   const work: ApplyWork = {

@@ -339,7 +339,14 @@ describe("replicas that agree", () => {
     const commit = () => (fragile.digest?.() === "14" && ++calls === 1 ? wait : null);
     await restart(cluster, id, {
       ...fragile,
-      batch: { begin: () => undefined, commit, rollback: () => undefined },
+      batch: {
+        begin: () => undefined,
+        commit,
+        rollback: () => undefined,
+        savepoint: () => undefined,
+        rollbackToSavepoint: () => undefined,
+        releaseSavepoint: () => undefined,
+      },
     });
     await world.runUntilSettled(wait);
     expect(calls).toBeGreaterThan(0);

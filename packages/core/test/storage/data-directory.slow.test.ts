@@ -140,7 +140,8 @@ describe("the CA recorded in a data directory", () => {
     const harness = new Harness();
     await harness.startWriteAndClose(a);
     expect(harness.recorded).toMatchObject({
-      format: 2,
+      format: 3,
+      clusterVersion: 2,
       cluster: "dev",
       nodeId: 1,
       authorities: [fingerprint],

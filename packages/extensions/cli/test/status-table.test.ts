@@ -179,6 +179,7 @@ describe("the status as JSON", () => {
           release: null,
           stateVersion: null,
           octopiiVersion: null,
+          clusterVersion: null,
           halted: null,
           isRecovering: false,
           lastBackupAt: null,

@@ -9,8 +9,10 @@ it.each([
   const service = await Service.create(counter, [1]);
   await service.start([1]);
   const [version, release, stateVersion] = numbers;
-  expect((await octopii("status")).stdout).toContain(`\nNode 1: ${text}Octopii unbuilt\n`);
+  expect((await octopii("status")).stdout).toContain(
+    `\nNode 1: ${text}Octopii unbuilt, cluster version 2\n`,
+  );
   expect(JSON.parse((await octopii("status", "--json")).stdout).nodes).toMatchObject([
-    { version, release, stateVersion, octopiiVersion: "unbuilt" },
+    { version, release, stateVersion, octopiiVersion: "unbuilt", clusterVersion: 2 },
   ]);
 });

@@ -4,7 +4,12 @@ import { RaftServerError } from "../errors.js";
 
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
-const formatVersion = 2;
+/**
+ * Format 3 adds `clusterVersion`. A directory without one keeps format 2, so that its node can be
+ * rolled back to a release that knows no cluster versions.
+ */
+const formatVersion = 3;
+const unversionedFormat = 2;
 /** Enough for any valid file, even with the maximum number of authorities and peers. */
 const maxIdentityBytes = 64 * 1024;
 /** The contents of `node.json` from the start of a restore until its last step replaces it. */
@@ -26,6 +31,8 @@ export interface BootstrapState {
   readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
   /** On an initial member that has bootstrapped or was restored, the initial members' IDs. */
   readonly bootstrapIds?: readonly NodeId[];
+  /** The cluster version that a release must support to use this directory; absent for 1. */
+  readonly clusterVersion?: number;
 }
 
 /** The contents of `node.json`. */
@@ -65,7 +72,8 @@ export async function readIdentity(
   // Verify the checksum first, so that a flipped bit is not mistaken for another owner or format.
   // A later format must keep this checksum or omit the field.
   const isIntact = checksum === hashFnv1a(JSON.stringify(value));
-  const isOtherFormat = typeof value.format === "number" && value.format !== formatVersion;
+  const isOtherFormat =
+    typeof value.format === "number" && ![unversionedFormat, formatVersion].includes(value.format);
   if (isOtherFormat && (isIntact || checksum === undefined)) {
     throw mismatchError(
       `${path} has format ${value.format}, but this release reads format ${formatVersion}. Run the release that wrote it.`,
@@ -86,7 +94,8 @@ export async function writeIdentity(
   await fileSystem.remove(temporary).catch(ifMissing(undefined));
   const file = await fileSystem.open(temporary, { mode: "create" });
   try {
-    const value = { format: formatVersion, ...identity };
+    const format = identity.clusterVersion === undefined ? unversionedFormat : formatVersion;
+    const value = { format, ...identity };
     const text = JSON.stringify({ ...value, checksum: hashFnv1a(JSON.stringify(value)) });
     await file.write([new TextEncoder().encode(`${text}\n`)], 0);
     await file.sync();

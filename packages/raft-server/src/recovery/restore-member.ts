@@ -22,6 +22,8 @@ interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {
   /** Identifies the backup. Only members with the same checksum form a cluster. */
   readonly checksum: string;
   readonly chunks: AsyncIterable<Uint8Array>;
+  /** The version at which the new cluster starts. Default: 1. */
+  readonly clusterVersion?: number;
 }
 
 /**
@@ -63,7 +65,7 @@ export async function markUnfinishedRestore(
 export async function restoreMember(
   context: StorageContext,
   owner: DirectoryOwner,
-  { index, term, voters, checksum, chunks }: RestoredSnapshot,
+  { index, term, voters, checksum, chunks, clusterVersion = 1 }: RestoredSnapshot,
   onLocked: () => Promise<void>,
 ): Promise<void> {
   const metadata = { index, term, configuration: { ...emptyConfiguration, voters } };
@@ -71,7 +73,7 @@ export async function restoreMember(
   const log = await openLog(context, directory);
   try {
     await onLocked();
-    await writeSnapshot(context, chunks, metadata);
+    await writeSnapshot(context, chunks, metadata, clusterVersion);
     // The node votes only after the members have agreed on a cluster ID.
     const hardState = {
       currentTerm: term,
@@ -80,7 +82,13 @@ export async function restoreMember(
       nonVotingUntilIndex: recoveringIndex,
     };
     await new WalLogStorage(log.wal).install(memberGroup, hardState, metadata);
-    await directory.recordRestore(log.wal.status().logId, checksum, voters);
+    // Two releases may restore one backup at different versions, and would then apply the same
+    // entries differently. The version is part of the backup's ID, so they form no cluster.
+    const state =
+      clusterVersion === 1
+        ? { backup: checksum }
+        : { backup: `${checksum} ${clusterVersion}`, clusterVersion };
+    await directory.recordRestore(log.wal.status().logId, { ...state, bootstrapIds: voters });
   } catch (error) {
     // Report the original error, not a failure to close.
     await log.close().catch(() => undefined);
@@ -94,6 +102,7 @@ async function writeSnapshot(
   context: StorageContext,
   chunks: AsyncIterable<Uint8Array>,
   metadata: SnapshotMetadata,
+  clusterVersion: number,
 ): Promise<void> {
   const reader = new ChunkReader(chunks);
   // A snapshot starts with its address book. Read the old one only to skip it.
@@ -101,6 +110,7 @@ async function writeSnapshot(
   const addressBook = new AddressBook([]);
   const data = encodeConfiguration(metadata.configuration);
   addressBook.applyChanges([{ ...metadata, kind: "bootstrap", data }]);
+  addressBook.version.raise(clusterVersion, metadata.index);
   const writer = await createSnapshotStorage(context).create(memberGroup, metadata);
   try {
     await writer.write(addressBook.encode());

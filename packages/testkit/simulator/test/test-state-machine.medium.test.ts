@@ -108,6 +108,9 @@ function testBatches(getItem: () => unknown, undoes = true) {
         begin: () => undefined,
         commit: () => (committed = items.length),
         rollback: () => undoes && items.splice(committed),
+        savepoint: () => undefined,
+        rollbackToSavepoint: () => undefined,
+        releaseSavepoint: () => undefined,
       },
     };
   };
@@ -137,6 +140,45 @@ it("fails a rollback that keeps its batch, and passes one that undoes it", async
   const getItem = () => new Date(5).toISOString();
   await expect(testBatches(getItem, false)).rejects.toThrow('The check "rollback" failed');
   await expect(testBatches(getItem)).resolves.toEqual({ accepted: 20, rejected: 0 });
+});
+
+function testRejections(batch: object) {
+  const create = () => {
+    let total = 0;
+    let committed = 0;
+    let marked = 0;
+    return {
+      apply([amount = 0]: Uint8Array) {
+        total += amount;
+        if (amount > 5) throw new Rejection("Too much.");
+        return encode(total);
+      },
+      query: () => encode(total),
+      batch: {
+        begin: () => undefined,
+        commit: () => (committed = total),
+        rollback: () => (total = committed),
+        savepoint: () => (marked = total),
+        rollbackToSavepoint: () => (total = marked),
+        releaseSavepoint: () => undefined,
+        ...batch,
+      },
+    };
+  };
+  return testStateMachine({
+    commands: 20,
+    create,
+    write: (target, random) => target.propose(Uint8Array.of(random.below(10))),
+    read: (target) => target.query(new Uint8Array()),
+  });
+}
+
+it("passes writes before a rejection only if a savepoint undoes them", async () => {
+  expect((await testRejections({})).rejected).toBeGreaterThan(0);
+  await expect(testRejections({ rollbackToSavepoint: () => undefined })).rejects.toThrow(
+    '"rejection" failed',
+  );
+  await expect(testRejections({ savepoint: undefined })).rejects.toThrow("needs savepoint()");
 });
 
 it("passes the key-value state machine", async () => {

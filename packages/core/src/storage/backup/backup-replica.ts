@@ -12,9 +12,11 @@ import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
+import { configurationError } from "../../types/errors.js";
 import {
   type EmbeddedStateMachine,
   type Halt,
+  listBatchProblems,
   stateMachineMismatchError,
 } from "../../types/state-machine.js";
 import { encodeManifest, type Manifest, streamBackup } from "./backup-format.js";
@@ -45,6 +47,7 @@ export class BackupReplica {
   #replica!: ReplicatedStateMachine;
   #manifest!: Manifest;
   #metadata!: SnapshotMetadata;
+  #addressBook!: AddressBook;
   #members = new Set<number>();
 
   /** The last index that has been applied. */
@@ -76,6 +79,8 @@ export class BackupReplica {
           remedy,
         );
       }
+      const problems = listBatchProblems(machine.batch);
+      if (problems.length > 0) throw configurationError(problems);
       await source.openMachine(machine);
       this.#machine = machine;
     }
@@ -94,12 +99,8 @@ export class BackupReplica {
       damaged: ignore,
       repaired: ignore,
     };
-    this.#replica = new ReplicatedStateMachine(
-      this.#machine,
-      new AddressBook([]),
-      history,
-      observer,
-    );
+    this.#addressBook = new AddressBook([]);
+    this.#replica = new ReplicatedStateMachine(this.#machine, this.#addressBook, history, observer);
     // Index 0 stands for the state before the first entry.
     await (metadata.index === 0
       ? this.#replica.initialize()
@@ -112,6 +113,8 @@ export class BackupReplica {
   /** Applies the entries that follow {@link index}. Throws if the state proves to be damaged. */
   async apply(entries: readonly Entry[]): Promise<void> {
     const raft = this.#replica.forRaft();
+    // A command is applied under the version that the entries before it have recorded.
+    for (const entry of entries) this.#addressBook.version.apply(entry);
     await raft.apply(entries.filter(({ kind }) => kind === "command"));
     const { description } = this.#replica.damage;
     if (description !== null) throw new Error(`the state is damaged, because ${description}`);

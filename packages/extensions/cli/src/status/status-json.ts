@@ -28,6 +28,8 @@ export interface NodeJson {
   /** The `version` of the state that the node has applied. */
   readonly stateVersion: number | null;
   readonly octopiiVersion: string | null;
+  /** The cluster's version, as far as the node has applied the log. */
+  readonly clusterVersion: number | null;
   /** The entry at which the node's state machine halted, and why. */
   readonly halted: NodeStatus["halted"];
   /** The node has lost data or changed its directory, and has not regained its vote. */
@@ -92,6 +94,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       release: row.status?.release ?? null,
       stateVersion: row.status?.stateVersion ?? null,
       octopiiVersion: row.status?.octopiiVersion ?? null,
+      clusterVersion: row.status?.clusterVersion ?? null,
       halted: row.status?.halted ?? null,
       isRecovering: row.status?.isRecovering ?? false,
       pendingVote: findPendingVote(row, rows),

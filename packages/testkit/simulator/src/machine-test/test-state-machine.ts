@@ -2,6 +2,7 @@ import { deepStrictEqual } from "node:assert";
 import { isDeepStrictEqual } from "node:util";
 import { aFunction, checkOptions, getErrorMessage, integer } from "@octopii/common";
 import { isRejection, Rejection, type StateMachine } from "@octopii/core";
+import { listBatchProblems } from "@octopii/core/internal";
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { differences, withDifference } from "../io/other-environments.js";
 import {
@@ -78,6 +79,8 @@ class MachineTest {
   #withReplica(use: (replica: TestReplica) => Promise<void>, files?: Files): Promise<void> {
     return withScratchDirectory(files, async (directory) => {
       const machine = await this.#options.create(directory);
+      const [problem] = listBatchProblems(machine.batch);
+      if (problem !== undefined) throw new TypeError(`${problem}.`);
       const replica = new TestReplica(machine, directory, this.#options, this.#recording);
       await replica.start();
       try {

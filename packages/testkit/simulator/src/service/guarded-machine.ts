@@ -85,6 +85,11 @@ export function guardStateMachine(machine: StateMachine, observer: MachineObserv
         begin: () => guard.call("batch.begin", () => batch.begin()),
         commit: () => guard.call("batch.commit", () => batch.commit()),
         rollback: () => guard.call("batch.rollback", () => batch.rollback()),
+        savepoint: () => guard.call("batch.savepoint", () => batch.savepoint()),
+        rollbackToSavepoint: () =>
+          guard.call("batch.rollbackToSavepoint", () => batch.rollbackToSavepoint()),
+        releaseSavepoint: () =>
+          guard.call("batch.releaseSavepoint", () => batch.releaseSavepoint()),
       },
     }),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),

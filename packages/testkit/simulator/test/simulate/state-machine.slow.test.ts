@@ -123,7 +123,16 @@ describe("state machine checks without a model", () => {
     ["apply", () => ({ apply: async () => oops() })],
     [
       "batch.commit",
-      () => ({ batch: { begin: () => undefined, commit: oops, rollback: () => undefined } }),
+      () => ({
+        batch: {
+          begin: () => undefined,
+          commit: oops,
+          rollback: () => undefined,
+          savepoint: () => undefined,
+          rollbackToSavepoint: () => undefined,
+          releaseSavepoint: () => undefined,
+        },
+      }),
     ],
     ["query", () => ({ query: oops })],
     ["restore", () => ({ restore: async () => oops() })],
