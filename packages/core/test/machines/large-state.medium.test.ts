@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { format, inspect, isDeepStrictEqual, types } from "node:util";
+import { format, inspect, isDeepStrictEqual } from "node:util";
 import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
@@ -114,18 +114,18 @@ describe.each([5, 300])("with %i items", (size) => {
     await expect(new ScriptedReplica(createState(size)).read(query)).rejects.toThrow();
   });
 
-  it("equals plain data, and its copy, in a query", async () => {
-    const model = createState(size);
-    const compare = (state: State) =>
-      [state, cloneState(state), { ...state, tags: new Set() }].map((one) =>
-        isDeepStrictEqual(one, model),
-      );
-    for (const alwaysUsesViews of [false, true])
-      expect(await new ScriptedReplica(model, { alwaysUsesViews }).read(compare)).toEqual([
-        true,
-        true,
-        false,
-      ]);
+  it.each(["read", "write"] as const)("equals plain data, and its copy, in a %s", async (call) => {
+    const other = new Set(Array.from({ length: size }, (_, id) => id + 1));
+    const model = { ...createState(size), at: [new Date(1)], bytes: Buffer.of(1), other };
+    const compare = (state: typeof model) => [
+      ...[state, cloneState(state)].map((one) => isDeepStrictEqual(one, model)),
+      Object.getPrototypeOf(state.map) === Map.prototype,
+      Object.getPrototypeOf(state.tags) === Set.prototype,
+      Object.getPrototypeOf(state.at[0]) === Date.prototype,
+      !isDeepStrictEqual(state.tags, state.other),
+      !isDeepStrictEqual(state.tags, new Set(model.other)),
+    ];
+    expect(await new ScriptedReplica(model)[call](compare)).toEqual(Array(7).fill(true));
   });
 });
 
@@ -174,12 +174,12 @@ it("yields to the event loop while it encodes a snapshot, and reports the time",
   expect(await encoded).toHaveLength(hooks.snapshotMs);
 });
 
-it("logs a collection that is stored twice in full, so the state cannot double for free", async () => {
+it("logs a copy of a collection in full, so the state cannot double for free", async () => {
   const replica = new ScriptedReplica(
     { parts: [createState(100)] as object[] },
     { maxEntryBytes: 20_000 },
   );
-  const double = () => replica.write(({ parts }) => parts.push(...parts));
+  const double = () => replica.write(({ parts }) => parts.push(...cloneState(parts)));
   await double();
   await double();
   await expect(double()).rejects.toMatchObject({ code: "OCTOPII_TOO_LARGE" });
@@ -227,7 +227,7 @@ it("refuses an oversized result before it lists the keys of a large object", asy
 it.each<[string, unknown]>([
   ["a long text", "x".repeat(2_049)],
   ["large collections", createState(65)],
-])("gives all queries one frozen copy of a row with %s, until it changes", async (_, value) => {
+])("gives all queries one view of a row with %s, until it changes", async (_, value) => {
   const model = { row: { count: 0, value } };
   const [leader, follower] = [new ScriptedReplica(model), new ScriptedReplica(model)];
   const seen = new Set<typeof model.row>();
@@ -240,5 +240,4 @@ it.each<[string, unknown]>([
     for (let step = 0; step < 2; step++) await follower.read(({ row }) => void seen.add(row));
   }
   expect([...seen].map(cloneState)).toEqual([2, 4, 6].map((count) => ({ count, value })));
-  for (const row of seen) expect([types.isProxy(row), Object.isFrozen(row)]).toEqual([false, true]);
 });

@@ -16,14 +16,18 @@ function createKey(random: Random): Key {
   return random.chance(1, 3) ? random.below(2_000) / 2 - 50 : createText(random, random.below(7));
 }
 
+const rank = (key: Key) =>
+  Number.isNaN(key) ? 4 : ["bigint", "boolean", "number", "string"].indexOf(typeof key);
+
 function compare(a: Key, b: Key): number {
-  const rank = (key: Key) =>
-    Number.isNaN(key) ? 4 : ["bigint", "boolean", "number", "string"].indexOf(typeof key);
   return rank(a) - rank(b) || Number(a > b) - Number(a < b);
 }
 
 function listByFiltering(collection: Collection, options: ListKeysOptions<Key>): Key[] {
   const { prefix, cursor = null, reverse, limit } = options;
+  const ranks = new Set([...collection.keys()].map(rank));
+  if (cursor !== null && ranks.size > 0 && !ranks.has(rank(cursor)))
+    throw new TypeError("The cursor has a type, but no key is of it.");
   const sign = reverse ? -1 : 1;
   return [...collection.keys()]
     .filter((key) => prefix === undefined || (typeof key === "string" && key.startsWith(prefix)))
@@ -49,7 +53,13 @@ function run(collection: Collection, list: typeof listByFiltering, seed: string,
     const prefix = random.pick([undefined, createText(random, random.below(3))]);
     const cursor = random.pick([undefined, null, pickKey(), `${prefix}b`, prefix]);
     const limit = random.pick([undefined, 1, random.below(50)]);
-    pages.push(list(collection, { prefix, cursor, reverse: random.chance(1, 2), limit }));
+    const options = { prefix, cursor, reverse: random.chance(1, 2), limit };
+    try {
+      pages.push(list(collection, options));
+    } catch (error) {
+      expect(String(error)).toContain("but no key is");
+      pages.push(["refused"]);
+    }
   }
   return [...pages, [...collection.keys()]].map((keys) =>
     keys.map((key) => `${typeof key} ${Object.is(key, -0) ? "-0" : key}`).join(),
@@ -96,6 +106,9 @@ it.each([
   [new Set(), { after: 1 }, "options.after is unknown"],
   [new Set(), { limit: "5" }, "options.limit must be"],
   [new Set(), { cursor: { id: 1 } }, "options.cursor must be a key"],
+  [new Set([1]), { cursor: "0" }, /is a string, but no key is.*Number\(cursor\)/],
+  [new Set(["1"]), { cursor: 0 }, /is a number, but no key is.*String\(cursor\)/],
+  [new Set([1]), { cursor: Number.NaN }, "is NaN, but no key is. Pass null for the first page"],
 ])("refuses the arguments %o and %o", (collection, options, message) => {
   expect(() => listKeys(collection as never, options as never)).toThrow(message);
 });

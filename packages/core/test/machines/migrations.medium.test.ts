@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
+import { cloneState, defineStateMachine } from "../../src/index.js";
 
 type Migration = (state: Record<string, never>) => unknown;
 
@@ -134,8 +134,12 @@ it("accepts the only part, a copy of a part, and a part of the newly declared ki
   await expect(migrate({ ids: [1], n: 1 }, {}, (old) => old.ids)).rejects.toThrow("is an array");
 });
 
-it("separates an object that one migration stores twice before the next runs", async () => {
-  const split: Migration = ({ a }) => ({ a, b: a });
+it("refuses a migration that stores an object twice, and accepts a copy", async () => {
+  const share: Migration = ({ a }) => ({ a, b: a });
+  await expect(async () => migrate({ a: {} }, { a: {}, b: {} }, share)).rejects.toThrow(
+    "state.b is the same object as state.a",
+  );
+  const split: Migration = ({ a }) => ({ a, b: cloneState(a) });
   const change: Migration = ({ b }) => void Object.assign(b as never, { n: 2 });
   expect(await migrate({ a: { n: 1 } }, { a: {}, b: {} }, split, change)).toEqual({
     a: { n: 1 },

@@ -1,6 +1,6 @@
 import { runInNewContext } from "node:vm";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { applyDelta, cloneState, hashState } from "../src/index.js";
+import { applyDelta, cloneState, hashState, readState } from "../src/index.js";
 import { unchanged } from "../src/state/delta.js";
 import { openQuery, record, store } from "./support/states.js";
 
@@ -20,7 +20,7 @@ describe.each([2, 100])("with %i dates", (length) => {
       const model = create();
       set(model);
       expect(cloneState(applyDelta(stored, record(stored, set)))).toStrictEqual(model);
-      expect(() => set(openQuery(stored))).toThrow("read-only");
+      expect(() => readState(stored, (state) => set(state as State))).toThrow("read-only");
     }
     expect(cloneState(stored)).toStrictEqual(create());
   });
@@ -29,9 +29,9 @@ describe.each([2, 100])("with %i dates", (length) => {
     expect(record(store(create()), JSON.stringify)).toEqual(unchanged);
   });
 
-  it("keeps its time when a query calls the native setter", () => {
+  it("keeps its time when the date of a finished query changes", () => {
     const stored = store(create());
-    Date.prototype.setTime.call(openQuery<State>(stored).at, 9);
+    readState(stored, (state) => (state as State).at).setTime(9);
     expect(JSON.stringify(openQuery(stored))).toBe(JSON.stringify(create()));
     expect(hashState(stored)).toBe(hashState(store(create())));
     record(stored, ({ at }: State) => expect(at).toStrictEqual(new Date(5)));

@@ -1,5 +1,5 @@
 // A short run of the generator. core's plain-collections test runs it longer, on whole replicas.
-import { it } from "vitest";
+import { expect, it } from "vitest";
 import { compareWithPlain } from "./support/compare-with-plain.js";
 import { RandomHandler } from "./support/random-handler.js";
 import { ScanningHandler } from "./support/scanning-handler.js";
@@ -10,9 +10,12 @@ const otherSeeds = Array.from({ length: last - first + 1 }, (_, at) => `${first 
 const seeds = ["a", "b", "c", "d", ...otherSeeds];
 
 it.each(seeds)("behaves as plain data does, with seed %s", (seed) => {
-  compareWithPlain(RandomHandler, seed, 25);
+  expect(compareWithPlain(RandomHandler, seed, 40)).toBeGreaterThan(10);
 });
 
 it.each(seeds)("scans, moves and aliases as plain data does, with seed %s", (seed) => {
-  for (let run = 0; run < 5; run++) compareWithPlain(ScanningHandler, `${seed}/${run}/`, 10);
+  let accepted = 0;
+  for (let run = 0; run < 8; run++)
+    accepted += compareWithPlain(ScanningHandler, `${seed}/${run}/`, 10);
+  expect(accepted).toBeGreaterThan(10);
 });

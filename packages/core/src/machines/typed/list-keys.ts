@@ -4,11 +4,12 @@ import {
   boolean,
   checkArgument,
   checkOptions,
+  createArgumentError,
   integer,
   isObject,
   rule,
 } from "@octopii/common";
-import { listRange, sortKeys } from "@octopii/typed-state";
+import { hasKeyOfType, listRange, sortKeys } from "@octopii/typed-state";
 
 /** Options of {@link listKeys}. */
 export interface ListKeysOptions<Key> {
@@ -16,7 +17,7 @@ export interface ListKeysOptions<Key> {
   readonly prefix?: string | undefined;
   /**
    * The last key of the previous page, which need not exist any more. Null for the first page.
-   * Keep its type: the string `"7"` sorts after every number.
+   * It must have the type of some key, so convert one that comes from a URL.
    */
   readonly cursor?: Key | null | undefined;
   /** Lists in descending order. Default: false. */
@@ -25,6 +26,11 @@ export interface ListKeysOptions<Key> {
   readonly limit?: number | undefined;
 }
 
+const converters: Record<string, string> = {
+  string: "String",
+  bigint: "BigInt",
+  boolean: "Boolean",
+};
 const aKey = rule("a key", (value) => !isObject(value));
 const optionRules = { prefix: aString, cursor: aKey, reverse: boolean, limit: integer(0) };
 /** As a cursor, such a key would start the pages again, so they would never end. */
@@ -46,5 +52,16 @@ export function listKeys<Key extends string | number | bigint | boolean>(
 ): Key[] {
   checkArgument("listKeys()", "collection", collection, aCollection);
   checkOptions("listKeys()", options, optionRules);
-  return listRange(sortKeys(collection), options) as Key[];
+  const keys = sortKeys(collection);
+  const { cursor = null } = options;
+  // Keys sort by their type first, so such a cursor would list all of them or none.
+  if (cursor !== null && keys.size > 0 && !hasKeyOfType(keys, cursor)) {
+    const found = Number.isNaN(cursor) ? "NaN" : `a ${typeof cursor}`;
+    const convert = converters[typeof keys.minKey()] ?? "Number";
+    throw createArgumentError(
+      "listKeys()",
+      `options.cursor is ${found}, but no key is. Pass null for the first page, and otherwise a key, as from ${convert}(cursor)`,
+    );
+  }
+  return listRange(keys, options) as Key[];
 }

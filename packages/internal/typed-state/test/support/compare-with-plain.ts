@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { createRandom } from "@octopii/testing";
-import { applyDelta, forEachChild, hashState, isCollection } from "../../src/index.js";
-import { describeExactly, overwriteBytes, type RandomHandler, separate } from "./random-handler.js";
+import { applyDelta, forEachChild, hashState, isCollection, readState } from "../../src/index.js";
+import { describeExactly, hasSharing, type RandomHandler, separate } from "./random-handler.js";
 import { openQuery, record, restore, store } from "./states.js";
 
-/** A query gets a view for each place of a collection with bytes, so it would not notice this. */
+/** A query gets a view for each place of a collection, so it would not notice this. */
 function assertUnshared(stored: unknown, seen: Set<object>): void {
   if (!isCollection(stored)) return;
   assert.ok(!seen.has(stored), "A collection is in two places.");
@@ -12,27 +12,37 @@ function assertUnshared(stored: unknown, seen: Set<object>): void {
   forEachChild(stored, (child) => assertUnshared(child, seen));
 }
 
-/** Runs random commands and queries on a stored state and on plain data. Throws if they differ. */
-export function compareWithPlain(Handler: typeof RandomHandler, seed: string, steps: number): void {
+/**
+ * Runs random commands and queries on a stored state and on plain data. Throws if they differ, or
+ * if a command is refused although it shares no object.
+ * @returns The number of commands that were accepted.
+ */
+export function compareWithPlain(
+  Handler: typeof RandomHandler,
+  seed: string,
+  steps: number,
+): number {
   let model = new Handler(createRandom(seed)).createState(100);
   let state = store(model);
+  let accepted = 0;
   for (let step = 0; step < steps; step++) {
     const plain = new Handler(createRandom(seed + step));
     const typed = new Handler(createRandom(seed + step));
     const changed = separate(model);
     plain.runCommand(changed);
     const run = () => record(state, (view: object) => typed.runCommand(view));
-    try {
+    if (hasSharing(changed)) assert.throws(run, /is a cycle|is the same object as state/);
+    else {
+      state = applyDelta(state, run()) as object;
       model = separate(changed);
-    } catch {
-      assert.throws(run, /is a cycle/);
-      continue;
+      accepted++;
+      assert.deepEqual(typed.runQuery(openQuery(state)), plain.runQuery(model));
     }
-    state = applyDelta(state, run()) as object;
     assertUnshared(state, new Set());
-    overwriteBytes(openQuery(state));
-    assert.deepEqual(typed.runQuery(openQuery(state)), plain.runQuery(model));
+    const writer = new Handler(createRandom(`${seed}${step}/write`));
+    assert.throws(() => readState(state, (view) => writer.runWritingQuery(view)), /is read-only/);
     assert.equal(describeExactly(openQuery(state)), describeExactly(model));
   }
   assert.equal(hashState(restore(state)), hashState(state));
+  return accepted;
 }

@@ -1,0 +1,48 @@
+import { Adopter } from "../state/adopter.js";
+import { freezeNative } from "../state/native-collection.js";
+import { getKind, type Kind, kinds } from "../state/stored-value.js";
+import type { Place } from "./draft.js";
+import { findStoredRow } from "./row-views.js";
+
+/**
+ * Marks an object that was frozen because a command stored it. The application did not ask for
+ * that, so the object still counts as mutable. Otherwise, whether a command may store a module's
+ * constant twice would depend on the commands that the process has run before.
+ */
+class StoredMark extends Adopter {
+  readonly #mark = true;
+
+  static isOn(value: object): boolean {
+    return #mark in value;
+  }
+}
+
+/** `Object.freeze` has no effect on the items of a Map or a Set. */
+const isMutable = (value: object, kind: Kind): boolean =>
+  kind === kinds.map || kind === kinds.set || !Object.isFrozen(value) || StoredMark.isOn(value);
+
+/** The collections that a handler has created and stored. */
+export class NewObjects {
+  #places: Map<object, Place> | null = null;
+
+  /** Returns the place that a mutable collection already has, if any. */
+  add(value: object, kind: Kind, place: Place): Place | undefined {
+    if (!isMutable(value, kind)) return undefined;
+    this.#places ??= new Map();
+    const other = this.#places.get(value);
+    this.#places.set(value, place);
+    return other;
+  }
+
+  /** Makes a later write throw, because it would not reach the state. */
+  freeze(): void {
+    for (const value of this.#places?.keys() ?? []) {
+      // The application may have kept the view of a query, which is already read-only.
+      if (StoredMark.isOn(value) || findStoredRow(value) !== undefined) continue;
+      freezeNative(
+        Object.isExtensible(value) ? new StoredMark(value) : value,
+        getKind(value) as Kind,
+      );
+    }
+  }
+}

@@ -1,0 +1,79 @@
+import { keyCountKey } from "@octopii/common";
+import { addNativeChild, createNative } from "../state/native-collection.js";
+import { holdsBytes, Tree } from "../state/stored-value.js";
+import { findStoredRow } from "./row-views.js";
+import { findDraft } from "./scope.js";
+
+/** Rows are near the top of a result. This limit also ends the search in a cycle. */
+const maxDepth = 8;
+
+/**
+ * Returns a query's result with stored values in place of its views, because an encoder reads those
+ * several times as fast. A view that remains is still encoded correctly. Only an encoder may get
+ * the result, since nothing protects the stored values.
+ * @param maxItems - The encoder's limit. A larger result is returned as it is, to be refused there.
+ */
+export function unwrapViews(result: unknown, maxItems: number): unknown {
+  if (typeof result !== "object" || result === null) return result;
+  const unwrapper = new Unwrapper(maxItems);
+  const unwrapped = unwrapper.unwrap(result, 0);
+  return unwrapper.itemsLeft < 0 ? result : unwrapped;
+}
+
+/** The application may have kept the view of a command, which differs from its base. */
+function findQueriedBase(value: object): object | undefined {
+  const draft = findDraft(value);
+  return draft?.owner.isQuery ? draft.base : undefined;
+}
+
+class Unwrapper {
+  itemsLeft: number;
+
+  constructor(maxItems: number) {
+    this.itemsLeft = maxItems;
+  }
+
+  unwrap(value: unknown, depth: number): unknown {
+    if (typeof value !== "object" || value === null || depth > maxDepth) return value;
+    const stored = findStoredRow(value) ?? findQueriedBase(value);
+    if (stored !== undefined) return holdsBytes(stored) ? value : this.#toNative(stored);
+    const prototype: unknown = Object.getPrototypeOf(value);
+    if (prototype === Array.prototype) return this.#unwrapItems(value as unknown[], depth + 1);
+    // Listing the keys of a large view is slow, and the encoder may refuse it without doing so.
+    if (prototype !== Object.prototype || Reflect.get(value, keyCountKey) !== undefined)
+      return value;
+    return this.#unwrapFields(value as Record<string, unknown>, depth + 1);
+  }
+
+  #unwrapItems(items: unknown[], depth: number): unknown[] {
+    if (!this.#take(items.length)) return items;
+    return items.map((item) => this.unwrap(item, depth));
+  }
+
+  #unwrapFields(fields: Record<string, unknown>, depth: number): object {
+    let copy = fields;
+    for (const key in fields) {
+      if (!this.#take(1)) break;
+      const field = fields[key];
+      const unwrapped = this.unwrap(field, depth);
+      if (Object.is(unwrapped, field) || !Object.hasOwn(fields, key)) continue;
+      if (copy === fields) copy = { ...fields };
+      copy[key] = unwrapped;
+    }
+    return copy;
+  }
+
+  #toNative(stored: unknown): unknown {
+    if (!(stored instanceof Tree) || !this.#take(stored.size)) return stored;
+    const native = createNative(stored.kind);
+    stored.forEach((child, key) => {
+      addNativeChild(native, stored.kind, key, this.#toNative(child));
+    });
+    return native;
+  }
+
+  #take(count: number): boolean {
+    this.itemsLeft -= count;
+    return this.itemsLeft >= 0;
+  }
+}
