@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import type { Stream, Transport } from "../../packages/interfaces/src/index.js";
 import type { World } from "../../packages/testkit/testing/src/index.js";
-import { type Format, packMessages, unpackMessages } from "./fixture.js";
+import { decodeText, type Format, packMessages, unpackMessages } from "./fixture.js";
 import { simulate } from "./simulation.js";
 
 type Sender = "client" | "server";
@@ -29,18 +29,48 @@ export function defineConversation(scenario: Scenario): Format {
       return packMessages(frames);
     },
     async verify(files) {
-      const frames = [...unpackMessages(files)];
+      const all = unpackMessages(files);
       for (const sender of ["client", "server"]) {
-        const unused = new Map(frames.filter(([name]) => name.startsWith(sender)));
+        const unused = new Map([...all].filter(([name]) => name.startsWith(sender)));
+        const sessions = new SessionIds();
         await run((name, frame) => {
           const recorded = unused.get(name);
           unused.delete(name);
-          return recorded ?? frame;
+          if (recorded !== undefined) return sessions.translate(recorded);
+          sessions.learn(all.get(name), frame);
+          return frame;
         });
         assert.deepEqual([...unused.keys()], [], "Some recorded frames were not sent.");
       }
     },
   };
+}
+
+/**
+ * A server draws the ID of a session at random, so any change to its code can give another ID than
+ * the recorded one. The recorded requests must then name the session that it has really opened.
+ */
+class SessionIds {
+  readonly #pairs: [recorded: Buffer, current: Buffer][] = [];
+
+  /** Compares two frames. A response that opens a session has its ID in decimal digits. */
+  learn(recorded: Uint8Array | undefined, current: Uint8Array): void {
+    const [before, after] = [recorded, current].map((frame) => /\d{12,16}/.exec(decodeText(frame)));
+    if (before && after) this.#pairs.push([encodeId(before[0]), encodeId(after[0])]);
+  }
+
+  translate(recorded: Uint8Array): Uint8Array {
+    const frame = Buffer.from(recorded);
+    for (const [before, after] of this.#pairs)
+      if (frame.includes(before)) after.copy(frame, frame.indexOf(before));
+    return frame;
+  }
+}
+
+function encodeId(digits: string): Buffer {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64LE(BigInt(digits));
+  return bytes;
 }
 
 /** Returns a view of `target` in which some methods are replaced. */

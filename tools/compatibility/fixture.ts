@@ -1,5 +1,6 @@
-/** Reads and writes the recorded fixtures, which are in `fixtures/VERSION/FORMAT`. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+/** Reads and writes the recorded fixtures, which are in `fixtures/COMMIT/FORMAT`. */
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { listFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
@@ -16,6 +17,7 @@ export interface Format {
 }
 
 export const fixturesDirectory = join(repositoryRoot, "tools/compatibility/fixtures");
+export const checksumsFile = "checksums.json";
 
 export const encodeText = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const decodeText = (bytes: Uint8Array | null | undefined): string =>
@@ -33,21 +35,31 @@ export function writeFiles(directory: string, files: Files): void {
   }
 }
 
-/** Lists the recorded versions, each with the names of its formats. */
-export function listVersions(): [version: string, formats: string[]][] {
-  return readdirSync(fixturesDirectory).map((version) => [
-    version,
-    readdirSync(join(fixturesDirectory, version)).sort(),
-  ]);
+/** Returns a SHA-256 of the names and contents of all files in a directory. */
+export function hashFiles(directory: string): string {
+  const hash = createHash("sha256");
+  const files = readFiles(directory);
+  for (const path of [...files.keys()].sort()) {
+    const bytes = files.get(path) as Uint8Array;
+    hash.update(`${path}\0${bytes.length}\0`).update(bytes);
+  }
+  return hash.digest("hex");
 }
 
-/** Records all formats in a new directory. Writes nothing if one of them fails to read back. */
-export async function recordVersion(
-  directory: string,
+/** Returns the checksum that each release's folder had when it was recorded, oldest first. */
+export const readChecksums = (root: string = fixturesDirectory): Record<string, string> =>
+  JSON.parse(readFileSync(join(root, checksumsFile), "utf8"));
+
+/** Records all formats in a new folder. Writes nothing if one of them fails to read back. */
+export async function recordRelease(
+  commit: string,
   formats: Readonly<Record<string, Format>>,
+  root: string = fixturesDirectory,
 ): Promise<void> {
-  if (existsSync(directory))
-    throw new Error(`${directory} exists. Fixtures never change; record a new version instead.`);
+  const directory = join(root, commit);
+  const checksums = readChecksums(root);
+  if (existsSync(directory) || commit in checksums)
+    throw new Error(`${commit} is recorded. Fixtures never change; record a later commit instead.`);
   const recorded = new Map<string, Files>();
   for (const [name, format] of Object.entries(formats)) {
     const files = await format.record();
@@ -55,6 +67,8 @@ export async function recordVersion(
     recorded.set(name, files);
   }
   for (const [name, files] of recorded) writeFiles(join(directory, name), files);
+  checksums[commit] = hashFiles(directory);
+  writeFileSync(join(root, checksumsFile), `${JSON.stringify(checksums, null, 2)}\n`);
 }
 
 /** Stores named messages as one text file, with a name and hexadecimal bytes on each line. */

@@ -11,9 +11,11 @@ import {
 import { coreDirectories } from "./formats/core-directories.js";
 import { memberList } from "./formats/member-list.js";
 import { memberMessages } from "./formats/member-messages.js";
+import { defineBackedUpNode, defineNode, handWrittenTable, typedTable } from "./formats/nodes.js";
 import { partialFile } from "./formats/partial-file.js";
 import { raftMessages } from "./formats/raft-messages.js";
 import { raftServer } from "./formats/raft-server.js";
+import { sessionLimits } from "./formats/session-limits.js";
 import {
   continuousBackup,
   lmdbDirectory,
@@ -24,27 +26,38 @@ import { transportFrames } from "./formats/transport-frames.js";
 import { typedMachine } from "./formats/typed-machine.js";
 import { wal, walDeletedTopics } from "./formats/wal.js";
 
-/** All formats, by the name of their fixture directory. */
-export const formats: Readonly<Record<string, Format>> = {
+/** What a release stores, and every later one must read. Each key names a fixture's folder. */
+export const storedFormats: Readonly<Record<string, Format>> = {
   certificates,
   "continuous-backup": continuousBackup,
-  "core-client": coreClient,
   "core-directories": coreDirectories,
-  "core-live-query": coreLiveQuery,
-  "lane-fetch": laneFetch,
-  "lane-transfer": laneTransfer,
+  "hand-written-node": defineNode(handWrittenTable),
+  "hand-written-node-with-directory": defineBackedUpNode(handWrittenTable, "directory"),
   "lmdb-directory": lmdbDirectory,
-  "member-list": memberList,
-  "member-messages": memberMessages,
   "partial-file": partialFile,
-  "raft-messages": raftMessages,
   "raft-server": raftServer,
-  "rpc-calls": rpcCalls,
+  "session-limits": sessionLimits,
   "store-backup": storeBackup,
-  "store-client": storeClient,
   "store-directory": storeDirectory,
-  "transport-frames": transportFrames,
-  "typed-machine": typedMachine,
+  "typed-node": defineNode(typedTable),
+  "typed-node-with-bucket": defineBackedUpNode(typedTable, "bucket"),
   wal,
   "wal-deleted-topics": walDeletedTopics,
 };
+
+/** What a release sends. Only the releases that can run beside it must understand that. */
+export const wireFormats: Readonly<Record<string, Format>> = {
+  "core-client": coreClient,
+  "core-live-query": coreLiveQuery,
+  "lane-fetch": laneFetch,
+  "lane-transfer": laneTransfer,
+  "member-list": memberList,
+  "member-messages": memberMessages,
+  "raft-messages": raftMessages,
+  "rpc-calls": rpcCalls,
+  "store-client": storeClient,
+  "transport-frames": transportFrames,
+  "typed-machine": typedMachine,
+};
+
+export const formats: Readonly<Record<string, Format>> = { ...storedFormats, ...wireFormats };

@@ -1,20 +1,23 @@
 /** `pnpm fixtures:record`: records the disk and wire formats of a release. */
-import { join } from "node:path";
+import { execFileSync } from "node:child_process";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { fixturesDirectory, recordVersion } from "./fixture.js";
+import { repositoryRoot } from "../shared/root.js";
+import { recordRelease } from "./fixture.js";
 import { formats } from "./formats.js";
 
-const { positionals } = parseCommandLine(
-  `Usage: pnpm fixtures:record VERSION
+parseCommandLine(
+  `Usage: pnpm fixtures:record
 
-Records what the current code stores and sends in tools/compatibility/fixtures/VERSION. The tests
-read every recorded version. An existing version is never overwritten.`,
+Records what the current commit stores and sends in tools/compatibility/fixtures/COMMIT. The tests
+read every recorded commit. An existing folder is never overwritten.`,
   {},
-  true,
 );
 
-const [version = ""] = positionals;
-if (positionals.length !== 1 || !/^\d+\.\d+\.\d+$/.test(version))
-  exitWithUsageError(`Expected one version such as 0.2.0, got "${positionals.join(" ")}".`);
-await recordVersion(join(fixturesDirectory, version), formats);
-console.log(`Recorded ${Object.keys(formats).length} formats for ${version}.`);
+const runGit = (...args: string[]): string =>
+  execFileSync("git", args, { cwd: repositoryRoot, encoding: "utf8" }).trim();
+
+if (runGit("status", "--porcelain", "--", "packages") !== "")
+  exitWithUsageError("The fixtures are named after their commit. Commit packages/ first.");
+const commit = runGit("rev-parse", "HEAD").slice(0, 8);
+await recordRelease(commit, formats);
+console.log(`Recorded ${Object.keys(formats).length} formats for ${commit}.`);

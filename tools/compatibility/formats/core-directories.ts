@@ -24,7 +24,7 @@ import {
 /** The key that each session writes. The first is in the snapshot, and the second in the log. */
 const keys = ["snapshot", "log"];
 
-async function start(world: World, processes: readonly SimulatedProcess[]) {
+async function start(processes: readonly SimulatedProcess[]) {
   const nodes = processes.map((process, at) =>
     createNode(getNodeOptions(at + 1, 2), {
       ...getDependencies(process),
@@ -32,15 +32,18 @@ async function start(world: World, processes: readonly SimulatedProcess[]) {
     }),
   );
   await Promise.all(nodes.map((node) => node.start()));
-  const client = createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
-  return { nodes: nodes as [Node, Node], client };
+  return nodes as [Node, Node];
 }
+
+const connect = (world: World) =>
+  createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
 
 export const coreDirectories: Format = {
   record: () =>
     simulate(async (world) => {
       const processes = [spawn(world, 1), spawn(world, 2)];
-      const { nodes, client } = await start(world, processes);
+      const nodes = await start(processes);
+      const client = connect(world);
       const sessions = new Map<string, Uint8Array>();
       for (const [at, key] of keys.entries()) {
         const session = await client.openSession();
@@ -59,7 +62,8 @@ export const coreDirectories: Format = {
   verify: (files) =>
     simulate(async (world) => {
       const processes = [spawn(world, 1, files), spawn(world, 2, files)];
-      const { nodes, client } = await start(world, processes);
+      const nodes = await start(processes);
+      const client = connect(world);
       for (const key of keys) {
         // A retry returns the first result, which says that the key was new, and has no effect.
         const session = Number(decodeText(files.get(`session-${key}.txt`)));
@@ -85,8 +89,12 @@ export const coreDirectories: Format = {
           ["n1:7000 voter", "n2:7000 voter", "n3:7000 learner", "n4:7000 learner"],
         );
       }
+      await keyValueClient(client).put("new", encodeText("kept"));
+      const restarted = processes.map((process) => process.restart());
+      for (const node of await start(restarted))
+        assert.deepEqual(await keyValueClient(node).keys(), ["log", "new", "snapshot"]);
       // A node that cannot read its files moves them aside and copies the state of a peer.
-      for (const process of processes)
+      for (const process of restarted)
         assert(![...copyDisk(process).keys()].some((path) => path.includes("quarantine")));
     }),
 };

@@ -47,7 +47,10 @@ export const raftServer: Format = {
     }),
   verify: (files) =>
     simulate(async (world) => {
-      const { node } = await start(spawn(world, 1, files));
+      const process = spawn(world, 1, files);
+      const { node } = await start(process);
       assert.equal(await node.propose(encodeText("c")), "abc");
+      const restarted = await start(process.restart());
+      assert.equal(await restarted.node.propose(encodeText("d")), "abcd");
     }),
 };

@@ -80,6 +80,19 @@ async function verifyRows(node: Ledger): Promise<void> {
   assert.equal(await node.queries.total("gone"), undefined);
 }
 
+const addRow = (node: Ledger) => node.commands.add({ name: "new", amount: 1 });
+
+async function verifyAddedRow(node: Ledger): Promise<void> {
+  await verifyRows(node);
+  assert.equal(await node.queries.total("new"), 1);
+}
+
+/** Adds a row, and compares all rows after a power failure. */
+async function verifyRestart(node: Ledger, process: SimulatedProcess): Promise<void> {
+  await addRow(node);
+  await verifyAddedRow(await start(process.restart(), idleLedger));
+}
+
 /** Returns a running node with pending timers, jobs, leases and locks. */
 async function fillStore(world: World, process: SimulatedProcess): Promise<Ledger> {
   const node = await start(
@@ -142,11 +155,13 @@ export const storeDirectory: Format = {
     }),
   verify: (files) =>
     simulate(async (world) => {
-      const node = await verifyStore(world, spawn(world, 1, files));
+      const process = spawn(world, 1, files);
+      const node = await verifyStore(world, process);
       const history: unknown[] = [];
       for await (const { value } of node.watch("totals", { prefix: "ada", afterRevision: 0 }))
         if (history.push(value) === 2) break;
       assert.deepEqual(history, [5, 7]);
+      await verifyRestart(node, process);
     }),
 };
 
@@ -161,7 +176,7 @@ export const storeBackup: Format = {
     simulate(async (world) => {
       const process = spawn(world, 1, files);
       await restoreNode(idleLedger, "/ledger.backup", options, getSystem(process));
-      await verifyStore(world, process);
+      await verifyRestart(await verifyStore(world, process), process);
     }),
 };
 
@@ -184,7 +199,9 @@ export const continuousBackup: Format = {
       const createStateMachine = () => createStoreMachine(idleLedger.name, memoryEngine(), process);
       await replayBackup({ destination: "/backup" }, "/replayed", { createStateMachine }, process);
       await restoreNode(idleLedger, "/replayed", options, getSystem(process));
-      await verifyRows(await start(process, idleLedger));
+      const node = await start(process, idleLedger);
+      await verifyRows(node);
+      await verifyRestart(node, process);
     }),
 };
 
@@ -230,9 +247,11 @@ async function useLmdb(
 export const lmdbDirectory: Format = {
   record: () => useLmdb(new Map(), writeRows),
   async verify(files) {
-    await useLmdb(files, async (node, restores) => {
+    const written = await useLmdb(files, async (node, restores) => {
       assert.equal(restores, 0, "The node rebuilt the database instead of reading it.");
       await verifyRows(node);
+      await addRow(node);
     });
+    await useLmdb(written, verifyAddedRow);
   },
 };

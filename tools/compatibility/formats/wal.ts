@@ -31,7 +31,8 @@ export const wal: Format = {
     }),
   verify: (files) =>
     simulate(async (world) => {
-      const log = await open(spawn(world, 1, files));
+      const process = spawn(world, 1, files);
+      let log = await open(process);
       const read = async (topic: string) =>
         (await log.read(topic, log.bounds(topic).first)).map(({ index, payload }) => [
           index,
@@ -48,6 +49,11 @@ export const wal: Format = {
       ]);
       assert.deepEqual([...log.cursors("orders")], [["billing", 5]]);
       assert.equal(await log.append("orders", encodeText("new")), 10);
+      const orders = await read("orders");
+      log = await open(process.restart());
+      assert.deepEqual(await read("orders"), orders);
+      assert.deepEqual(orders.at(-1), [10, "new"]);
+      assert.deepEqual([...log.cursors("orders")], [["billing", 5]]);
     }),
 };
 

@@ -1,20 +1,60 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
-import { fixturesDirectory, listVersions, readFiles, recordVersion } from "../fixture.js";
-import { formats } from "../formats.js";
+import { describe, expect, it, onTestFinished } from "vitest";
+import {
+  checksumsFile,
+  fixturesDirectory,
+  hashFiles,
+  readChecksums,
+  readFiles,
+  recordRelease,
+} from "../fixture.js";
+import { formats, wireFormats } from "../formats.js";
 
-describe.each(listVersions())("the fixtures of %s", (version, names) => {
+/** These cannot run beside the current code, so their messages do not matter to it. */
+const distantReleases = ["8f3eeb45"];
+const checksums = readChecksums();
+
+describe.each(Object.entries(checksums))("the fixtures of %s", (commit, checksum) => {
+  const directory = join(fixturesDirectory, commit);
+  const names = readdirSync(directory).filter(
+    (name) => !(distantReleases.includes(commit) && name in wireFormats),
+  );
+
+  it("are unchanged", () => {
+    const remedy = "A fixture never changes. Restore it, and make the code read it";
+    expect(hashFiles(directory), remedy).toBe(checksum);
+  });
+
   it.each(names)("reads %s", async (name) => {
-    const files = readFiles(join(fixturesDirectory, version, name));
-    await expect(formats[name]?.verify(files)).resolves.toBeUndefined();
+    await expect(formats[name]?.verify(readFiles(join(directory, name)))).resolves.toBeUndefined();
   });
 });
 
-it("has a fixture of every format", () => {
-  const recorded = new Set(listVersions().flatMap(([, names]) => names));
-  expect([...recorded].sort()).toEqual(Object.keys(formats).sort());
+it("has a checksum for each folder, and keeps the folders of earlier releases", () => {
+  const commits = Object.keys(checksums);
+  expect(readdirSync(fixturesDirectory).sort()).toEqual([...commits, checksumsFile].sort());
+  expect(commits).toEqual(expect.arrayContaining([...distantReleases, "7c2178c4"]));
 });
 
-it("refuses to overwrite a recorded version", async () => {
-  await expect(recordVersion(join(fixturesDirectory, "0.1.0"), {})).rejects.toThrow(/never change/);
+it("records a commit once, with its checksum", async () => {
+  const root = mkdtempSync(join(tmpdir(), "octopii-fixtures-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  writeFileSync(join(root, checksumsFile), "{}");
+  const record = (byte: number) => {
+    const files = new Map([["file", Uint8Array.of(byte)]]);
+    return recordRelease(
+      "abc",
+      { one: { record: async () => files, verify: async () => undefined } },
+      root,
+    );
+  };
+  await record(1);
+  await expect(record(2)).rejects.toThrow(/never change/);
+  expect(readChecksums(root)).toEqual({ abc: hashFiles(join(root, "abc")) });
+  writeFileSync(join(root, "abc/one/file"), Uint8Array.of(2));
+  expect(readChecksums(root).abc).not.toBe(hashFiles(join(root, "abc")));
+  rmSync(join(root, "abc"), { recursive: true });
+  await expect(record(2)).rejects.toThrow(/never change/);
 });

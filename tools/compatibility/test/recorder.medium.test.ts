@@ -1,0 +1,7 @@
+// The formats of the next release have no fixtures yet. This keeps their recorder working.
+import { expect, it } from "vitest";
+import { formats } from "../formats.js";
+
+it.each(Object.entries(formats))("reads %s as it records it", async (_, format) => {
+  await expect(format.verify(await format.record())).resolves.toBeUndefined();
+});
