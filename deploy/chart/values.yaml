@@ -2,10 +2,12 @@
 # pods shop-0, shop-1 and so on, which clients reach at shop-0.shop.NAMESPACE.svc:7001.
 
 # Required. The image of deploy/Dockerfile or of your application, with its tag. The pods run its
-# default command as user 1000, and can write only to /var/lib/octopii and /tmp.
+# default command as userId, and can write only to /var/lib/octopii and /tmp.
 image: ""
 # The names of the Secrets for the image's registry.
 imagePullSecrets: []
+# The pods' runAsUser, runAsGroup and fsGroup. "auto" leaves them to the platform, as on OpenShift.
+userId: 1000
 
 # The name of the cluster, as in its secret or certificates. Default: the name of the release.
 cluster: ""

@@ -1,5 +1,7 @@
 # Alert rules for Octopii. Add this file to `rule_files` in prometheus.yml.
 # docs/operations has a runbook entry for each alert.
+# Rules that aggregate keep `namespace`: staging and production may share a cluster name, and an
+# AlertmanagerConfig routes by that label. Outside Kubernetes, set it on the scrape targets.
 groups:
   - name: octopii
     rules:
@@ -15,8 +17,8 @@ groups:
 
       - alert: OctopiiClusterMissing
         expr: |
-          count by (cluster) (max_over_time(octopii_node_running[1d]))
-          unless count by (cluster) (octopii_node_running)
+          count by (namespace, cluster) (max_over_time(octopii_node_running[1d]))
+          unless count by (namespace, cluster) (octopii_node_running)
         for: 1m
         labels:
           severity: critical
@@ -278,7 +280,7 @@ groups:
           runbook: docs/operations/alerts-space.md#octopiibackupoverdue
 
       - alert: OctopiiIndexFailed
-        expr: max by (cluster) (octopii_alarm_active{type="indexFailed"}) == 1
+        expr: max by (namespace, cluster) (octopii_alarm_active{type="indexFailed"}) == 1
         for: 1m
         labels:
           severity: warning
@@ -288,7 +290,7 @@ groups:
           runbook: docs/operations/alerts-store.md#octopiiindexfailed
 
       - alert: OctopiiLeaderTaskStuck
-        expr: max by (cluster) (octopii_alarm_active{type="leaderTaskStuck"}) == 1
+        expr: max by (namespace, cluster) (octopii_alarm_active{type="leaderTaskStuck"}) == 1
         for: 1m
         labels:
           severity: warning
@@ -298,7 +300,7 @@ groups:
           runbook: docs/operations/alerts-store.md#octopiileadertaskstuck
 
       - alert: OctopiiDeployStuck
-        expr: max by (cluster) (octopii_alarm_active{type="deployStuck"}) == 1
+        expr: max by (namespace, cluster) (octopii_alarm_active{type="deployStuck"}) == 1
         for: 1m
         labels:
           severity: warning
@@ -309,11 +311,11 @@ groups:
 
       - alert: OctopiiHandlerFailing
         expr: |
-          sum by (cluster, name) (rate(octopii_commands_total{result="error"}[10m]))
-          / sum by (cluster, name) (rate(octopii_commands_total[10m])) > 0.1
+          sum by (namespace, cluster, name) (rate(octopii_commands_total{result="error"}[10m]))
+          / sum by (namespace, cluster, name) (rate(octopii_commands_total[10m])) > 0.1
           or
-          sum by (cluster, name) (rate(octopii_queries_total{result="error"}[10m]))
-          / sum by (cluster, name) (rate(octopii_queries_total[10m])) > 0.1
+          sum by (namespace, cluster, name) (rate(octopii_queries_total{result="error"}[10m]))
+          / sum by (namespace, cluster, name) (rate(octopii_queries_total[10m])) > 0.1
         for: 5m
         labels:
           severity: warning
@@ -323,7 +325,7 @@ groups:
           runbook: docs/operations/alerts-store.md#octopiihandlerfailing
 
       - alert: OctopiiJobsFailing
-        expr: max by (cluster) (octopii_alarm_active{type="jobsFailing"}) == 1
+        expr: max by (namespace, cluster) (octopii_alarm_active{type="jobsFailing"}) == 1
         for: 1m
         labels:
           severity: warning
@@ -333,7 +335,7 @@ groups:
           runbook: docs/operations/alerts-store.md#octopiijobsfailing
 
       - alert: OctopiiJobsOverdue
-        expr: max by (cluster) (octopii_alarm_active{type="jobsOverdue"}) == 1
+        expr: max by (namespace, cluster) (octopii_alarm_active{type="jobsOverdue"}) == 1
         for: 1m
         labels:
           severity: warning
@@ -343,7 +345,7 @@ groups:
           runbook: docs/operations/alerts-store.md#octopiijobsoverdue
 
       - alert: OctopiiDeadLetters
-        expr: max by (cluster) (octopii_store_dead_letters) > 0
+        expr: max by (namespace, cluster) (octopii_store_dead_letters) > 0
         for: 5m
         labels:
           severity: warning

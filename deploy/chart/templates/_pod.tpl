@@ -35,9 +35,13 @@ imagePullSecrets:
 {{- end }}
 securityContext:
   runAsNonRoot: true
-  runAsUser: 1000
-  runAsGroup: 1000
-  fsGroup: 1000
+  {{- /* "helm upgrade --reuse-values" ignores values.yaml, so the default is repeated here. */}}
+  {{- $id := .Values.userId | default 1000 }}
+  {{- if not (kindIs "string" $id) }}
+  runAsUser: {{ int64 $id }}
+  runAsGroup: {{ int64 $id }}
+  fsGroup: {{ int64 $id }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 volumes:

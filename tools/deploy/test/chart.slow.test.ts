@@ -74,6 +74,20 @@ describe("the rendered chart", () => {
     });
   });
 
+  it.each([
+    [{}, 1000],
+    [{ userId: null }, 1000],
+    [{ userId: 1_000_680_000 }, 1_000_680_000],
+    [{ userId: "auto" }, undefined],
+  ])("selects the pods' user (%j)", (values, id) => {
+    expect(render(values).StatefulSet.spec.template.spec).toHaveProperty("securityContext", {
+      runAsNonRoot: true,
+      ...(id && { runAsUser: id, runAsGroup: id, fsGroup: id }),
+      fsGroupChangePolicy: "OnRootMismatch",
+      seccompProfile: { type: "RuntimeDefault" },
+    });
+  });
+
   it("has no policy by default, and a memory limit only on request", () => {
     const limit = "StatefulSet.spec.template.spec.containers.0.resources.limits.memory";
     const manifest = render({});

@@ -101,9 +101,9 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   [{ 'alarm_active{type="jobsOverdue"}': 1 }, "JobsOverdue"],
 ];
 
-function toInput([selector, values]: [string, number | string]): object {
+function toInput([selector, values]: [string, number | string], namespace: string): object {
   const [name, labels = ""] = selector.split(/[{}]/);
-  const target = 'job="shop",instance="a"';
+  const target = `namespace="${namespace}",job="shop",instance="${namespace}-0"`;
   return {
     series:
       name === "up" ? `up{${target}}` : `octopii_${name}{${target},cluster="c",node="1",${labels}}`,
@@ -133,12 +133,19 @@ test("passes promtool, and fires each alert only for its cause", (context) => {
   const promtool = requireProgram("promtool", context);
   const tests = cases.map(([changes, ...names]) => ({
     interval: "1m",
-    input_series: Object.entries({ ...healthy, ...changes }).map(toInput),
+    // A healthy cluster of the same name must hide no alert.
+    input_series: [
+      ...Object.entries({ ...healthy, ...changes }).map((one) => toInput(one, "production")),
+      ...Object.entries(healthy).map((one) => toInput(one, "staging")),
+    ],
     promql_expr_test: [
       {
-        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        expr: 'count by (alertname, namespace) (ALERTS{alertstate="firing"})',
         eval_time: "60m",
-        exp_samples: names.map((name) => ({ labels: `{alertname="Octopii${name}"}`, value: 1 })),
+        exp_samples: names.map((name) => ({
+          labels: `{alertname="Octopii${name}",namespace="production"}`,
+          value: 1,
+        })),
       },
     ],
   }));
