@@ -1,6 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { type DirectoryDependencies, DirectoryDestination } from "./directory-destination.js";
 import { type BackupKeys, withEncryption } from "./io/encryption.js";
+import { describeS3Url } from "./io/parse-s3-url.js";
 import { openS3Destination } from "./io/s3-destination.js";
 import { limitOperations } from "./limit-operations.js";
 import type { BackupDestination, BackupSource } from "./types.js";
@@ -12,11 +13,11 @@ export interface LabelledSource extends BackupSource {
 }
 
 /** Names a destination in a message, without the parts of a URL that might hold a secret. */
-export const describeDestination = ({ destination, label }: LabelledSource): string =>
-  label ??
-  (typeof destination === "string"
-    ? destination.replace(/^(s3:\/\/)(?:.*@)?([^?]*).*/s, "$1$2")
-    : "the destination");
+export function describeDestination({ destination, label }: LabelledSource): string {
+  if (label !== undefined) return label;
+  if (typeof destination !== "string") return "the destination";
+  return destination.startsWith("s3://") ? describeS3Url(destination) : destination;
+}
 
 /**
  * Returns the storage that a source names, with timeouts, retries and encryption. Does not access

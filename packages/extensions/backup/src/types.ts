@@ -38,8 +38,8 @@ export interface BackupDestination {
 export interface BackupSource {
   /**
    * A directory that all nodes share, `s3://bucket/prefix`, or your own storage. S3 needs the
-   * package `@aws-sdk/client-s3`, and takes the URL parameters `endpoint` and `region`. A
-   * directory's path must be absolute, or start with `./` or `../`.
+   * package `@aws-sdk/client-s3`, and takes the URL parameters `endpoint`, `region` and
+   * `forcePathStyle`. A directory's path must be absolute, or start with `./` or `../`.
    */
   readonly destination: string | BackupDestination;
   /**

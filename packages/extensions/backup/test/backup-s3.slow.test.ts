@@ -61,6 +61,10 @@ async function startProxy(port: number) {
 it.for([
   ["s3://", "must look like"],
   ["s3://key:hunter2@bucket", "must not contain credentials"],
+  ["s3://key:a/hunter2@bucket", "must not contain credentials"],
+  ["s3://bucket?endpoint=http://key:hunter2@127.0.0.1", "must not contain credentials"],
+  ["s3://shop--usw2-az1--x-s3", "names a directory bucket"],
+  ["s3://bucket?forcePathStyle=no", "needs true or false"],
   ["s3://bucket?secret=hunter2", "has the parameter secret"],
   ["s3://bucket?endpoint=host:9000", "needs an endpoint"],
 ] as const)("rejects the URL %s", async ([url, problem]) => {
@@ -83,6 +87,7 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     const env = { ...account, HOME: directory, MINIO_BROWSER: "off", MINIO_UPDATE: "off" };
     const args = ["server", join(directory, "data"), "--address", address];
     server = spawn(minio, args, { env, stdio: "ignore" });
+    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
     vi.stubEnv("AWS_ACCESS_KEY_ID", user);
     vi.stubEnv("AWS_SECRET_ACCESS_KEY", password);
     for (const name of ["AWS_PROFILE", "AWS_SESSION_TOKEN"]) vi.stubEnv(name, undefined);
