@@ -69,6 +69,15 @@ describe("Watchdog", () => {
     expect(time.pending).toBe(0);
   });
 
+  it("does not count the time of a synchronous call", async () => {
+    const { advance, watchdog, time } = setUp();
+    watchdog.runUntimed(() => time.advance(500));
+    await advance(99);
+    expect(watchdog.signal.aborted).toBe(false);
+    await advance(1);
+    expect(watchdog.signal.aborted).toBe(true);
+  });
+
   it("aborts and closes a source that stalls", async () => {
     const { from, iterator, advance, watchdog } = setUp();
     const stalled = catchError(iterator.next());

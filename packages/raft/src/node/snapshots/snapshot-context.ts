@@ -209,6 +209,17 @@ export class Watchdog {
     );
   }
 
+  /**
+   * Stops the timer during a synchronous call. The timer cannot interrupt one that blocks, and
+   * would only discard its result afterwards, at every attempt.
+   */
+  runUntimed<Value>(call: () => Value): Value {
+    this.#timer?.cancel();
+    const value = call();
+    this.#resetStallTimer();
+    return value;
+  }
+
   /** Awaits `work` for up to `snapshotSyncMs`, because like an fsync it reports no progress. */
   async capture<Value>(work: PromiseLike<Value>): Promise<Value> {
     const { syncMs } = this.#timeouts;
