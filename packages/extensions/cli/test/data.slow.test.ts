@@ -213,7 +213,7 @@ describe("octopii data export", () => {
   });
 
   it("rejects a table in place of the file, and the extension of another format", async () => {
-    expect(await data("export", "users")).toMatchObject(failure(2, "export users.jsonl users"));
+    expect(await data("export", "users")).toMatchObject(failure(2, "not a command or a table"));
     expect(await data("export", `${newPath()}.tsv`)).toMatchObject(failure(2, "is JSON Lines"));
   });
 

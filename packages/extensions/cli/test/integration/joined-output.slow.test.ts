@@ -91,13 +91,13 @@ describe.skipIf(process.platform === "win32")("with stderr joined to stdout (nee
     expect(read()).toMatch(/Careful.*The output is unusable/s);
   });
 
-  it.each(["status", "restore"])("backup %s writes no file", async (word) => {
+  it.each(["status", "verfy"])("backup %s writes no file", async (word) => {
     expect(await shell(`backup --directory data ${word} 2> output`)).toBe(2);
-    expect(read()).toContain(`pass ./${word}`);
+    expect(read()).toContain("a dot or a slash");
     expect(existsSync(join(directory, word))).toBe(false);
   });
 
-  it.each(["./status", "last"])("backup %s writes that file", async (name) => {
+  it.each(["./status", "last.backup"])("backup %s writes that file", async (name) => {
     expect(await shell(`backup --directory data ${name}`)).toBe(0);
     expect(existsSync(join(directory, name))).toBe(true);
   });
