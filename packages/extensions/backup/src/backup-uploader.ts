@@ -5,25 +5,26 @@ import {
   type BackupHead,
   createHead,
   createId,
-  createLink,
   encodeHead,
   fingerprintKey,
   getEnd,
-  getTag,
 } from "./backup-head.js";
 import {
   encodeLog,
+  findUnknownHistories,
   isEmpty,
-  listHistories,
+  listRecords,
   putHistory,
   readHead,
   StoredObjects,
 } from "./backup-objects.js";
 import { isRestorable } from "./is-restorable.js";
 import { DestinationError } from "./limit-operations.js";
+import { createLink, getTag } from "./links.js";
 import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
-import { pruneBackup } from "./prune-backup.js";
+import { findCopiedSnapshots, pruneBackup } from "./prune-backup.js";
+import type { SnapshotTaker } from "./snapshot-taker.js";
 import type { BackupDestination } from "./types.js";
 import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";
 import {
@@ -89,30 +90,46 @@ export class BackupUploader {
   readonly failures: Map<"head" | "snapshot" | "prune", unknown> = new Map();
   /** The error of the last failed request since the head was written, even if it is retried. */
   lastError: unknown;
+  /** The old snapshots that have been copied into the destination. They suspend pruning. */
+  copiedSnapshots: readonly string[] = [];
   readonly #node: BackedUpNode;
   readonly #options: BackupConfig;
   readonly #moments: AppliedMoments;
+  readonly #taker: SnapshotTaker;
   readonly #signal: AbortSignal;
   readonly #nonce: number;
   #destination!: BackupDestination;
   #state: UploaderState = { name: "unknown" };
   #snapshot: SnapshotState = { name: "none" };
+  /** Makes the next step judge the head again. */
+  #isHeadDue = false;
+  /** The last head that is known to have been stored by this uploader. */
+  #written: BackupHead | undefined;
+  /** What a new snapshot would have included when an earlier one was reused. */
+  #catchUpIndex = 0;
 
   constructor(
     node: BackedUpNode,
     options: BackupConfig,
     moments: AppliedMoments,
+    taker: SnapshotTaker,
     signal: AbortSignal,
   ) {
     this.#node = node;
     this.#options = options;
     this.#moments = moments;
+    this.#taker = taker;
     this.#signal = signal;
     this.#nonce = createId(node.dependencies.random);
   }
 
   get state(): UploaderState {
     return this.#state;
+  }
+
+  /** Whether the backup still lacks the log that makes up for the age of a reused snapshot. */
+  get isCatchingUp(): boolean {
+    return this.#state.name === "owning" && getEnd(this.#state.head).index < this.#catchUpIndex;
   }
 
   /** Runs until the signal aborts. */
@@ -154,8 +171,8 @@ export class BackupUploader {
     const step = chooseStep(state, {
       now: this.#node.dependencies.clock.now(),
       maxLagMs: this.#options.maxLagMs,
-      isClaiming: this.claim !== null,
-      isClosing: this.isClosing,
+      isHeadDue: this.claim !== null || this.#isHeadDue,
+      isUrgent: this.isClosing || this.isCatchingUp,
       hasSnapshot: this.#snapshot.name === "uploaded",
       compactedIndex: this.#node.status().compactedIndex,
       pendingSince: this.#moments.find((position?.index ?? Infinity) + 1)?.recordedAt,
@@ -185,6 +202,7 @@ export class BackupUploader {
       key: fingerprintKey(this.#options.publicKey),
     };
     const hasNoHistory = head === null && (await isEmpty(this.#destination));
+    const records = await listRecords(this.#destination);
     // This node may have been deposed, and its successor may have written the head. The node would
     // lack that nonce, and wrongly report a copied data directory. The read barrier makes it apply
     // everything that was committed before it judges the head.
@@ -195,7 +213,17 @@ export class BackupUploader {
       hasUploaded: node.nonces.ownerId === node.clusterId,
       nonceIndex: node.nonces.getLastIndex(head?.writer.nonce ?? 0),
       isEmpty: hasNoHistory,
+      unknownHistory: head === null ? undefined : findUnknownHistories(records, head)[0],
     });
+    // Between the listing of an empty destination and the first head, another cluster may have
+    // started a history and lost its head. Only a look after the write can detect that.
+    this.#isHeadDue = verdict.action === "create";
+    const written = this.#written;
+    if (written !== undefined && head?.history === written.history && head.writes < written.writes)
+      logger.error(
+        { history: head.history, remedy: "Do not copy into a destination that a cluster uses" },
+        "The backup's head was replaced by an older copy",
+      );
     // The old owner keeps writing the head, so a claim may need several attempts. If another
     // cluster claims the destination meanwhile, a retry must not displace that one too. A claim
     // therefore overrides a refusal only for the history that it found first.
@@ -209,11 +237,12 @@ export class BackupUploader {
       const first = createHead(head, { ...own, history: createId(random) });
       this.#snapshot = { name: "none" };
       if (claim !== null) claim.displaced = head;
-      // The new history's sequence number follows that of the head. If the head is lost, starting
-      // at 1 would sort it before the older histories, so continue from the newest stored one.
-      const newest = head ?? (await listHistories(this.#destination)).at(-1);
+      // A claim replaces every stored history, also one whose head is lost. Without a claim, the
+      // number is 1, so that `findUnknownHistories` reports a history that has appeared meanwhile.
+      const replaced = verdict.action === "create" ? 0 : (records.at(-1)?.sequence ?? 0);
+      const sequence = Math.max(first.sequence, replaced + 1);
       if (head !== null && head.last !== 0) await putHistory(this.#destination, head);
-      await this.#acquire({ ...first, sequence: (newest?.sequence ?? 0) + 1 }, version);
+      await this.#acquire({ ...first, sequence }, version);
       logger.info({ history: first.history }, "Backup destination claimed");
     }
     if (this.claim === claim) this.claim = null;
@@ -261,6 +290,7 @@ export class BackupUploader {
       this.#state = { name: "unknown" };
       throw error;
     }
+    this.#written = head;
     this.lastError = undefined;
     Object.assign(report, { position: head.position, refusal: null });
   }
@@ -372,10 +402,11 @@ export class BackupUploader {
       node.expectMajorityState();
       // If a history started with the node's existing snapshot, a restore would return that old
       // state as the newest until the log had been uploaded too. "take" therefore takes a new one.
-      const index = choice === "take" ? await node.takeSnapshot(this.#signal) : 0;
+      const taken = choice === "take" ? await this.#taker.take(head, this.#signal) : undefined;
+      if (taken?.isReused) this.#catchUpIndex = node.status().appliedIndex;
       this.#snapshot = {
         name: "taken",
-        index,
+        index: taken?.index ?? 0,
         id: createId(node.dependencies.random),
         stored: new Map(),
       };
@@ -392,11 +423,15 @@ export class BackupUploader {
       moment,
       this.#snapshot.stored,
       this.#signal,
-    );
+    ).catch((error: unknown) => {
+      // The snapshot may be damaged, so a later term must not reuse it.
+      if (!this.#signal.aborted && !(error instanceof DestinationError)) this.#taker.forget();
+      throw error;
+    });
     this.#snapshot = { name: "uploaded", history: head.history, parts };
   }
 
-  /** Checks that a restore would reach the head, and deletes what has expired. */
+  /** Checks the destination for foreign and lost objects, and deletes what has expired. */
   async #prune(): Promise<void> {
     const { head } = this.#owning;
     const { retentionMs, prune } = this.#options;
@@ -404,8 +439,22 @@ export class BackupUploader {
     const time = (this.#node.getClusterTime() ?? 0) - retentionMs;
     if (head.snapshot === null) return;
     const objects = this.#getObjects(head);
-    if (await isRestorable(objects, head))
-      return prune ? pruneBackup(objects, head.last, { time, ageMs }) : undefined;
+    if (findUnknownHistories(await listRecords(this.#destination), head).length > 0) {
+      this.#isHeadDue = true;
+      return;
+    }
+    const copied = prune ? await findCopiedSnapshots(objects) : [];
+    if (copied.length > this.copiedSnapshots.length)
+      this.#node.dependencies.logger.error(
+        { snapshots: copied },
+        "Old objects were copied into the backup; pruning is suspended",
+      );
+    this.copiedSnapshots = copied;
+    if (await isRestorable(objects, head)) {
+      // An operator may have copied them in for a restore, so they are not deleted again.
+      if (prune && copied.length === 0) await pruneBackup(objects, head.last, { time, ageMs });
+      return;
+    }
     this.#node.dependencies.logger.warn({}, "The backup has lost objects; writing a new snapshot");
     if (this.#snapshot.name === "none") this.#snapshot = { name: "lost" };
   }

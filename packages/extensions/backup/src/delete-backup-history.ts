@@ -22,8 +22,10 @@ export async function deleteBackupHistory(
   checkDependencies("deleteBackupHistory()", provided);
   const destination = await openDestination(source, resolveStorageDependencies(provided));
   try {
-    const ids = (await listHistories(destination)).map((one) => one.history);
-    if (history === ids.at(-1)) throw new Error("it is the current history");
+    const all = await listHistories(destination);
+    const ids = all.map((one) => one.history);
+    const isInHead = all.some((one) => one.history === history && one.clusterId !== null);
+    if (isInHead || history === ids.at(-1)) throw new Error("it is the current history");
     if (!ids.includes(history)) throw new Error('it does not exist. See "octopii backup list"');
     await deleteHistory(destination, history);
   } catch (cause) {
@@ -34,7 +36,7 @@ export async function deleteBackupHistory(
 
 async function deleteHistory(destination: BackupDestination, history: number): Promise<void> {
   // The snapshots go first, so that a partly deleted history has no moment to restore.
-  for (const kind of ["snapshots", "parts", "log"])
+  for (const kind of ["snapshots", "parts", "log", "pruned"])
     for await (const name of destination.list(`${history}/${kind}`))
       await destination.delete(`${history}/${kind}/${name}`);
   const field = `.${String(history).padStart(16, "0")}.`;

@@ -5,6 +5,7 @@ import { AppliedMoments } from "./applied-moments.js";
 import { BackupUploader } from "./backup-uploader.js";
 import { describeDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
+import { SnapshotTaker } from "./snapshot-taker.js";
 import { hasGap } from "./upload-rules.js";
 
 /** The precision of a restore to a time. */
@@ -20,6 +21,8 @@ export class NodeBackup implements RunningBackup {
   readonly #node: BackedUpNode;
   readonly #options: BackupConfig;
   readonly #moments: AppliedMoments;
+  readonly #stopping = new AbortController();
+  readonly #taker: SnapshotTaker;
   #leading: { term: number; uploader: BackupUploader; stopping: AbortController } | null = null;
   /** The wall time at which the backup last had everything. */
   #completeAt = 0;
@@ -29,6 +32,7 @@ export class NodeBackup implements RunningBackup {
     this.#node = node;
     this.#options = options;
     this.#moments = new AppliedMoments(node.dependencies.clock);
+    this.#taker = new SnapshotTaker(node, this.#stopping.signal);
     this.#poll();
   }
 
@@ -58,6 +62,7 @@ export class NodeBackup implements RunningBackup {
     if (isKnown && !isUploaded()) this.#reportMissingWrites(appliedIndex);
     this.#isStopped = true;
     this.#leading?.stopping.abort();
+    this.#stopping.abort();
   }
 
   /**
@@ -127,7 +132,8 @@ export class NodeBackup implements RunningBackup {
         signal?.throwIfAborted();
         if (stopping.signal.aborted) throw notLeading;
         const { state, claim } = uploader;
-        if (claim === null && state.name === "owning" && state.head.last !== 0) {
+        const hasSnapshot = state.name === "owning" && state.head.last !== 0;
+        if (claim === null && hasSnapshot && !uploader.isCatchingUp) {
           const { displaced } = pending;
           return displaced ? { history: displaced.history, cluster: displaced.cluster } : null;
         }
@@ -196,7 +202,13 @@ export class NodeBackup implements RunningBackup {
   #startUploader(term: number): void {
     const stopping = new AbortController();
     const { signal } = stopping;
-    const uploader = new BackupUploader(this.#node, this.#options, this.#moments, signal);
+    const uploader = new BackupUploader(
+      this.#node,
+      this.#options,
+      this.#moments,
+      this.#taker,
+      signal,
+    );
     this.#leading = { term, uploader, stopping };
     uploader.start();
   }
@@ -218,6 +230,9 @@ export class NodeBackup implements RunningBackup {
       return `is failing: ${describe(failure)}. Check the destination. ${effect}`;
     if (isLate)
       return `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option. The leader's alarm names any failure. ${effect}`;
+    const copied = this.#leading?.uploader.copiedSnapshots ?? [];
+    if (copied.length > 0)
+      return `is up to date, but is not being pruned, because expired objects were copied into it. Once you no longer need them, delete ${copied.at(-1)} and the names before it in that folder`;
     return failures?.has("prune")
       ? `is up to date, but old objects remain: ${describe(failures.get("prune"))}. Allow listing and deleting, or set backup.prune to false`
       : null;

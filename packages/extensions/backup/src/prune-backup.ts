@@ -1,5 +1,5 @@
-import { createLink, type Link } from "./backup-head.js";
 import type { SnapshotObject, StoredObjects } from "./backup-objects.js";
+import { createLink, type Link } from "./links.js";
 import { readOutline } from "./read-outline.js";
 
 /**
@@ -34,7 +34,26 @@ export async function pruneBackup(
     await destination.delete(
       "bytes" in one ? objects.getSnapshotName(one) : objects.getLogName(one),
     );
+  // Snapshots go first, so that an interruption leaves none without its parts or its log.
+  for await (const name of objects.listBefore("snapshots", base.index))
+    await destination.delete(name);
+  // The successor that proves the base's place may be deleted next, and a rival that is copied in
+  // later would then unlink the base. This record takes over the proof.
+  await destination.put(objects.getBaseName(base), new Uint8Array(0));
   for await (const name of listReplaced(objects, base)) await destination.delete(name);
+}
+
+/**
+ * Returns the names of the snapshots that are older than the last pruning's base, and so must have
+ * been copied in. Only whole ones count, because a deposed leader may still store a late object.
+ */
+export async function findCopiedSnapshots(objects: StoredObjects): Promise<string[]> {
+  const base = await objects.findBase();
+  if (base === undefined) return [];
+  const older: SnapshotObject[] = [];
+  for await (const one of objects.scanSnapshots()) if (one.index < base.index) older.push(one);
+  if (older.length === 0) return [];
+  return (await objects.selectWhole(older)).map((one) => objects.getSnapshotName(one));
 }
 
 /** Whether `objects` include or name another object with the same predecessor. */
@@ -50,11 +69,11 @@ function hasRival({ id, previous }: Link, objects: readonly Link[]): boolean {
 
 /** Yields the names of the objects that no moment from `base` on needs. */
 async function* listReplaced(objects: StoredObjects, base: SnapshotObject): AsyncIterable<string> {
-  // Snapshots go first, so that an interruption leaves none without its parts or its log.
   yield* objects.listBefore("snapshots", base.index);
   yield* objects.listBefore("parts", base.index);
   // The log object that ends at the snapshot is only useful together with an older snapshot.
   yield* objects.listBefore("log", base.index + 1);
+  yield* objects.listBefore("pruned", base.index);
 }
 
 async function hasAny(names: AsyncIterable<string>): Promise<boolean> {

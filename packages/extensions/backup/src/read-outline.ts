@@ -1,5 +1,5 @@
-import { selectLinked } from "./backup-head.js";
 import type { DataObject, LogObject, SnapshotObject, StoredObjects } from "./backup-objects.js";
+import { selectLinked } from "./links.js";
 
 /**
  * A history in which each unbroken run of log objects is merged into one.
@@ -31,8 +31,11 @@ export async function readOutline(
   const snapshots: SnapshotObject[] = [];
   for await (const snapshot of stored.scanSnapshots(fromIndex)) snapshots.push(snapshot);
   const all = [...snapshots, ...(await readRuns(stored, snapshots, last, fromIndex))];
-  const named = new Set([last, ...all.map((one) => one.previous)]);
-  const linked = selectLinked(all, last).filter((one) => fromIndex === 0 || named.has(one.id));
+  const baseId = (await stored.findBase())?.id;
+  const named = new Set([last, baseId, ...all.map((one) => one.previous)]);
+  const linked = selectLinked(all, last, baseId).filter(
+    (one) => fromIndex === 0 || named.has(one.id),
+  );
   // A listing can miss an object that is uploaded meanwhile. In a copy of a live backup, the head
   // can be older than the objects, and its owner then uploads the same entries again. So neither a
   // missing predecessor nor an overlap makes an orphan. Only a listed rival does, and only if the

@@ -18,6 +18,8 @@ export interface OwnerFacts {
   readonly nonceIndex: number;
   /** Whether the destination has no history. Matters only if it has no head. */
   readonly isEmpty: boolean;
+  /** A history that the head has not replaced; see `findUnknownHistories`. */
+  readonly unknownHistory?: { readonly history: number; readonly cluster: string } | undefined;
 }
 
 /** After `refuse`, the node keeps serving but uploads nothing. */
@@ -48,6 +50,10 @@ export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
   }
   if (head.clusterId !== own.clusterId)
     return refuse(`its history ${head.history} belongs to another cluster, named ${head.cluster}`);
+  if (own.unknownHistory !== undefined)
+    return refuse(
+      `it also has history ${own.unknownHistory.history} of a cluster named ${own.unknownHistory.cluster}, whose head was deleted or overwritten`,
+    );
   if (own.nonceIndex < head.writer.index)
     return refuse(
       `its history ${head.history} does not match this cluster's log. A data directory was copied or rolled back, or the cluster has used another destination since`,
@@ -75,11 +81,12 @@ export interface StepFacts {
   readonly now: number;
   readonly maxLagMs: number;
   /**
-   * Whether an operator has asked this cluster to take over the destination. That depends on who
-   * owns it now, so the head is read again in every state.
+   * Whether the head is read again in any state: an operator has asked this cluster to take over
+   * the destination, or it may have another cluster's history.
    */
-  readonly isClaiming: boolean;
-  readonly isClosing: boolean;
+  readonly isHeadDue: boolean;
+  /** Whether the log is uploaded without the usual delay. */
+  readonly isUrgent: boolean;
   /** Whether a snapshot has all of its parts, and waits for the head to name it. */
   readonly hasSnapshot: boolean;
   readonly compactedIndex: number;
@@ -92,12 +99,12 @@ export function chooseStep(
   state: UploaderState,
   facts: StepFacts,
 ): "readHead" | "addSnapshot" | "addLog" | "renew" | "wait" {
-  const { now, isClosing, pendingSince } = facts;
-  if (state.name === "unknown" || facts.isClaiming) return "readHead";
+  const { now, isUrgent, pendingSince } = facts;
+  if (state.name === "unknown" || facts.isHeadDue) return "readHead";
   if (state.name === "refused") return now - state.readAt < renewalIntervalMs ? "wait" : "readHead";
   if (facts.hasSnapshot) return "addSnapshot";
   const isDue =
-    pendingSince !== undefined && (isClosing || now - pendingSince >= facts.maxLagMs / 2);
+    pendingSince !== undefined && (isUrgent || now - pendingSince >= facts.maxLagMs / 2);
   if (isDue && !hasGap(state.head, facts.compactedIndex)) return "addLog";
   // Rewriting an idle head advances its `completeAt`, which shows that the backup is up to date.
   return now - state.writtenAt < renewalIntervalMs ? "wait" : "renew";

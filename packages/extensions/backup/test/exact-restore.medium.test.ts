@@ -37,30 +37,28 @@ describe("a restore", () => {
       );
   });
 
-  it("ends before a missing newest object with a warning, and reaches no later time", async () => {
+  it("fails without its newest object, and names the last revision that it can restore", async () => {
     const { destination, replay, crash } = await startWithObjects(3);
     crash(1);
-    const { completeAt } = await replay();
+    const { completeAt, revision } = await replay();
     destination.objects.delete(destination.find("/log/").at(-1) as string);
-    const { rows, ...info } = await replay();
-    expect(rows.get("count")).toBe("2");
-    expect(info).toMatchObject({
-      completeAt: 0,
-      isEndMissing: true,
-      problems: [expect.stringContaining(`ends with revision ${info.revision} at`)],
+    await expect(replay()).rejects.toMatchObject({
+      ...failure("INVALID", `last good moment is revision ${revision - 1} at`),
+      details: { isEndMissing: true, lastGood: { revision: revision - 1 } },
     });
+    expect((await replay({ revision: revision - 1 })).rows.get("count")).toBe("2");
     await expect(replay({ time: completeAt })).rejects.toMatchObject(
       failure("INVALID", "the log is missing"),
     );
   });
 
-  it("does not use an object that the head has not named", async () => {
+  it("uses the only successor of the head", async () => {
     const cluster = await startWithObjects(2);
     const head = cluster.destination.objects.get("head") as Uint8Array;
     await cluster.write();
     cluster.crash(1);
     cluster.destination.objects.set("head", head);
-    expect((await cluster.replay()).rows.has("key 1")).toBe(false);
+    expect((await cluster.replay()).rows.has("key 1")).toBe(true);
   });
 
   it("follows the links if the head is missing, but reports no later time", async () => {

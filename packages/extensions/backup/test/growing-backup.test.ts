@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
-import { createHead, decodeHead, encodeHead, findLastProven } from "../src/backup-head.js";
+import { createHead, decodeHead, encodeHead } from "../src/backup-head.js";
 import { listHistories, putHistory } from "../src/backup-objects.js";
+import { createLink, followHead } from "../src/links.js";
 import { start } from "./support/start-cluster.js";
 
 it("reports no gap if the log grows between any two listings of a restore", async () => {
@@ -29,32 +30,40 @@ it("reports no gap if the log grows between any two listings of a restore", asyn
   }
 });
 
-it("reads past a head that a repeated copy has skipped, and warns of the newest object", async () => {
+it("restores everything with each head that a repeated copy may have kept", async () => {
   const { world, nodes, run, destination, write, replay } = await start({}, { size: 1 });
-  const upload = async () => {
+  const first = decodeHead(destination.objects.get("head") as Uint8Array);
+  const heads = [encodeHead({ ...first, last: 0, position: null, snapshot: null, completeAt: 0 })];
+  for (let count = 0; count < 3; count++) {
+    heads.push(destination.objects.get("head") as Uint8Array);
     await write(1);
-    await world.runFor(6_000);
-    return replay();
-  };
-  await upload();
-  const stale = await destination.getHead();
-  await upload();
-  const proven = await upload();
-  await upload();
+  }
   await run(Promise.all(nodes.map((node) => node.close())));
-  const current = await destination.getHead();
-  const whole = await replay();
+  await world.runFor(1_000);
+  const { rows } = await replay();
+  for (const head of heads) {
+    destination.objects.set("head", head);
+    expect(await replay()).toMatchObject({ rows, problems: [] });
+  }
+});
 
-  destination.getHead = async () => stale;
-  const copy = await replay();
-  expect(copy.rows).toEqual(proven.rows);
-  expect(copy.problems).toEqual([expect.stringContaining('including the file "head"')]);
-
-  // A live backup, whose head advances while the objects are listed.
-  const heads = [stale];
-  destination.getHead = async () => heads.pop() ?? current;
-  expect((await replay()).problems).toEqual([]);
-  expect((await replay()).rows).toEqual(whole.rows);
+it("names the last certain moment if two uploads follow the head", async () => {
+  const { destination, write, replay, crash } = await start({}, { size: 1 });
+  await write(1);
+  const head = destination.objects.get("head") as Uint8Array;
+  const { revision, completeAt, rows } = await replay();
+  await write(1);
+  crash(1);
+  destination.objects.set("head", head);
+  const name = destination.find("/log/").at(-1) as string;
+  const { last } = decodeHead(head);
+  const rival = String(createLink(last, 7).id).padStart(16, "0");
+  destination.objects.set(name.replace(/\d+(?=\.\d+$)/, rival), Buffer.of());
+  await expect(replay()).rejects.toMatchObject({
+    message: expect.stringContaining("several uploads follow"),
+    details: { lastGood: { revision } },
+  });
+  expect(await replay({ time: completeAt })).toMatchObject({ rows });
 });
 
 it("refuses a head that is older than a history, unless it has changed meanwhile", async () => {
@@ -75,7 +84,12 @@ it("refuses a head that is older than a history, unless it has changed meanwhile
 it("follows neither an orphan, nor one of two branches that both have proof", () => {
   const chain = (...ids: number[]) =>
     ids.slice(1).map((id, at) => ({ id, previous: ids[at] ?? 0 }));
-  expect(findLastProven(chain(1, 2), 1)).toBeNull();
-  expect(findLastProven([...chain(1, 2, 3, 4), ...chain(1, 5)], 1)).toBe(3);
-  expect(findLastProven([...chain(1, 2, 3, 4), ...chain(2, 5, 6)], 1)).toBe(2);
+  expect(followHead(chain(1, 2), 1).last).toBe(2);
+  expect(followHead([...chain(1, 2, 3, 4), ...chain(1, 5)], 1).last).toBe(4);
+  const branches = followHead([...chain(1, 2, 3, 4), ...chain(2, 5, 6)], 1);
+  expect(branches.last).toBe(2);
+  expect(branches.undecided).toHaveLength(4);
+  // The copy lacks the orphan's rival, but has an object that names it.
+  const [orphan, rival] = [createLink(1, 2), createLink(1, 3)];
+  expect(followHead([orphan, createLink(rival.id, 4)], 1).last).toBe(1);
 });

@@ -5,8 +5,8 @@ import {
   decodeHead,
   encodeHead,
   fingerprintKey,
-  selectLinked,
 } from "../src/backup-head.js";
+import { selectLinked } from "../src/links.js";
 import { chooseSnapshot, chooseStep, judgeHead, type UploaderState } from "../src/upload-rules.js";
 
 const own = { history: 1, cluster: "shop", clusterId: 7, key: 0 };
@@ -49,8 +49,8 @@ describe("chooseStep", () => {
   const idle = {
     now: 3_000,
     maxLagMs: 5_000,
-    isClaiming: false,
-    isClosing: false,
+    isHeadDue: false,
+    isUrgent: false,
     hasSnapshot: false,
     compactedIndex: 20,
     pendingSince: undefined,
@@ -66,15 +66,15 @@ describe("chooseStep", () => {
     [{ name: "unknown" }, { pendingSince: 0 }, "readHead"],
     [refused, { pendingSince: 0, hasSnapshot: true }, "wait"],
     [refused, { now: 10_000 }, "readHead"],
-    [refused, { isClaiming: true }, "readHead"],
+    [refused, { isHeadDue: true }, "readHead"],
     [owning(), {}, "wait"],
     [owning(), { now: 10_000 }, "renew"],
     [owning(), { pendingSince: 501 }, "wait"],
     [owning(), { pendingSince: 500 }, "addLog"],
     [owning(), { pendingSince: 0, compactedIndex: 21 }, "wait"],
     [owning(), { pendingSince: 0, hasSnapshot: true }, "addSnapshot"],
-    [owning(), { pendingSince: 3_000, isClosing: true }, "addLog"],
-    [owning({ position: null }), { pendingSince: 3_000, isClosing: true }, "wait"],
+    [owning(), { pendingSince: 3_000, isUrgent: true }, "addLog"],
+    [owning({ position: null }), { pendingSince: 3_000, isUrgent: true }, "wait"],
   ] as const)("chooses step %#", (state, facts, step) => {
     expect(chooseStep(state, { ...idle, ...facts })).toBe(step);
   });

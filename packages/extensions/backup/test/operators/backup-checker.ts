@@ -2,7 +2,7 @@ import { isCoreError } from "@octopii/core";
 import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import type { SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import { type BackupHead, decodeHead } from "../../src/backup-head.js";
+import { type BackupHead, decodeHead, getEnd } from "../../src/backup-head.js";
 import { type BackupDestination, type ReplayOptions, replayBackup } from "../../src/index.js";
 import { createJournal, type Site } from "./site.js";
 
@@ -22,6 +22,8 @@ export class BackupChecker {
   readonly owners = new Map<number, Set<Site>>();
   /** The last write of the head, even if an operator has deleted it since. */
   last: { head: BackupHead; site: Site; key: string | undefined } | undefined;
+  /** The last entry that a head has named, by history. */
+  readonly #namedIndexes = new Map<number, number>();
   /** Restores that have succeeded, and must succeed again until the retention ends. */
   #promises: { history: number; revision: number; until: number }[] = [];
   /** False once the clock of a single node was wrong, because it has no other source of time. */
@@ -50,8 +52,8 @@ export class BackupChecker {
   /**
    * Returns the shared destination for one start of a node, and checks each head that it stores.
    *
-   * A new history needs a command or an empty destination, except in one race that
-   * docs/reference/backup.md states. A node lists the destination and finds it empty. Another
+   * A new history needs a command or an empty destination, except in one race, after which
+   * it stays empty. A node lists the destination and finds it empty. Another
    * cluster claims it, and an operator deletes that head. The node's write requires only that there
    * is no head, so it succeeds. The checker accepts that one write, and only after that sequence.
    */
@@ -93,6 +95,7 @@ export class BackupChecker {
     } else if (!mayCreate)
       expect(site.claims--, `${site.name} takes over without a command`).toBeGreaterThan(0);
     this.owners.set(head.history, (this.owners.get(head.history) ?? new Set<Site>()).add(site));
+    this.#namedIndexes.set(head.history, getEnd(head).index);
     this.last = { head, site, key };
   }
 
@@ -125,7 +128,8 @@ export class BackupChecker {
       for (const time of [info.createdAt, target.time ?? Infinity])
         expect(writtenAt, `${label}, but has a later write`).toBeLessThan(time + precisionMs);
     }
-    if (deletions === this.#deletions)
+    // A restore may end with an object after the head, which another writer can still replace.
+    if (deletions === this.#deletions && revision <= (this.#namedIndexes.get(history) ?? 0))
       this.#promises.push({ history, revision, until: writtenAt + retentionMs });
     return { ...info, state, path };
   }

@@ -33,22 +33,29 @@ async function startRace() {
   return { world, checker, violations, slow, fast, head: checker.last?.head as BackupHead };
 }
 
-it("starts a second history if a head is deleted during a first claim", async () => {
-  const { world, checker, violations, fast, head } = await startRace();
+it("stops both clusters if a head is deleted during a first claim", async () => {
+  const { world, checker, violations, slow, fast, head } = await startRace();
   checker.deleteObject("head");
   await world.runFor(60_000);
   expect(checker.last?.site.name).toBe("slow");
   expect(violations).toEqual([]);
   expect(fast.site.leader?.status().alarms).toMatchObject([{ type: "backupLate" }]);
+  const alarms = [
+    { type: "backupLate", message: expect.stringContaining(`also has history ${head.history}`) },
+  ];
+  expect(slow.site.leader?.status().alarms).toMatchObject(alarms);
+  slow.site.start(1);
+  await world.runFor(10_000);
+  expect(slow.site.leader?.status().alarms).toMatchObject(alarms);
+  expect(checker.last?.head.last).toBe(0);
 
-  // Both histories have the sequence number 1, so the first is listed only after a claim.
-  const restoreFirst = () =>
-    world.runUntilSettled(checker.restore(checker.stored, { history: head.history }));
-  expect(String(await restoreFirst())).toContain("no such backup");
+  const restore = (target = {}) => world.runUntilSettled(checker.restore(checker.stored, target));
+  expect(String(await restore())).toContain(`the head of history ${head.history} is missing`);
+  expect(await restore({ history: head.history })).toMatchObject({ state: fast.site.state });
   fast.site.claims += 1;
   void fast.site.leader?.claimBackup();
   await world.runFor(10_000);
-  expect(await restoreFirst()).toMatchObject({ state: fast.site.state });
+  expect(await restore()).toMatchObject({ state: fast.site.state, problems: [] });
 });
 
 it("reports the takeover if no operator deleted the head", async () => {

@@ -86,7 +86,13 @@ it("restores each rsync of a running backup, unless it has a gap", slow, async (
   for (const path of log.splice(Math.floor(log.length / 2))) rmSync(path);
   expect(await octopii("backup", "verify", copy)).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/the backup ends with revision \d+ at/),
+    stderr: expect.stringMatching(/last good moment is revision \d+ at/),
+  });
+  // The head is recent, but the age is that of the last object.
+  await sleep(1_100);
+  expect(await octopii("backup", "verify", copy, "--max-age", "1")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("not within --max-age 1."),
   });
   await expectRevision(copy, 1);
   rmSync(log.at(-3) as string);
@@ -104,6 +110,7 @@ it("restores copies between a directory and a bucket", slow, async ({ skip }) =>
   const env = { ...account, HOME: directory, MINIO_BROWSER: "off", MINIO_UPDATE: "off" };
   const args = ["server", join(directory, "minio"), "--address", address];
   const server = spawn(minio as string, args, { env, stdio: "ignore" });
+  vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
   vi.stubEnv("AWS_ACCESS_KEY_ID", user);
   vi.stubEnv("AWS_SECRET_ACCESS_KEY", password);
   for (const name of ["AWS_PROFILE", "AWS_SESSION_TOKEN"]) vi.stubEnv(name, undefined);
