@@ -40,6 +40,8 @@ interface ServiceProfile extends Profile {
     | "deploys";
   /** Makes the key-value state machine asynchronous. */
   readonly isAsync?: boolean;
+  /** Starts the nodes on an older release of Octopii, and upgrades them. */
+  readonly isUpgraded?: boolean;
   /** Runs the key-value state machine on `startRaftServer` instead of a node of core. */
   readonly isStandalone?: boolean;
   /** Gives each node ID several data directories, with the faults and checks of `directories/`. */
@@ -446,6 +448,14 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     // Only a run with fixed voters shows that no minority migrates.
     vary: (seed) =>
       createRandom(`${seed}/variant`).chance(2, 3) ? { changes: nonMembershipChanges } : {},
+  },
+  upgrade: {
+    ...deployProfile,
+    name: "upgrade",
+    summary: "an upgrade of Octopii that raises the cluster's version",
+    service: "keyValue",
+    isUpgraded: true,
+    faults: without(...dataLossFaults),
   },
   "no-faults": {
     ...everything,

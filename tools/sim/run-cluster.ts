@@ -22,6 +22,7 @@ import { tableService } from "./workloads/table-service.js";
 import { typedMapService } from "./workloads/typed/typed-map-service.js";
 import { typedService } from "./workloads/typed/typed-service.js";
 import { withBackup } from "./workloads/with-backup.js";
+import { withUpgrade } from "./workloads/with-upgrade.js";
 
 /** One seed in this many has a backup, which makes a run longer. */
 const backupPeriod = 6;
@@ -71,13 +72,16 @@ function drawBackup(seed: number): SeededRandom | null {
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   const plan = createPlan(options);
-  const { service, isAsync, isStandalone, hasDirectories } = getProfile(options.profile ?? "swarm");
+  const { service, isAsync, isStandalone, isUpgraded, hasDirectories } = getProfile(
+    options.profile ?? "swarm",
+  );
   if (hasDirectories) return runDirectories(options, plan, isStandalone === true);
-  const plain: SimulatedService<unknown, unknown> = {
+  const base: SimulatedService<unknown, unknown> = {
     ...services[service](plan, options.seed),
     ...(isAsync && { source: createAsyncMachine }),
     ...(isStandalone && { source: standaloneServerHost }),
   };
+  const plain = isUpgraded ? withUpgrade(base, createRandom(`${options.seed}/upgrade`)) : base;
   const random = drawBackup(options.seed);
   // Only core has backups, and the checks of a flood allow for no other load.
   if (random === null || service === "overload" || isStandalone)

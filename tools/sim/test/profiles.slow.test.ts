@@ -98,6 +98,15 @@ it.each([
     "store-overload",
     ["flood refused", "served after a flood", "job completed by the sender of a flood"],
   ],
+  [
+    "upgrade",
+    [
+      "upgrade: rolled back",
+      "upgrade: rollback refused",
+      "upgrade: command of version 1",
+      "upgrade: command of version 2",
+    ],
+  ],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
   [

@@ -1,0 +1,109 @@
+import type { Node, StateMachine } from "../../../packages/core/src/index.js";
+import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+import { sleep } from "../../../packages/internal/common/src/index.js";
+import {
+  listStages,
+  listStrategies,
+  Rollout,
+} from "../../../packages/testkit/simulator/src/cluster/rollout.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import type {
+  SideTask,
+  SideTaskContext,
+  SimulatedService,
+} from "../../../packages/testkit/simulator/src/service/service.js";
+import type {
+  SeededRandom,
+  SimulatedProcess,
+} from "../../../packages/testkit/testing/src/index.js";
+import { createAsyncMachine } from "./async-machine.js";
+
+/** The cluster versions that the two releases support. */
+const older = 1;
+const newer = 2;
+
+/**
+ * Starts a cluster on an older release of Octopii, and upgrades it, with canaries and rollbacks.
+ *
+ * Version 2 runs each command in a savepoint, so the state machine can see the version of an entry.
+ * All replicas must see the same one, also in a replay, and the older release never version 2. The
+ * healed cluster must reach version 2.
+ */
+class Upgrade implements SideTask {
+  readonly rollout: Rollout<number>;
+  /** The release of each node's latest start. */
+  readonly #releases = new Map<number, number>();
+  readonly #versionsByIndex = new Map<number, number>();
+  #run!: SideTaskContext;
+
+  constructor(random: SeededRandom) {
+    const stages = listStages(older, newer, random.pick(listStrategies(false)));
+    this.rollout = new Rollout(older, [...stages, { code: newer, nodes: "all" }]);
+  }
+
+  start(run: SideTaskContext): void {
+    this.#run = run;
+  }
+
+  getOptions({ name, disk }: SimulatedProcess): { maxClusterVersion: number } {
+    const id = Number.parseInt(name.slice(1), 10);
+    const identity = new TextDecoder().decode(disk.readCached("/data/node.json") ?? undefined);
+    // The older release refuses such a directory, so the operator returns to the newer one.
+    const isRefused = this.rollout.getCode(id) === older && identity.includes("clusterVersion");
+    if (isRefused) sometimes("upgrade: rollback refused");
+    const maxClusterVersion = isRefused ? newer : this.rollout.getCode(id);
+    if (maxClusterVersion < (this.#releases.get(id) ?? older)) sometimes("upgrade: rolled back");
+    this.#releases.set(id, maxClusterVersion);
+    return { maxClusterVersion };
+  }
+
+  createMachine(scheduler: Scheduler, id: number): StateMachine {
+    const machine = createAsyncMachine(scheduler);
+    const batch = machine.batch as NonNullable<StateMachine["batch"]>;
+    const release = this.#releases.get(id) ?? newer;
+    let version = older;
+    return {
+      ...machine,
+      batch: {
+        ...batch,
+        savepoint() {
+          version = newer;
+          return batch.savepoint();
+        },
+        releaseSavepoint() {
+          version = older;
+          return batch.releaseSavepoint();
+        },
+      },
+      apply: (command, context) => {
+        const expected = Math.min(release, this.#versionsByIndex.get(context.index) ?? version);
+        this.#versionsByIndex.set(context.index, version);
+        sometimes(`upgrade: command of version ${version}`);
+        if (version !== expected)
+          this.#run.violate(
+            "invariant",
+            `node ${id} applied entry ${context.index} under version ${version}, not ${expected}`,
+          );
+        return machine.apply(command, context);
+      },
+    };
+  }
+
+  async finish(): Promise<void> {
+    const { fleet, world } = this.#run;
+    const isRaised = (): boolean =>
+      fleet.members.some(({ node }) => (node as Node | null)?.status().clusterVersion === newer);
+    while (!isRaised()) await sleep(world.scheduler(), 100);
+  }
+}
+
+/** Runs the key-value workload of `service` during an upgrade of Octopii. */
+export function withUpgrade(service: SimulatedService, random: SeededRandom): SimulatedService {
+  const upgrade = new Upgrade(random);
+  return {
+    ...service,
+    source: (scheduler, id) => upgrade.createMachine(scheduler, id),
+    rollout: upgrade.rollout,
+    sideTasks: [upgrade],
+  };
+}
