@@ -26,6 +26,17 @@ function terminate(...bodies: string[]) {
   return run(`${calls.join("")} process.kill(process.pid, "SIGTERM");`);
 }
 
+/** Runs `body` with a listening `server` at `url`, which passes its requests to `handle`. */
+function serve(body: string) {
+  return run(`
+    const { createServer } = await import("node:http");
+    let handle;
+    const server = createServer((request, response) => handle(request, response));
+    await new Promise((listening) => server.listen(0, "127.0.0.1", listening));
+    const url = "http://127.0.0.1:" + server.address().port;
+    ${body}`);
+}
+
 const closeSlowly = `await new Promise((done) => setTimeout(done, 50)); console.log("closed");`;
 
 describe("closeOnSignal", () => {
@@ -76,22 +87,64 @@ describe("closeOnSignal", () => {
     expect(result.stderr).toContain("EIO");
   });
 
-  it("closes the node after a server has responded, and before its streams end", () => {
-    const result = run(`
-      const { createServer } = await import("node:http");
-      let stream;
-      const server = createServer(({ url }, response) => {
-        if (url === "/stream") return (stream = response).flushHeaders();
+  it("closes the node after a server has responded, and before its event streams end", () => {
+    const result = serve(`
+      const type = "text/event-stream";
+      const heads = [
+        (response) => response.setHeader("content-type", type),
+        (response) => response.writeHead(200, { "Content-Type": type + "; charset=utf-8" }),
+        (response) => response.writeHead(200, "OK", ["x-name", "content-type", "Content-Type", type]),
+        (response) => response.writeHead(200, [["content-type", type]]),
+      ];
+      const streams = [];
+      handle = ({ url }, response) => {
+        if (url === "/stream") return streams.push(response), heads.pop()(response).flushHeaders();
         process.once("SIGTERM", () => setTimeout(() => response.end(console.log("responded")), 50));
         process.kill(process.pid, "SIGTERM");
-      });
-      const end = () => stream.end(() => console.log("stream ended"));
+      };
+      const end = () => (console.log("streams end"), streams.forEach((one) => one.end()));
       closeOnSignal({ close: () => void setTimeout(end, 50, console.log("closed")) }, { server });
-      await new Promise((listening) => server.listen(0, "127.0.0.1", listening));
-      const url = "http://127.0.0.1:" + server.address().port;
-      (await fetch(url + "/stream")).text();
+      while (heads.length > 0) (await fetch(url + "/stream")).text();
       fetch(url);`);
-    expect(result).toMatchObject({ status: 0, stdout: "responded\nclosed\nstream ended\n" });
+    expect(result).toMatchObject({ status: 0, stdout: "responded\nclosed\nstreams end\n" });
+  });
+
+  it("keeps the node open until a download has ended", () => {
+    const result = serve(`
+      handle = (_, response) => {
+        response.writeHead(200).write("first");
+        process.once("SIGTERM", () => {
+          setTimeout(() => (now = 14_000), 30);
+          setTimeout(() => response.end(console.log("downloaded")), 100);
+        });
+      };
+      closeOnSignal({ close: () => console.log("closed") }, { server });
+      (await fetch(url)).text();
+      process.kill(process.pid, "SIGTERM");`);
+    expect(result).toMatchObject({ status: 0, stdout: "downloaded\nclosed\n", stderr: "" });
+  });
+
+  it("logs the responses that it cuts, without their queries and the event streams", () => {
+    const result = serve(`
+      handle = ({ url }, response) =>
+        response.writeHead(200, url === "/live" ? { "content-type": "text/event-stream" } : {}).write(":");
+      closeOnSignal({ close() {} }, { server });
+      for (const path of ["/live", "/artifact?token=secret"]) (await fetch(url + path)).text();
+      setInterval(() => (now += 5_000), 20);
+      process.kill(process.pid, "SIGTERM");`);
+    expect(result.status).toBe(0);
+    expect(result.stderr).toMatch(/cuts 1 unfinished HTTP response\(s\): GET \/artifact\b/);
+    expect(result.stderr).not.toMatch(/secret|live/);
+  });
+
+  it("closes a node that has failed without waiting for a download", () => {
+    const result = serve(`
+      const events = new EventEmitter();
+      handle = (_, response) => response.write("first");
+      closeOnSignal({ events, close: () => void setInterval(() => (now += 5_000), 20) }, { server });
+      (await fetch(url)).text();
+      events.emit("node:stopped", { error: new Error("EIO") });`);
+    expect(result.status).toBe(1);
   });
 
   it("lets a later signal end a close() that hangs", () => {

@@ -1,8 +1,7 @@
-import type { ServerResponse } from "node:http";
-import { setTimeout as sleep } from "node:timers/promises";
 import { checkArgument, checkOptions, describeCause, withMethods } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
 import type { NodeEvents } from "../../monitoring/node-event-emitter.js";
+import { type DrainableServer, drainServer } from "./drain-server.js";
 
 interface Target {
   close(): unknown;
@@ -30,8 +29,9 @@ let exitCode = 0;
  * @param target - A node, or an object whose `close()` also stops the rest of the application. Give
  *   such an object the node's `events`, or it is not closed after a fatal error.
  * @param options - `server` is an HTTP server that uses the node. It stops listening first, and the
- *   node closes once each accepted request has begun its response, or after 15 seconds. Unfinished
- *   bodies, such as streams of live results, then have 2 seconds to end.
+ *   node closes once each accepted request has been answered in full, or after 15 seconds. A
+ *   response of type `text/event-stream` is not awaited, because it ends with the node. Responses
+ *   that are still open then have 2 seconds. Those that are cut are logged, except event streams.
  * @returns A function that undoes this call.
  */
 export function closeOnSignal(
@@ -45,10 +45,11 @@ export function closeOnSignal(
   const { server } = options;
   // A store's node exposes core's node, which emits `node:stopped`, as `cluster`.
   const events = target.cluster?.events ?? target.events;
-  const registration = {
-    target: server ? { close: drainServer(server, () => target.close()) } : target,
-  };
+  let hasStopped = false;
+  const node = { close: () => target.close(), hasStopped: () => hasStopped };
+  const registration = { target: server ? { close: drainServer(server, node) } : target };
   const onStopped = ({ error }: { readonly error: unknown }): void => {
+    hasStopped = true;
     printToStderr(`Exiting because a node stopped: ${describeCause(error)}`);
     exitCode = 1;
     void closeAndExit();
@@ -96,43 +97,4 @@ function killProcess(signal: NodeJS.Signals): never {
   process.kill(process.pid, signal);
   // Reached only as PID 1 of a container, which ignores the signals that it sends to itself.
   process.abort();
-}
-
-/** A server of `node:http` or `node:https`, such as the result of Hono's `serve`. */
-interface DrainableServer {
-  close(): unknown;
-  prependListener(event: string, listener: (...args: never[]) => void): unknown;
-}
-
-/** A call to the store takes at most 10 seconds by default, but an HTTP client may stall. */
-const responseTimeoutMs = 15_000;
-const bodyTimeoutMs = 2_000;
-const pollMs = 10;
-
-/**
- * Starts to track a server's requests.
- * @returns A function that stops the server, and calls `closeNode` once each accepted request has
- *   begun its response. A stream of live results ends only then, so the bodies are awaited last.
- */
-function drainServer(server: DrainableServer, closeNode: () => unknown): () => Promise<void> {
-  const open = new Set<ServerResponse>();
-  let isStopping = false;
-  server.prependListener("request", (_: unknown, response: ServerResponse) => {
-    open.add(response.once("close", () => open.delete(response)));
-    if (isStopping) response.shouldKeepAlive = false;
-  });
-  return async () => {
-    isStopping = true;
-    server.close();
-    // A keep-alive connection would otherwise bring new requests to a stopping server.
-    for (const response of open) response.shouldKeepAlive = false;
-    await waitUntil(() => [...open].every(({ headersSent }) => headersSent), responseTimeoutMs);
-    await closeNode();
-    await waitUntil(() => open.size === 0, bodyTimeoutMs);
-  };
-}
-
-async function waitUntil(isDone: () => boolean, timeoutMs: number): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!isDone() && performance.now() < deadline) await sleep(pollMs);
 }
