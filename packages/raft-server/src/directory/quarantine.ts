@@ -1,6 +1,7 @@
 import { ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { identityFile } from "./identity-file.js";
+import { moveFile } from "./move-file.js";
 
 /** The number of folders that are kept. */
 const maxFolders = 3;
@@ -135,7 +136,7 @@ export class Quarantine {
     for (let depth = 2; depth < parts.length; depth++)
       await this.#fileSystem.syncDirectory(this.#root + parts.slice(0, depth).join("/"));
     for (const name of (await this.#list(from)).filter(matches))
-      await this.#fileSystem.rename(`${from}/${name}`, `${to}/${name}`);
+      await moveFile(this.#fileSystem, { from, to, name, temporary: `${this.#root}/copying` });
     for (const path of [to, from]) await this.#fileSystem.syncDirectory(path);
   }
 

@@ -11,14 +11,13 @@ import { roundMs } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
 import { applicationFolder } from "../directory/application-folder.js";
 import { getMinFreeBytes } from "./expect-space.js";
+import { type DiskSpace, findFullestDisk } from "./find-fullest-disk.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
 
 /** A report expires, so that a voter that is down does not block writes. */
 const reportRounds = 5;
 /** How often the directory is listed while the log does not change. Only the status shows it. */
 const idleListingRounds = 60;
-/** Far more than a node creates in a round. At most a tenth of the file system's inodes. */
-const minFreeInodes = 1_000;
 
 /** Whether the sender's disk is low. Sent every round while it is, and once afterwards. */
 export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
@@ -54,6 +53,8 @@ export class DiskMonitor {
   /** The other voters that are low on space, with the rounds until their reports expire. */
   readonly #lowVoters = new Map<NodeId, number>();
   #isLow = false;
+  /** The folder whose disk `usage` describes. */
+  #measuredPath: string | null = null;
   #logPosition = "";
   /** The rounds since the log changed. */
   #idleRounds = 0;
@@ -111,7 +112,10 @@ export class DiskMonitor {
     const advice = this.#acceptsDeletes()
       ? "writes that grow the data are rejected. Free or add space on that node, or delete data"
       : "all commands are rejected. Free or add space on that node";
-    return `Node ${id} has less free disk space than minFreeBytes, or too few inodes (see df -i), so ${advice}.`;
+    const { config } = this.#context;
+    const isOwnDisk = id === config.id && this.#measuredPath !== config.directory;
+    const place = isOwnDisk ? ` in ${this.#measuredPath}` : "";
+    return `Node ${id} has less free disk space${place} than minFreeBytes, or too few inodes (see df -i), so ${advice}.`;
   }
 
   /** Without `mayGrow`, a delete is refused like any other command, so it is no remedy. */
@@ -133,29 +137,29 @@ export class DiskMonitor {
     }
     try {
       if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
-      const { usage, totalInodes } = await this.#measure();
+      const { usage, disk } = await this.#measure();
       this.usage = usage;
-      if (raft.stoppedBy === null) this.#checkFreeSpace(usage, totalInodes);
+      this.#measuredPath = disk?.path ?? null;
+      if (raft.stoppedBy === null) this.#checkFreeSpace(usage, disk);
     } catch (error) {
       logger.debug({ error }, "Failed to measure the disk");
     }
     if (raft.stoppedBy === null) polls.setTimer(roundMs, () => void this.#runRound());
   }
 
-  async #measure(): Promise<{ usage: DiskUsage; totalInodes: number }> {
+  async #measure(): Promise<{ usage: DiskUsage; disk: DiskSpace | null }> {
     const { directory, maxDataBytes } = this.#context.config;
     const { fileSystem, stateMachine } = this.#context.dependencies;
     const directoryBytes =
       (this.#isListingDue() ? undefined : this.usage?.directoryBytes) ??
       (await measureDirectory(fileSystem, directory));
-    const space = await fileSystem.getSpace?.(directory).catch(() => undefined);
-    // Some network file systems report a size of 0.
-    const { freeBytes = null, totalBytes = null } = space?.totalBytes ? space : {};
+    const folders = [this.#parts.walrus === null ? "custom-log" : "log", "snapshots"];
+    if (stateMachine.persistence !== undefined) folders.push("state");
+    const disk = await findFullestDisk(this.#context, folders);
+    const { freeBytes = null, totalBytes = null, freeInodes = null } = disk ?? {};
     const dataBytes = stateMachine.getDataBytes?.() ?? null;
-    const { totalInodes = 0, freeInodes: reported = -1 } = space ?? {};
-    const freeInodes = totalInodes > 0 && reported >= 0 ? reported : null;
     const usage = { directoryBytes, freeBytes, totalBytes, freeInodes, dataBytes, maxDataBytes };
-    return { usage, totalInodes };
+    return { usage, disk };
   }
 
   #isListingDue(): boolean {
@@ -168,15 +172,13 @@ export class DiskMonitor {
     return this.#isLow || this.#idleRounds <= 1 || this.#idleRounds % idleListingRounds === 0;
   }
 
-  #checkFreeSpace(usage: DiskUsage, totalInodes: number): void {
+  #checkFreeSpace(usage: DiskUsage, disk: DiskSpace | null): void {
     const { config, dependencies } = this.#context;
     const { group, memberCalls } = this.#parts;
     const minFreeBytes = getMinFreeBytes(config, usage.totalBytes ?? 0);
     const wasLow = this.#isLow;
-    // A `minFreeBytes` of 0 turns the alarm off, also for inodes.
-    const minInodes = config.minFreeBytes === 0 ? 0 : Math.min(minFreeInodes, totalInodes / 10);
-    const lacksBytes = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
-    this.#isLow = lacksBytes || (usage.freeInodes !== null && usage.freeInodes < minInodes);
+    const { lacksBytes = false, lacksInodes = false } = disk ?? {};
+    this.#isLow = lacksBytes || lacksInodes;
     if (this.#isLow) {
       group.alarms.raise({ type: "diskLow", message: this.#describeLowDisk(config.id) });
       // Reclaiming creates files before it removes any, so it cannot work without a free inode.

@@ -1,3 +1,4 @@
+import type { FileSystem } from "@octopii/interfaces";
 import type { FileSnapshotStorage } from "@octopii/raft-server";
 import { memberGroup } from "@octopii/raft-server/internal";
 import type { Settings } from "../../options/settings.js";
@@ -8,6 +9,7 @@ const defaultMinFreeBytes = 256 * 1024 * 1024;
 /** Kept free beside a snapshot or a rewritten log, because a full disk fails the next append. */
 export const reservedBytes: number = 128 * 1024;
 
+type Space = Awaited<ReturnType<NonNullable<FileSystem["getSpace"]>>>;
 export type SpaceSettings = Settings<"fileSystem" | "stateMachine">;
 export interface SpaceParts {
   readonly group: RaftGroup;
@@ -19,7 +21,10 @@ export const getMinFreeBytes = (config: SpaceSettings["config"], totalBytes: num
   config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
-async function getSpace({ dependencies }: SpaceSettings, directory: string) {
+export async function getSpace(
+  { dependencies }: SpaceSettings,
+  directory: string,
+): Promise<Space | null> {
   const space = await dependencies.fileSystem.getSpace?.(directory).catch(() => undefined);
   return space?.totalBytes ? space : null;
 }
@@ -40,7 +45,7 @@ export async function hasSpaceForTwoSnapshots(
   running: SpaceParts,
 ): Promise<boolean> {
   const { config } = context;
-  const space = await getSpace(context, config.directory);
+  const space = await getSpace(context, `${config.directory}/snapshots`);
   if (space === null) return true;
   const bytes = await estimateSnapshotBytes(context, running);
   return 2 * bytes + getMinFreeBytes(config, space.totalBytes) + reservedBytes <= space.freeBytes;
@@ -57,14 +62,14 @@ export async function expectSpaceForSnapshot(
   purpose: "backup" | "purge" = "backup",
 ): Promise<void> {
   const { config } = context;
-  const space = await getSpace(context, config.directory);
+  const space = await getSpace(context, `${config.directory}/snapshots`);
   const { appliedIndex, snapshotIndex } = running.group.raft.status();
   if (space === null || snapshotIndex >= appliedIndex) return;
   const bytes = await estimateSnapshotBytes(context, running);
   const marginBytes = Math.min(bytes, getMinFreeBytes(config, space.totalBytes));
   const neededBytes = Math.ceil(bytes + marginBytes + reservedBytes);
   if (neededBytes <= space.freeBytes) return;
-  const message = `Node ${config.id} needs ${neededBytes} free bytes in ${config.directory} to take the snapshot for a ${purpose}, but has ${space.freeBytes}. Free disk space${purpose === "backup" ? ", or back up another member" : ""}.`;
+  const message = `Node ${config.id} needs ${neededBytes} free bytes in ${config.directory}/snapshots to take the snapshot for a ${purpose}, but has ${space.freeBytes}. Free disk space${purpose === "backup" ? ", or back up another member" : ""}.`;
   throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
 }
 
@@ -76,10 +81,13 @@ export async function expectSpaceForFile(
 ): Promise<void> {
   const space = await getSpace(context, directory);
   if (space === null) return;
-  // The margin applies only on the data volume. File systems have no portable identity, so compare
+  // The margin applies only on the data volumes. File systems have no portable identity, so compare
   // their sizes. Mistaking another one for the data volume only demands more free space.
-  const dataSpace = await getSpace(context, context.config.directory);
-  const isDataVolume = dataSpace?.totalBytes === space.totalBytes;
+  let isDataVolume = false;
+  for (const folder of ["", "/log", "/snapshots"]) {
+    const dataSpace = await getSpace(context, context.config.directory + folder);
+    isDataVolume ||= dataSpace?.totalBytes === space.totalBytes;
+  }
   const marginBytes = isDataVolume ? getMinFreeBytes(context.config, space.totalBytes) : 0;
   const neededBytes = Math.ceil(bytes + marginBytes);
   if (neededBytes > space.freeBytes)
