@@ -1,5 +1,5 @@
 import { getErrorCode, noopLogger } from "@octopii/common";
-import type { File, FileSystem, Logger } from "@octopii/interfaces";
+import type { File, FileSystem, Logger, NodeId } from "@octopii/interfaces";
 import type {
   GroupId,
   Index,
@@ -8,6 +8,7 @@ import type {
   SnapshotWriter,
 } from "@octopii/raft";
 import { nodeFileSystem, resolvePath } from "@octopii/system";
+import { claimSnapshots } from "./claim-snapshots.js";
 import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
 import { SnapshotError } from "./snapshot-format.js";
 import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
@@ -15,7 +16,9 @@ import { createSnapshotWriter } from "./snapshot-writer.js";
 
 /**
  * Stores each snapshot in its own file (see snapshot-format.ts), in one directory for all groups.
- * The caller must ensure exclusive use of the directory. Each reader and writer buffers one chunk.
+ * Each group belongs to the first node ID that opens it. Two groups with the same number and node
+ * ID cannot be told apart, so give each its own directory.
+ * Each reader and writer buffers one chunk.
  *
  * A snapshot is written under a temporary name, fsynced and renamed, and then the directory is
  * fsynced. A crash therefore cannot leave a partial file under a final name. If a snapshot is
@@ -25,9 +28,10 @@ import { createSnapshotWriter } from "./snapshot-writer.js";
 export class FileSnapshotStorage implements SnapshotStorage {
   readonly #fileSystem: FileSystem;
   readonly #logger: Logger;
+  readonly #path: string;
   readonly #directory: SnapshotDirectory;
 
-  /** @param directory - Created by {@link prepare}, or with the first snapshot. */
+  /** @param directory - Created by {@link prepare}, or when a node opens it. */
   constructor(
     directory: string,
     fileSystem: FileSystem = nodeFileSystem,
@@ -35,7 +39,8 @@ export class FileSnapshotStorage implements SnapshotStorage {
   ) {
     this.#fileSystem = fileSystem;
     this.#logger = logger;
-    this.#directory = new SnapshotDirectory(fileSystem, resolvePath(directory, fileSystem), logger);
+    this.#path = resolvePath(directory, fileSystem);
+    this.#directory = new SnapshotDirectory(fileSystem, this.#path, logger);
   }
 
   /**
@@ -45,6 +50,16 @@ export class FileSnapshotStorage implements SnapshotStorage {
    */
   prepare(): Promise<void> {
     return this.#directory.prepare();
+  }
+
+  /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if the group belongs to another node. */
+  async claim(
+    group: GroupId,
+    id: NodeId,
+    initialVoters?: readonly NodeId[],
+  ): Promise<readonly NodeId[] | null> {
+    await this.prepare();
+    return claimSnapshots(this.#fileSystem, this.#path, { group, id, initialVoters });
   }
 
   /**

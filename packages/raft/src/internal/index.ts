@@ -15,9 +15,10 @@ export {
   maxConfigurationMembers,
   readInitialVersion,
 } from "../configuration/index.js";
-export { findNewestSnapshot, replayMembership } from "../node/load-node-start.js";
+export { findNewestSnapshot } from "../node/load-node-start.js";
 export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";
 export { explainSnapshotError } from "../node/recover-group.js";
+export { replayMembership } from "../node/replay-membership.js";
 export { restoreMachine } from "../node/snapshots/restore-machine.js";
 export {
   type ChunkIterator,

@@ -5,6 +5,7 @@
 import {
   anArray,
   anObject,
+  arrayOf,
   aUint8Array,
   checkArgument,
   findBytesError,
@@ -123,6 +124,13 @@ function checkSnapshotStorage(storage: SnapshotStorage): SnapshotStorage {
         yield new Uint8Array(chunk);
     },
     removeBelow: (group, index) => Promise.resolve(storage.removeBelow(group, index)),
+    ...(storage.claim !== undefined && {
+      async claim(group, id, initialVoters) {
+        const recorded = (await storage.claim?.(group, id, initialVoters)) ?? null;
+        checkArgument("SnapshotStorage.claim()", "its result", recorded ?? [], arrayOf(aCount));
+        return recorded;
+      },
+    }),
   };
 }
 

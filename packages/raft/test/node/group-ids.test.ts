@@ -40,7 +40,9 @@ it("passes its group id in every message and storage call", async () => {
   await group.waitFor(leader.node.snapshot());
   await group.close();
   const calls = ["append", "compact", "install", "load", "read"].map((name) => `log.${name}`);
-  calls.push(...["create", "list", "read", "removeBelow"].map((name) => `snapshots.${name}`));
+  calls.push(
+    ...["claim", "create", "list", "read", "removeBelow"].map((name) => `snapshots.${name}`),
+  );
   expect([...groups.keys()].sort()).toEqual(calls);
   for (const [call, named] of groups) expect([...named], call).toEqual([7]);
   const sent = [...group.members.values()].flatMap((member) =>

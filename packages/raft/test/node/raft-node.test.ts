@@ -200,7 +200,7 @@ describe("RaftNode", () => {
     const machine: StateMachine<string> = {
       apply: (commands) => commands.map((entry) => String(applied.push(text(entry)))),
     };
-    const second = await setUp([1, 2, 3], {}, storage, machine);
+    const second = await setUp([1], {}, storage, machine);
     await second.advance(5);
     expect(applied).toEqual(["kept"]);
     expect(second.node.status().role).toBe("follower");

@@ -1,3 +1,4 @@
+import type { NodeId } from "@octopii/interfaces";
 import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
 import type { GroupId, Index, SnapshotMetadata } from "../../types.js";
 
@@ -23,10 +24,23 @@ type Disk = Map<GroupId, Map<Index, StoredSnapshot>>;
 
 class MemorySnapshots implements MemorySnapshotStorage {
   readonly #disk: Disk;
+  readonly #initialVoters: Map<GroupId, readonly NodeId[]>;
   #crashed = false;
 
-  constructor(disk: Disk) {
+  constructor(disk: Disk, initialVoters: Map<GroupId, readonly NodeId[]>) {
     this.#disk = disk;
+    this.#initialVoters = initialVoters;
+  }
+
+  /** Records only the voters. `openRaftNode()` already refuses a second user of this object. */
+  async claim(
+    group: GroupId,
+    _id: NodeId,
+    initialVoters?: readonly NodeId[],
+  ): Promise<readonly NodeId[] | null> {
+    const recorded = this.#initialVoters.get(group) ?? null;
+    if (initialVoters !== undefined) this.#initialVoters.set(group, [...initialVoters]);
+    return recorded;
   }
 
   async list(group: GroupId): Promise<readonly SnapshotMetadata[]> {
@@ -73,7 +87,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
 
   crash(): MemorySnapshotStorage {
     this.#crashed = true;
-    return new MemorySnapshots(this.#disk);
+    return new MemorySnapshots(this.#disk, this.#initialVoters);
   }
 
   corrupt(group: GroupId, index: Index): void {
@@ -93,5 +107,5 @@ class MemorySnapshots implements MemorySnapshotStorage {
 
 /** Creates an empty in-memory snapshot storage. */
 export function createMemorySnapshotStorage(): MemorySnapshotStorage {
-  return new MemorySnapshots(new Map());
+  return new MemorySnapshots(new Map(), new Map());
 }
