@@ -18,6 +18,9 @@ interface Workload {
 /** Leaves out the last block of Walrus in Rust, where `read_next` would fsync for each entry. */
 const readCount = 190 * 1_024;
 
+const idleTopics = 9_000;
+const idleReadersName = `walrus/append-beside-${idleTopics}-idle-readers`;
+
 const readers = {
   async batches(log: Walrus): Promise<void> {
     const limits = { maxEntries: 1_024, maxBytes: 1_048_576 };
@@ -51,7 +54,46 @@ export async function benchWalrus(progress: (line: string) => void): Promise<Row
     const peer = { name: "Walrus in Rust", samples: rounds.flatMap(({ theirs }) => theirs ?? []) };
     rows.push(createRow({ name, unit: "1/s", better: "more", samples, peer }));
   }
+  progress(idleReadersName);
+  rows.push(await benchIdleReaders());
   return rows;
+}
+
+/** Compares an append beside waiting readers of other topics with one in a log without readers. */
+async function benchIdleReaders(): Promise<Row> {
+  const rounds = await repeat(readSettings(), async () => ({
+    beside: await measureAppendMicros(idleTopics),
+    alone: await measureAppendMicros(0),
+  }));
+  return createRow({
+    name: idleReadersName,
+    unit: "µs",
+    better: "less",
+    samples: rounds.map(({ beside }) => beside),
+    goalRatio: 1.5,
+    peer: { name: "no readers", samples: rounds.map(({ alone }) => alone) },
+  });
+}
+
+/** The log does not fsync, because the wait for the disk would hide the cost of the readers. */
+function measureAppendMicros(readerCount: number): Promise<number> {
+  const payload = new Uint8Array(256).fill(2);
+  const appends = 5_000;
+  return withDirectory(async (directory) => {
+    const log = await openWalrus({ directory, sync: "never" });
+    try {
+      const topics = Array.from({ length: idleTopics }, (_, at) => `user-${at}`);
+      await Promise.all(topics.map((topic) => log.append(topic, payload)));
+      for (const topic of topics.slice(0, readerCount)) void log.tail(topic, 2).next();
+      await log.sync();
+      const ms = await time(async () => {
+        for (let count = 0; count < appends; count++) await log.append("a", payload);
+      });
+      return (1_000 * ms) / appends;
+    } finally {
+      await log.close();
+    }
+  });
 }
 
 function measureOurs({ batch, entries, blocking, read }: Workload): Promise<number> {

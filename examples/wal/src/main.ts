@@ -2,13 +2,12 @@
  * A tour of the write-ahead log. The argument is the log's directory; a second run continues from
  * the first.
  */
-import { openWalrus } from "@octopii/walrus";
+import { openWalrus, type WalrusEntry } from "@octopii/walrus";
 
 const directory = process.argv[2] ?? "data";
-const bytes = (text: string) => new TextEncoder().encode(text);
-const text = (payload: Uint8Array) => new TextDecoder().decode(payload);
-const texts = (entries: readonly { payload: Uint8Array }[]) =>
-  entries.map(({ payload }) => text(payload)).join(", ");
+const bytes = (text: string) => Buffer.from(text);
+const texts = (entries: readonly WalrusEntry[]) =>
+  entries.map(({ payload }) => payload.toString()).join(", ");
 
 // Concurrent appends to any topics share one fsync. An acknowledged entry is on stable storage.
 let log = await openWalrus({ directory });
@@ -27,29 +26,44 @@ await log.appendBatch([
 ]);
 console.log(`orders: ${log.count("orders")}, audit: ${log.count("audit")}`);
 
-// At most once: the position is durable before the entries are returned, so none is
-// delivered twice.
-const billing = log.cursor("orders", "billing", { mode: "at-most-once" });
-const peeked = await billing.peek({ maxEntries: 2 }); // does not advance the cursor
-console.log(`peek: ${texts(peeked)}`);
-const billed = await billing.consume({ maxEntries: 2 });
+// At most once: the position is durable before an entry is yielded, so none is delivered twice.
+const billed: WalrusEntry[] = [];
+for await (const entry of log.cursor("orders", "billing", { mode: "at-most-once" }).entries()) {
+  billed.push(entry);
+  if (billed.length === 2) break;
+}
 console.log(`billing: ${texts(billed)}`);
 
-// At least once (the default): entries are delivered again until `ack()` acknowledges them.
+// At least once (the default): an entry is delivered again until `ack()` acknowledges it.
 const shipping = log.cursor("orders", "shipping");
-const shipped = await shipping.consume({ maxEntries: 3 });
+const shipped: WalrusEntry[] = [];
+for await (const entry of shipping.entries()) {
+  if (entry.payload.toString() === "coffee") continue; // Out of stock for now.
+  shipped.push(entry);
+  await shipping.ack(entry.index);
+}
 console.log(`shipping: ${texts(shipped)}`);
-for (const { index } of shipped) await shipping.ack(index);
 
-// Entries and cursor positions survive a restart.
+// Entries and acknowledgements survive a restart.
 await log.close();
 log = await openWalrus({ directory });
 for (const name of ["billing", "shipping"]) {
   const cursor = log.cursor("orders", name);
-  const entries = await cursor.consume();
-  console.log(`${name} resumes: ${texts(entries)}`);
-  for (const { index } of entries) await cursor.ack(index);
+  const resumed: WalrusEntry[] = [];
+  for await (const entry of cursor.entries()) {
+    resumed.push(entry);
+    await cursor.ack(entry.index);
+  }
+  console.log(`${name} resumes: ${texts(resumed)}`);
 }
+
+// `tail()` waits for entries that do not exist yet.
+const appended = log.append("audit", bytes("all shipped"));
+for await (const { payload } of log.tail("audit", log.bounds("audit").next - 1)) {
+  console.log(`tail: ${payload.toString()}`);
+  break;
+}
+await appended;
 
 // Read by index, in reverse, and with an iterator.
 const { first, next } = log.bounds("orders");

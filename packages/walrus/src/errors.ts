@@ -8,8 +8,8 @@ import {
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
- * The codes of {@link WalrusError}: `OCTOPII_INVALID_ARGUMENT` for invalid options or a back
- * truncation below the topic's first index, and
+ * The codes of {@link WalrusError}: `OCTOPII_INVALID_ARGUMENT` for invalid options, a back
+ * truncation below the topic's first index or a front truncation beyond a cursor, and
  * - `OCTOPII_WALRUS_CORRUPT`: Durable data is corrupt or missing. `details` has the `file`,
  *   `offset` and `problem`. Remedy: Restore a backup, or run `octopii wal repair`.
  * - `OCTOPII_WALRUS_UNSUPPORTED_VERSION`: This release cannot read the format. Remedy: Run the
@@ -33,7 +33,7 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  *   Remedy: Consume entries, call `truncateFront()`, raise the limit or free disk space.
  *   First fix any `cause`, which prevented reclaiming.
  * - `OCTOPII_WALRUS_LIMIT_EXCEEDED`: A size or count exceeds the limit in the message. Remedy:
- *   Split the data, or use fewer topics or cursors.
+ *   Split the data, use fewer topics or cursors, or close a cursor's gaps.
  * - `OCTOPII_WALRUS_TRUNCATED`: The entry was dropped, or its topic deleted. Remedy: Read from
  *   `details.first`.
  */

@@ -98,10 +98,14 @@ async function crowd(
         random() < 0.3 ? { sync: false } : {},
       );
       acknowledged.set(topic, Math.max(acknowledged.get(topic) ?? 0, index + 1));
-    } else if (dice < 0.6) await log.truncateFront(topic, Math.max(first, next - 3));
-    else if (dice < 0.8)
-      await log.cursor(topic, "c", { mode: "at-least-once" }).consume({ maxEntries: 3 });
-    else if (dice < 0.9) await log.cursor(topic, "d", { mode: "at-most-once" }).consume();
+    } else if (dice < 0.6) {
+      const passed = Math.min(next - 3, ...log.cursors(topic).values());
+      await log.truncateFront(topic, Math.max(first, passed));
+    } else if (dice < 0.8) {
+      const cursor = log.cursor(topic, "c");
+      const entries = await cursor.consume({ maxEntries: 3 });
+      await Promise.all(entries.reverse().map(({ index }) => cursor.ack(index)));
+    } else if (dice < 0.9) await log.cursor(topic, "d", { mode: "at-most-once" }).consume();
     else await log.read(topic, first);
   };
   const worker = async (topic: string): Promise<void> => {
@@ -110,7 +114,10 @@ async function crowd(
         await act(topic);
       } catch (error) {
         if (isWalrusError(error, "OCTOPII_WALRUS_CLOSED")) return;
+        // A second reader of a cursor, or a truncation beyond a cursor that is not stored yet.
+        const isRefused = /second reader|has not acknowledged/.test(String(error));
         if (
+          !isRefused &&
           !isWalrusError(error, "OCTOPII_WALRUS_BUSY") &&
           !isWalrusError(error, "OCTOPII_WALRUS_TRUNCATED")
         )

@@ -196,6 +196,7 @@ test("round-trips every safe integer as a uint64", () => {
 
 test("round-trips a segment header in the documented layout", () => {
   const headers = fc.record({
+    version: fc.constantFrom(2, 3),
     number: safeIndex,
     logId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
     previous: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
@@ -206,7 +207,7 @@ test("round-trips a segment header in the documented layout", () => {
       expect(bytes.length).toBe(64);
       expect(decodeSegmentHeader("file", bytes, hasher)).toEqual({ ...header, checksum });
       expect(Buffer.from(bytes.subarray(0, 8)).toString()).toBe("OCTOWAL1");
-      expect(toDataView(bytes).getUint16(8, true)).toBe(2);
+      expect(toDataView(bytes).getUint16(8, true)).toBe(header.version);
     }),
   );
 });

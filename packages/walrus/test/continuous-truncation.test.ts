@@ -4,7 +4,7 @@ import { follow, rest } from "./support/calls.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const segmentBytes = 4096;
-const payload = (mark: number): Uint8Array => new Uint8Array(500).fill(mark);
+const payload = (mark: number): Buffer => Buffer.alloc(500, mark);
 const lasting = [1, 2, 3, 4].map((index) => ({ index, payload: payload(index) }));
 
 /** A log of five entries, on a disk where every read overlaps the next write. */

@@ -64,6 +64,7 @@ test("acknowledges no replacement that a pending consume() returns", async () =>
 
 test("stays at a front truncation that has passed the entry", async () => {
   const { log, cursor, getPositions } = await begin();
+  await cursor.seek(5);
   await log.truncateFront("a", 5);
   await cursor.checkpoint(2);
   expect(getPositions()).toEqual([5, 5]);

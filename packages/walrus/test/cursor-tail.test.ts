@@ -44,9 +44,11 @@ describe.each(["at-least-once", "at-most-once"] as const)("an %s loop", (mode) =
   });
 
   test("follows truncations of buffered and yielded entries", async () => {
-    const { log, append, take, takeDuring } = await begin({ mode });
+    const { log, cursor, append, take, takeDuring } = await begin({ mode });
     await append(1, 2, 3, 4);
     await take();
+    await take();
+    await cursor.checkpoint(2);
     await Promise.all([log.truncateFront("a", 3), log.truncateBack("a", 4), append(40)]);
     expect([await take(), await take()]).toEqual([3, 40]);
     expect(await takeDuring(() => Promise.all([log.truncateBack("a", 3), append(30)]))).toBe(30);

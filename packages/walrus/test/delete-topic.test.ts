@@ -106,7 +106,7 @@ describe("deleteTopic()", () => {
   it("gives the whole new topic to readers that start during the deletion", async () => {
     await using log = await open(new CrashDisk(), { retention: "consumed" });
     await fill(log, "old");
-    await log.cursor("a", "reader").seek(2);
+    await log.cursor("a", "reader").seek(3);
     const writes = [log.truncateFront("a", 3), log.deleteTopic("a"), fill(log, "new")];
     const cursor = log.cursor("a", "reader");
     const [tailed, consumed] = await Promise.all([log.tail("a", 1).next(), cursor.consume()]);

@@ -45,7 +45,7 @@ test("reads backwards, by index and in batches, across segments and restarts", a
     for (const index of [1, 17, 42, 60])
       expect(await log.get("b", index)).toEqual({
         index,
-        payload: new Uint8Array(payload(`b${index}`, 90)),
+        payload: Buffer.from(payload(`b${index}`, 90)),
       });
     expect(await log.get("b", 61)).toBe(null);
     expect(await log.get("unknown", 1)).toBe(null);

@@ -64,7 +64,7 @@ describe.each(Object.entries(writers))("%s", (_writer, write) => {
   it.each(Object.entries(byteValues))("stores %s", async (_value, create) => {
     await using log = await openInMemory();
     await write(log, create());
-    expect((await log.get("a", 1))?.payload).toStrictEqual(Uint8Array.of(1, 2, 3));
+    expect((await log.get("a", 1))?.payload).toStrictEqual(Buffer.of(1, 2, 3));
   });
 
   it.each(Object.entries(nonByteValues))("refuses %s", async (_value, create) => {
@@ -101,12 +101,12 @@ describe.each(Object.entries(writers))("%s", (_writer, write) => {
 });
 
 describe.each(Object.entries(readers))("%s", (_reader, read) => {
-  it.each([3, 70_000])("returns a plain array of %i bytes that the caller owns", async (length) => {
+  it.each([3, 70_000])("returns a Buffer of %i bytes that the caller owns", async (length) => {
     await using log = await openInMemory();
     const bytes = Buffer.alloc(length, 7);
     await log.append("a", bytes);
     const first = await read(log);
-    expect(first?.payload.constructor).toBe(Uint8Array);
+    expect(first?.payload.constructor).toBe(Buffer);
     first?.payload.fill(0);
     expect(bytes.equals((await read(log))?.payload as Uint8Array)).toBe(true);
   });

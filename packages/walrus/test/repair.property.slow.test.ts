@@ -27,7 +27,13 @@ async function step(
   const dice = below(20);
   const cut = dice > 2 || next === first ? next : first + below(next - first);
   if (dice === 0 && cut < next) return log.truncateBack(topic, cut);
-  if (dice === 3) return log.truncateFront(topic, first + below(next - first + 3));
+  if (dice === 3) {
+    const index = first + below(next - first + 3);
+    if (log.cursors(topic).has("reader"))
+      await log.cursor(topic, "reader", { mode: "at-most-once" }).seek(index);
+    else await log.dropCursor(topic, "reader");
+    return log.truncateFront(topic, index);
+  }
   if (dice === 4)
     return log.cursor(topic, "reader", { mode: "at-most-once" }).consume({ maxEntries: 2 });
   const append = Array.from({ length: 1 + below(3) }, () =>

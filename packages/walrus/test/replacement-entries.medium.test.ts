@@ -37,7 +37,7 @@ test("does not evict a replacement entry with the old entries at its index", asy
     if (index !== null)
       expect(await log.get("a", index)).toEqual({
         index,
-        payload: new Uint8Array([replacementByte]),
+        payload: Buffer.of(replacementByte),
       });
     await log.close();
   }
@@ -72,7 +72,7 @@ test.each(["checkpoint", "consume", "close"] as const)(
       log = await openWalrus(options, { fileSystem: disk });
       cursor = log.cursor("a", "reader", placement);
       given.push(...(await cursor.consume()));
-      expect(given.at(-1)).toEqual({ index: 5, payload: new Uint8Array([replacementByte]) });
+      expect(given.at(-1)).toEqual({ index: 5, payload: Buffer.of(replacementByte) });
       await log.close();
     }
   },
@@ -86,7 +86,7 @@ test("does not drop or skip a replacement entry with the consumed ones", async (
     const index = await replaceEnd(log, turns);
     const given = [...(await consuming), ...(await cursor.consume())];
     if (index !== null)
-      expect(given.at(-1)).toEqual({ index, payload: new Uint8Array([replacementByte]) });
+      expect(given.at(-1)).toEqual({ index, payload: Buffer.of(replacementByte) });
     await log.close();
   }
 });

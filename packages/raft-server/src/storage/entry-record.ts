@@ -39,20 +39,16 @@ export function encodeEntry(entry: Entry): readonly Uint8Array[] {
   return [header, entry.data];
 }
 
-/**
- * V8 keeps typed arrays up to this size on its heap. Creating a view moves them off it, which costs
- * far more than a copy.
- */
-const maxHeapBytes = 64;
-
 /** The returned entry's data may be a view of `bytes`. */
 export function decodeEntry(index: number, bytes: Uint8Array): Entry {
   checkVersion(bytes, entryHeaderBytes, `Entry ${index}`);
   const kind = kinds[bytes[1] as number];
   if (kind === undefined)
     throw new UnreadableRecordError(`Log entry ${index} has unknown kind ${String(bytes[1])}.`);
-  const data =
-    bytes.length <= maxHeapBytes ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
+  // The log returns a Buffer, whose `slice()` and `toString()` differ from those of the Uint8Array
+  // that a replicated entry has. A state machine must see the same type in a replay.
+  const { buffer, byteOffset, length } = bytes;
+  const data = new Uint8Array(buffer, byteOffset + entryHeaderBytes, length - entryHeaderBytes);
   return { index, term: readU64(bytes, 2), kind, data };
 }
 

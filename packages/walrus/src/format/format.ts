@@ -3,8 +3,11 @@
  * little-endian.
  */
 
-/** The version that this code writes, and the only one that it reads. */
+/** The version of every marker and trailer, and of the segments of a new log. */
 export const formatVersion = 2;
+
+/** The version of a segment that may contain `ack` records, and of all segments after it. */
+export const ackFormatVersion = 3;
 
 /** The first eight bytes of a segment. */
 export const segmentMagic: Uint8Array = new TextEncoder().encode("OCTOWAL1");
@@ -47,18 +50,25 @@ export const RecordType = {
   topic: 4,
   /** A copy of an existing entry, which supersedes its earlier location. */
   move: 5,
-  /** Sets a cursor's position to `index`. The payload is the cursor name. */
+  /** Sets a cursor's position to `index`, and forgets its ranges. The payload is its name. */
   cursor: 6,
   /** Removes a cursor. The payload is the cursor name. */
   dropCursor: 7,
   /** Removes a topic with its entries and cursors, which frees its name and its ID. */
   deleteTopic: 8,
+  /** Acknowledges the entries from `index` on. The payload is their end and the cursor name. */
+  ack: 9,
   /** In a seal: the locations of a run of consecutive entries starting at `index`. */
   run: 128,
   /** The last record of a seal: lists all runs of the segment and the offsets of their records. */
   directory: 129,
 } as const;
 export const firstFooterType = 128;
+
+/** Whether records of this type name a cursor. */
+export function isCursorType(type: number | undefined): boolean {
+  return type === RecordType.cursor || type === RecordType.dropCursor || type === RecordType.ack;
+}
 
 /** The first four bytes of a trailer: `WLTR`. */
 export const trailerMagic = 0x52544c57;
@@ -69,6 +79,8 @@ export const maxRunEntries = 65_536;
 
 /** The bytes before the name in a topic record's payload. */
 export const topicPayloadPrefixBytes = 8;
+/** The bytes before the name in the payload of an `ack` record. */
+export const ackPayloadPrefixBytes = 8;
 
 /** A topic ID has 24 bits, and is never 0. */
 export const maxTopicId = 0xff_ffff;

@@ -1,6 +1,12 @@
 import { toDataView } from "@octopii/common";
 import { getUint64, setUint64 } from "./bytes.js";
-import { maxNameBytes, RecordType, recordHeaderBytes, topicPayloadPrefixBytes } from "./format.js";
+import {
+  ackPayloadPrefixBytes,
+  maxNameBytes,
+  RecordType,
+  recordHeaderBytes,
+  topicPayloadPrefixBytes,
+} from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
 
 /*
@@ -23,8 +29,10 @@ export interface TopicDeclaration {
 export interface CursorRecord {
   readonly topic: number;
   readonly name: string;
-  /** The index of the next entry to deliver. */
+  /** The index of the next entry to deliver, or the first one that an `ack` record covers. */
   readonly position: number;
+  /** The index after the entries that an `ack` record covers. Otherwise equal to `position`. */
+  readonly next: number;
 }
 
 /** Writes a record's header, without its checksum. */
@@ -125,8 +133,8 @@ export function startVerifying(
 
 const encoder = new TextEncoder();
 
-/** Encodes the payload of a topic record. */
-export function encodeTopicPayload(name: string, next: number): Uint8Array {
+/** Encodes the payload of a `topic` or `ack` record. */
+export function encodeRangePayload(name: string, next: number): Uint8Array {
   const encoded = encoder.encode(name);
   const payload = new Uint8Array(topicPayloadPrefixBytes + encoded.length);
   setUint64(new DataView(payload.buffer), 0, next);
@@ -170,15 +178,17 @@ export function decodeCursorRecord(
   view: DataView,
   at: number,
 ): CursorRecord | null {
-  const length = recordLength(view, at);
+  const isAck = recordType(view, at) === RecordType.ack;
+  const payloadAt = at + recordHeaderBytes;
+  const nameAt = isAck ? payloadAt + ackPayloadPrefixBytes : payloadAt;
+  const nameBytes = payloadAt + recordLength(view, at) - nameAt;
+  if (nameBytes < 1 || nameBytes > maxNameBytes) return null;
   const position = recordIndex(view, at);
-  if (length === 0 || length > maxNameBytes || !Number.isSafeInteger(position) || position < 1)
-    return null;
+  const next = isAck ? getUint64(view, payloadAt) : position;
+  if (position < 1 || next < position || !Number.isSafeInteger(next)) return null;
   try {
-    const name = decoder.decode(
-      bytes.subarray(at + recordHeaderBytes, at + recordHeaderBytes + length),
-    );
-    return { topic: recordTopic(view, at), name, position };
+    const name = decoder.decode(bytes.subarray(nameAt, nameAt + nameBytes));
+    return { topic: recordTopic(view, at), name, position, next };
   } catch {
     return null;
   }

@@ -1,7 +1,13 @@
 import { toDataView } from "@octopii/common";
 import { corruptionError, unsupportedVersionError } from "../errors.js";
 import { getUint64, setUint64, startsWith } from "./bytes.js";
-import { formatVersion, logIdBytes, segmentHeaderBytes, segmentMagic } from "./format.js";
+import {
+  ackFormatVersion,
+  formatVersion,
+  logIdBytes,
+  segmentHeaderBytes,
+  segmentMagic,
+} from "./format.js";
 import type { Hasher } from "./hasher.js";
 
 /*
@@ -17,6 +23,7 @@ const previousAt = 40;
 
 /** A decoded segment header. */
 export interface SegmentHeader {
+  readonly version: number;
   readonly number: number;
   /** Random, the same in all segments of a log. */
   readonly logId: Uint8Array;
@@ -32,7 +39,7 @@ export function encodeSegmentHeader(
   const bytes = new Uint8Array(segmentHeaderBytes);
   const view = toDataView(bytes);
   bytes.set(segmentMagic);
-  view.setUint16(8, formatVersion, true);
+  view.setUint16(8, header.version, true);
   setUint64(view, 16, header.number);
   bytes.set(header.logId, logIdAt);
   view.setBigUint64(previousAt, header.previous, true);
@@ -64,10 +71,12 @@ export function decodeSegmentHeader(
   if (hasher.hash(bytes.subarray(0, checksumAt), 0n) !== checksum)
     throw corruptionError(file, 0, "header checksum mismatch");
   const version = view.getUint16(8, true);
-  if (version !== formatVersion) throw unsupportedVersionError(file, `format version ${version}`);
+  if (version !== formatVersion && version !== ackFormatVersion)
+    throw unsupportedVersionError(file, `format version ${version}`);
   const features = view.getUint32(12, true);
   if (features !== 0) throw unsupportedVersionError(file, `features 0x${features.toString(16)}`);
   return {
+    version,
     number: getUint64(view, 16),
     logId: bytes.slice(logIdAt, logIdAt + logIdBytes),
     previous: view.getBigUint64(previousAt, true),

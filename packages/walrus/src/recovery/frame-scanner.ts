@@ -4,6 +4,7 @@ import {
   firstFooterType,
   frameHeaderBytes,
   frameMagicFirstByte,
+  isCursorType,
   RecordType,
   recordHeaderBytes,
 } from "../format/format.js";
@@ -141,11 +142,11 @@ export class FrameScanner {
     if (recordFlags(view, at) !== 0)
       return impossible(offset, `unknown record flags ${recordFlags(view, at)}`);
     records.add(type, recordTopic(view, at), recordIndex(view, at), offset, length);
-    if (type === RecordType.cursor || type === RecordType.dropCursor) {
+    if (isCursorType(type)) {
       const cursor = decodeCursorRecord(bytes, view, at);
       if (cursor === null) return impossible(offset, "invalid cursor record");
       records.cursors.push(cursor);
-      return kind === FrameKind.checkpoint && type !== RecordType.cursor
+      return kind === FrameKind.checkpoint && type === RecordType.dropCursor
         ? impossible(offset, "unexpected dropCursor record in a checkpoint")
         : null;
     }

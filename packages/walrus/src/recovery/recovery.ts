@@ -169,6 +169,7 @@ async function scanLast(
   const state = new LogState();
   return withFile(log.fileSystem, path, async (file, size) => {
     const header = await readHeader(path, file, size, number, log.hasher);
+    state.formatVersion = header.version;
     const before = sealedSegments.at(-1);
     checkFollows(
       path,

@@ -1,5 +1,7 @@
 import {
+  formatVersion,
   frameHeaderBytes,
+  isCursorType,
   maxTopicId,
   RecordType,
   recordHeaderBytes,
@@ -20,6 +22,8 @@ import { type LiveCursor, TopicIndex } from "./topic-index.js";
  */
 export class LogState {
   readonly segments: SegmentTable = new SegmentTable();
+  /** The version of the last segment, which the next one gets too. */
+  formatVersion: number = formatVersion;
   readonly #byId = new Map<number, TopicIndex>();
   readonly #byName = new Map<string, TopicIndex>();
   /** Positions watched in topics that do not exist yet, by topic name. */
@@ -53,6 +57,10 @@ export class LogState {
     return this.#byName.get(name);
   }
 
+  topicById(id: number): TopicIndex | undefined {
+    return this.#byId.get(id);
+  }
+
   /** All topics, in the order in which they were first used. */
   topics(): IterableIterator<TopicIndex> {
     return this.#byId.values();
@@ -84,8 +92,7 @@ export class LogState {
       }
       let problem: string | null;
       if (type === RecordType.topic) problem = this.#declareNew(records.declarations[declared++]);
-      else if (type === RecordType.cursor || type === RecordType.dropCursor)
-        problem = this.#setCursor(type, records.cursors[cursors++]);
+      else if (isCursorType(type)) problem = this.#setCursor(type ?? 0, records.cursors[cursors++]);
       else problem = this.#applyRecord(records, at, segment);
       if (problem !== null) return { problem, offset: records.offsets[at] ?? 0 };
     }
@@ -101,7 +108,7 @@ export class LogState {
       const problem =
         type === RecordType.topic
           ? this.declare(records.declarations[declared++])
-          : this.#setCursor(RecordType.cursor, records.cursors[cursors++]);
+          : this.#setCursor(type ?? 0, records.cursors[cursors++]);
       if (problem !== null) return { problem, offset: records.offsets[at] ?? 0 };
     }
     return null;
@@ -129,12 +136,8 @@ export class LogState {
         offset: 0,
       };
     }
-    const cursors = topics.flatMap(({ id, cursors: all }) =>
-      [...all].map(([name, position]) => `${id} ${position} ${name}`),
-    );
-    const listedCursors = records.cursors.map(
-      ({ topic, name, position }) => `${topic} ${position} ${name}`,
-    );
+    const cursors = [...this.#listCursors()].map(describeCursor);
+    const listedCursors = records.cursors.map(describeCursor);
     if (
       cursors.length === listedCursors.length &&
       cursors.every((cursor, at) => cursor === listedCursors[at])
@@ -150,8 +153,20 @@ export class LogState {
   writeCheckpoint(frame: FrameBuilder): void {
     for (const { id, name, first, next } of this.#byId.values())
       frame.addTopic(id, name, first, next);
-    for (const { id, cursors } of this.#byId.values()) {
-      for (const [name, position] of cursors) frame.addCursor(id, name, position);
+    for (const { topic, name, position, next } of this.#listCursors()) {
+      if (next === position) frame.addCursor(topic, name, position);
+      else frame.addAck(topic, name, { first: position, next });
+    }
+  }
+
+  /** Yields the cursor records of a checkpoint: each position, followed by its ranges. */
+  *#listCursors(): IterableIterator<CursorRecord> {
+    for (const { id: topic, cursors } of this.#byId.values()) {
+      for (const [name, position] of cursors.positions) {
+        yield { topic, name, position, next: position };
+        for (const { first, next } of cursors.acknowledged.get(name) ?? [])
+          yield { topic, name, position: first, next };
+      }
     }
   }
 
@@ -219,12 +234,11 @@ export class LogState {
    * next topic of that name, so watched positions move to the start of that one.
    */
   delete(topic: TopicIndex): void {
+    const bytes = getTopicBytes(topic.name) + topic.cursors.bytes;
     topic.truncateBack(topic.first);
     this.#byId.delete(topic.id);
     this.#byName.delete(topic.name);
-    this.#headBytes -= getTopicBytes(topic.name);
-    for (const name of topic.cursors.keys()) this.#headBytes -= getCursorBytes(name);
-    this.segments.capHeads(this.#headBytes);
+    this.#resizeHead(-bytes);
     topic.recordTruncation(1);
     for (const location of topic.liveCursors) {
       location.position = 1;
@@ -236,16 +250,15 @@ export class LogState {
     const topic = this.#byId.get(cursor?.topic ?? 0);
     if (cursor === undefined || topic === undefined)
       return "a cursor refers to an undeclared topic";
-    const isStored = topic.cursors.has(cursor.name);
-    if (type === RecordType.cursor) {
-      topic.cursors.set(cursor.name, topic.clamp(cursor.position));
-      if (!isStored) this.#headBytes += getCursorBytes(cursor.name);
-    } else if (isStored) {
-      topic.cursors.delete(cursor.name);
-      this.#headBytes -= getCursorBytes(cursor.name);
-      this.segments.capHeads(this.#headBytes);
-    }
+    const before = topic.cursors.bytes;
+    topic.cursors.apply(type, cursor, topic);
+    this.#resizeHead(topic.cursors.bytes - before);
     return null;
+  }
+
+  #resizeHead(change: number): void {
+    this.#headBytes += change;
+    if (change < 0) this.segments.capHeads(this.#headBytes);
   }
 
   /**
@@ -264,6 +277,7 @@ export class LogState {
     if (!Number.isSafeInteger(index))
       return `an index in topic "${topic.name}" is not a safe integer`;
     const type = records.types[at] ?? 0;
+    const cursorBytes = topic.cursors.bytes;
     switch (type) {
       case RecordType.append:
         // Valid appends were already applied in bulk by `#append`.
@@ -277,11 +291,13 @@ export class LogState {
         if (index < topic.first || index >= topic.next)
           return `back truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateBack(index);
+        this.#resizeHead(topic.cursors.bytes - cursorBytes);
         return null;
       case RecordType.truncateFront:
         if (index <= topic.first)
           return `front truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateFront(index);
+        this.#resizeHead(topic.cursors.bytes - cursorBytes);
         return null;
       case RecordType.deleteTopic:
         this.delete(topic);
@@ -296,8 +312,8 @@ function getTopicBytes(name: string): number {
   return recordHeaderBytes + topicPayloadPrefixBytes + Buffer.byteLength(name);
 }
 
-function getCursorBytes(name: string): number {
-  return recordHeaderBytes + Buffer.byteLength(name);
+function describeCursor({ topic, name, position, next }: CursorRecord): string {
+  return `${topic} ${position} ${next} ${name}`;
 }
 
 /** A frame with valid checksums that contradicts the log state. */

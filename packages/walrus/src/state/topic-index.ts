@@ -2,6 +2,7 @@ import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import { EntryTable, type Run, recordBytes } from "./entry-table.js";
 import type { SegmentTable } from "./segment-table.js";
+import { StoredCursors } from "./stored-cursors.js";
 
 /** An in-memory position in a topic, which truncations adjust. */
 export interface LiveCursor {
@@ -24,8 +25,7 @@ export interface TruncationLink {
 export class TopicIndex {
   readonly id: number;
   readonly name: string;
-  /** The stored cursor positions, by name. */
-  readonly cursors: Map<string, number> = new Map();
+  readonly cursors: StoredCursors = new StoredCursors();
   /** The positions of open cursors and tail iterators. */
   readonly liveCursors: Set<LiveCursor>;
   lastTruncation: TruncationLink = { next: null };
@@ -235,7 +235,7 @@ export class TopicIndex {
   }
 
   #clampCursors(): void {
-    for (const [name, position] of this.cursors) this.cursors.set(name, this.clamp(position));
+    this.cursors.clamp(this);
     for (const cursor of this.liveCursors) cursor.position = this.clamp(cursor.position);
   }
 

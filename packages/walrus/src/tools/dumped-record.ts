@@ -1,5 +1,5 @@
 import { isThenable } from "@octopii/common";
-import { RecordType } from "../format/format.js";
+import { isCursorType, RecordType } from "../format/format.js";
 import type { FrameRecords } from "../write/frame-records.js";
 
 /** One record of a log, without its payload. */
@@ -18,13 +18,16 @@ export interface DumpedRecord {
     | "cursor"
     | "dropCursor"
     | "deleteTopic"
+    | "ack"
     | "unknown";
   readonly topic: string;
   readonly index: number;
   /** The payload length. */
   readonly bytes: number;
-  /** The cursor name, for `cursor` and `dropCursor` records. */
+  /** The cursor name, for `cursor`, `dropCursor` and `ack` records. */
   readonly cursor?: string;
+  /** The index after the acknowledged entries, for `ack` records. */
+  readonly next?: number;
 }
 
 /**
@@ -77,6 +80,7 @@ const types: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries
       "cursor",
       "dropCursor",
       "deleteTopic",
+      "ack",
     ] as const
   ).map((name) => [RecordType[name], name]),
 );
@@ -109,8 +113,7 @@ export function emitRecords(
   let cursors = 0;
   for (let at = 0; at < records.count; at++) {
     const type = types[records.types[at] ?? 0] ?? "unknown";
-    const cursor =
-      type === "cursor" || type === "dropCursor" ? records.cursors[cursors++]?.name : undefined;
+    const cursor = isCursorType(records.types[at]) ? records.cursors[cursors++] : undefined;
     emit({
       segment,
       offset: records.offsets[at] ?? 0,
@@ -119,7 +122,8 @@ export function emitRecords(
       topic: names.get(records.topics[at] ?? 0),
       index: records.indexes[at] ?? 0,
       bytes: records.lengths[at] ?? 0,
-      ...(cursor === undefined ? {} : { cursor }),
+      ...(cursor && { cursor: cursor.name }),
+      ...(cursor && type === "ack" && { next: cursor.next }),
     });
     if (type === "deleteTopic") names.forget(records.topics[at] ?? 0);
   }

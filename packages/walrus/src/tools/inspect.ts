@@ -1,6 +1,5 @@
 import { aPath, checkArgument, checkDependencies, toHex } from "@octopii/common";
 import { withFile } from "../files.js";
-import { formatVersion } from "../format/format.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import { recover } from "../recovery/recovery.js";
 import { readHeader, readSegmentMetadata } from "../recovery/segment-metadata.js";
@@ -69,7 +68,7 @@ async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
   const { clean, tornBytes } = log;
   return {
     directory,
-    formatVersion,
+    formatVersion: log.state.formatVersion,
     logId: toHex(log.logId),
     clean,
     tornBytes,

@@ -1,7 +1,8 @@
 import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
 import type { WalrusError } from "../errors.js";
 import type { LogDirectory } from "../recovery/directory.js";
-import type { Corruption } from "../types.js";
+import type { StoredCursors } from "../state/stored-cursors.js";
+import type { Corruption, IndexRange } from "../types.js";
 import { type Progress, readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
@@ -11,6 +12,8 @@ export interface TopicSummary {
   readonly first: number;
   readonly next: number;
   readonly cursors: Readonly<Record<string, number>>;
+  /** The ranges that cursors have acknowledged beyond their positions. Absent if there are none. */
+  readonly acknowledged?: Readonly<Record<string, readonly IndexRange[]>>;
 }
 
 /** The result of {@link verifyWalrus}. */
@@ -88,6 +91,16 @@ export function summarize({ state }: Pick<Replay, "state">): TopicSummary[] {
     name,
     first,
     next,
-    cursors: Object.fromEntries(cursors),
+    ...summarizeCursors(cursors),
   }));
+}
+
+export function summarizeCursors({
+  positions,
+  acknowledged,
+}: StoredCursors): Pick<TopicSummary, "cursors" | "acknowledged"> {
+  const cursors = Object.fromEntries(positions);
+  if (acknowledged.size === 0) return { cursors };
+  const ranges = [...acknowledged].map(([name, set]) => [name, [...set]] as const);
+  return { cursors, acknowledged: Object.fromEntries(ranges) };
 }

@@ -7,6 +7,12 @@ export interface BatchLimits {
   readonly maxRecordBytes: number;
 }
 
+/**
+ * Throws if a front truncation must not drop these entries.
+ * @param rewoundTo - the lowest back truncation of the topic earlier in the batch, or Infinity.
+ */
+export type CheckDrop = (topic: string, dropped: IndexRange, rewoundTo: number) => void;
+
 /** The predicted effect of a batch. */
 export interface BatchPlan {
   readonly ranges: readonly IndexRange[];
@@ -21,9 +27,9 @@ interface PlannedTopic {
   first: number;
   next: number;
   exists: boolean;
+  rewoundTo: number;
 }
 
-const encoder = new TextEncoder();
 const nothing = new Uint8Array(0);
 const loneSurrogate = /\p{Surrogate}/u;
 
@@ -33,7 +39,7 @@ export function checkName(kind: "topic" | "cursor", name: string): void {
     throw createArgumentError(TypeError, `A ${kind} name must be a string, not ${typeof name}.`);
   if (name === "" || loneSurrogate.test(name))
     throw createArgumentError(TypeError, `A ${kind} name must be a non-empty, well-formed string.`);
-  const bytes = encoder.encode(name).length;
+  const bytes = Buffer.byteLength(name);
   if (bytes > maxNameBytes)
     throw limitError(`A ${kind} name of ${bytes} bytes is too long; the limit is ${maxNameBytes}.`);
 }
@@ -119,6 +125,7 @@ export function planBatch(
   operations: readonly BatchOperation[],
   admitted: ReadonlyMap<string, IndexRange>,
   limits: BatchLimits,
+  checkDrop: CheckDrop,
 ): BatchPlan {
   const topics = new Map<string, PlannedTopic>();
   const ranges: IndexRange[] = [];
@@ -130,10 +137,18 @@ export function planBatch(
     if (topic === undefined) {
       const bounds = admitted.get(name);
       if (bounds === undefined) checkName("topic", name);
-      topic = { first: bounds?.first ?? 1, next: bounds?.next ?? 1, exists: bounds !== undefined };
+      topic = {
+        first: bounds?.first ?? 1,
+        next: bounds?.next ?? 1,
+        exists: bounds !== undefined,
+        rewoundTo: Number.POSITIVE_INFINITY,
+      };
       topics.set(name, topic);
     }
+    const { first, next } = topic;
     const added = planOperation(operation, topic, plan, limits);
+    if (topic.first > first)
+      checkDrop(name, { first, next: Math.min(topic.first, next) }, topic.rewoundTo);
     if (added > 0 && !topic.exists) {
       topic.exists = true;
       plan.newTopics++;
@@ -181,6 +196,7 @@ function planOperation(
     if (operation.truncateBack < topic.next) {
       bytes = recordHeaderBytes;
       topic.next = operation.truncateBack;
+      topic.rewoundTo = Math.min(topic.rewoundTo, topic.next);
     }
   } else {
     checkIndex(operation.truncateFront);

@@ -1,4 +1,4 @@
-import { RecordType } from "../format/format.js";
+import { isCursorType, RecordType } from "../format/format.js";
 import {
   type CursorRecord,
   decodeCursorRecord,
@@ -56,7 +56,7 @@ export class FrameRecords {
     if (type === RecordType.topic) {
       const declaration = decodeTopicRecord(bytes, view, at);
       if (declaration !== null) this.declarations.push(declaration);
-    } else if (type === RecordType.cursor || type === RecordType.dropCursor) {
+    } else if (isCursorType(type)) {
       const cursor = decodeCursorRecord(bytes, view, at);
       if (cursor !== null) this.cursors.push(cursor);
     }

@@ -112,7 +112,7 @@ function decoders(): [Uint8Array, Decode][] {
   };
   const seal = { sealAt: 100, directoryAt: 200, seal: 7n };
   const run = { topic: 1, first: 4, count: 10, bytes: 500, recordAt: 64 };
-  const header = { number: 3, logId: new Uint8Array(16), previous: 9n };
+  const header = { version: 2, number: 3, logId: new Uint8Array(16), previous: 9n };
   const mark = { logId: new Uint8Array(16), segment: 4, end: 900, last: 8n };
   const frame = exampleFrame();
   return [
@@ -239,7 +239,7 @@ test(`rejects ${factor * 30_000} random segment trailers as corrupt`, {
 }, async () => {
   const random = seededRandom(7);
   const header = encodeSegmentHeader(
-    { number: 1, logId: new Uint8Array(16), previous: 0n },
+    { version: 2, number: 1, logId: new Uint8Array(16), previous: 0n },
     hasher,
   ).bytes;
   for (let input = 0; input < factor * 30_000; input++) {

@@ -118,7 +118,7 @@ const consumers: readonly Burst[] = [
   { topic: "jobs", cursor: "fast", count: 2 },
   step(2),
   step(3),
-  { topic: "jobs", cursor: "slow", count: 1 },
+  { topic: "jobs", cursor: "slow", count: 3 },
   { topic: "jobs", cursor: "fast", count: 3 },
   [[{ topic: "jobs", truncateFront: 4 }]],
   step(4),

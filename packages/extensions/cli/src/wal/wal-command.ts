@@ -163,9 +163,10 @@ async function waitForDrain({ stdout }: Io, output: AbortController): Promise<vo
 
 function formatRecord(record: DumpedRecord, json: boolean): string {
   if (json) return `${JSON.stringify(record)}\n`;
-  const { segment, offset, type, topic, index, bytes, cursor } = record;
+  const { segment, offset, type, topic, index, bytes, cursor, next } = record;
   const rest = cursor === undefined ? `${bytes} bytes` : JSON.stringify(cursor);
-  return `${segment}:${offset} ${type} ${JSON.stringify(topic)} ${index} ${rest}\n`;
+  const indexes = next === undefined ? index : `[${index}, ${next})`;
+  return `${segment}:${offset} ${type} ${JSON.stringify(topic)} ${indexes} ${rest}\n`;
 }
 
 async function verify({ directory, json, io }: Call): Promise<number> {

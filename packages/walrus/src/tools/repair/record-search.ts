@@ -3,6 +3,7 @@ import type { File } from "@octopii/interfaces";
 import { readBytes } from "../../files.js";
 import {
   firstFooterType,
+  isCursorType,
   maxTopicRecordBytes,
   RecordType,
   recordHeaderBytes,
@@ -108,7 +109,7 @@ function isLikely(view: DataView, at: number, room: number): boolean {
   if (length > room || recordFlags(view, at) !== 0 || !Number.isSafeInteger(recordIndex(view, at)))
     return false;
   if (type === RecordType.run || type === RecordType.directory) return true;
-  if (type < RecordType.append || type > RecordType.deleteTopic || recordTopic(view, at) === 0)
+  if (type < RecordType.append || type > RecordType.ack || recordTopic(view, at) === 0)
     return false;
   if (type === RecordType.append || type === RecordType.move) return true;
   const isEmpty =
@@ -137,6 +138,5 @@ async function readValidRecord(
   if (!verifyRecord(bytes, view, 0, at, seed, hasher)) return null;
   const type = recordType(view, 0);
   if (type === RecordType.topic && decodeTopicRecord(bytes, view, 0) === null) return null;
-  const isCursor = type === RecordType.cursor || type === RecordType.dropCursor;
-  return isCursor && decodeCursorRecord(bytes, view, 0) === null ? null : bytes;
+  return isCursorType(type) && decodeCursorRecord(bytes, view, 0) === null ? null : bytes;
 }

@@ -1,11 +1,11 @@
-import { RecordType } from "../../format/format.js";
+import { isCursorType, RecordType } from "../../format/format.js";
 import type { CursorRecord, TopicDeclaration } from "../../format/record-codec.js";
 import { getPlaces, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
 import { LogState } from "../../state/log-state.js";
 import type { TopicIndex } from "../../state/topic-index.js";
 import type { IndexRange } from "../../types.js";
 import type { FrameRecords } from "../../write/frame-records.js";
-import type { TopicSummary } from "../verify.js";
+import { summarizeCursors, type TopicSummary } from "../verify.js";
 import type { LostEntries, MovedEntries } from "./types.js";
 
 interface SalvagedTopic {
@@ -98,8 +98,7 @@ export class Salvage {
     for (let at = 0; at < records.count; at++) {
       const type = records.types[at];
       if (type === RecordType.topic) this.#declare(records.declarations[declared++]);
-      else if (type === RecordType.cursor || type === RecordType.dropCursor)
-        this.#setCursor(type, records.cursors[cursors++]);
+      else if (isCursorType(type)) this.#setCursor(type ?? 0, records.cursors[cursors++]);
       else at += this.#change(records, at, segment);
     }
   }
@@ -156,7 +155,7 @@ export class Salvage {
       // `getFinalSplits` returns a split of 0 if no entry is suspect.
       const suspect = splits.filter((split) => split > 0);
       if (!salvaged.isEndKnown && this.#unexplained > 0) suspect.push(topic.next);
-      const cursors = Object.fromEntries(topic.cursors);
+      const cursors = summarizeCursors(topic.cursors);
       for (const [at, range] of ranges.entries()) {
         const expected = ranges[at - 1]?.next ?? topic.first;
         if (range.first > expected) {
@@ -164,7 +163,7 @@ export class Salvage {
           suspect.push(range.first);
         }
         const movedTo = at === ranges.length - 1 ? name : reserveName(names, name, at + 1);
-        layout.topics.set(movedTo, { name: movedTo, ...range, cursors, source: topic.name });
+        layout.topics.set(movedTo, { name: movedTo, ...range, ...cursors, source: topic.name });
         places.set(movedTo, movedTo === name ? suspect.sort(ascending) : []);
         const mayBeReplaced = range.first < (splits.at(-1) ?? 0);
         if (movedTo !== name) layout.moved.push({ topic: name, ...range, movedTo, mayBeReplaced });
@@ -244,8 +243,7 @@ export class Salvage {
   #setCursor(type: number, cursor: CursorRecord | undefined): void {
     if (cursor === undefined) return;
     const { topic } = this.#getTopic(cursor.topic);
-    if (type === RecordType.dropCursor) topic.cursors.delete(cursor.name);
-    else topic.cursors.set(cursor.name, topic.clamp(cursor.position));
+    topic.cursors.apply(type, cursor, topic);
   }
 
   #getTopic(id: number): SalvagedTopic {

@@ -2,6 +2,7 @@ import { DirectLogFiles } from "@octopii/system";
 import { WalrusError } from "../../errors.js";
 import { writeAndSync } from "../../files.js";
 import {
+  ackFormatVersion,
   FrameKind,
   RecordType,
   repairMarkerName,
@@ -51,6 +52,8 @@ export async function stageLog(
     preallocateBytes: 0,
   });
   const state = new LogState();
+  if (contents.topics.some(({ acknowledged }) => acknowledged !== undefined))
+    state.formatVersion = ackFormatVersion;
   // Topic IDs start at 1. Each topic is declared empty, and the frames below append its entries.
   for (const [at, { name, first }] of contents.topics.entries())
     rejectInvalid(state.declare({ id: at + 1, name, first, next: first }));
@@ -81,7 +84,7 @@ export async function stageLog(
 
 /** Yields the entries of each topic, and then its cursors. */
 async function* buildFrames(contents: LogContents, maxBytes: number): AsyncGenerator<FrameBuilder> {
-  for (const [at, { name, first, next, cursors }] of contents.topics.entries()) {
+  for (const [at, { name, first, next, cursors, acknowledged = {} }] of contents.topics.entries()) {
     for (let from = first; from < next; ) {
       const frame = new FrameBuilder();
       const maxEntries = Math.min(next - from, maxFrameEntries);
@@ -94,6 +97,9 @@ async function* buildFrames(contents: LogContents, maxBytes: number): AsyncGener
     const frame = new FrameBuilder();
     for (const [cursor, position] of Object.entries(cursors))
       frame.addCursor(at + 1, cursor, position);
+    for (const [cursor, ranges] of Object.entries(acknowledged)) {
+      for (const range of ranges) frame.addAck(at + 1, cursor, range);
+    }
     if (frame.count > 0) yield frame;
   }
 }

@@ -1,11 +1,17 @@
 import type { Random } from "@octopii/interfaces";
-import type { IndexRange, Walrus } from "../../types.js";
+import type { IndexRange, ReadOptions } from "../../types.js";
 import type { Progress, ToolDependencies } from "../log-directory.js";
 import type { TopicSummary } from "../verify.js";
 
 /** The topics and entries that a repair copies into the new log. */
-export interface LogContents extends Pick<Walrus, "read"> {
+export interface LogContents {
   readonly topics: readonly TopicSummary[];
+  /** As `Walrus.read`. */
+  read(
+    topic: string,
+    from: number,
+    options?: ReadOptions,
+  ): Promise<{ readonly index: number; readonly payload: Uint8Array }[]>;
 }
 
 /** Options of `repairWalrus()`. */

@@ -19,6 +19,8 @@ export interface FormatTopic {
     { readonly segment: bigint; readonly offset: number; readonly payload: Uint8Array }
   >;
   readonly cursors: Map<string, number>;
+  /** The indexes beyond its position that each cursor has acknowledged. */
+  readonly acknowledged: Map<string, Set<number>>;
 }
 
 interface Mark {
@@ -175,12 +177,16 @@ export class FormatReader {
   /** Serialises the topics and cursors that a checkpoint lists. */
   #outline(): string {
     return JSON.stringify(
-      [...this.topics].map(([id, { name, first, next, cursors }]) => [
+      [...this.topics].map(([id, { name, first, next, cursors, acknowledged }]) => [
         id,
         name,
         first,
         next,
-        [...cursors],
+        [...cursors].map(([cursor, position]) => [
+          cursor,
+          position,
+          [...(acknowledged.get(cursor) ?? [])].sort(),
+        ]),
       ]),
     );
   }
@@ -237,20 +243,21 @@ export class FormatReader {
     const index = Number(wide);
     if (type === 4) return this.#declare(id, index, payload, atHead, fail);
     const topic = this.topics.get(id) ?? fail("an unknown topic");
-    if (atHead && type !== 6) fail("neither topic nor cursor in a checkpoint");
-    const { entries, cursors, first, next } = topic;
+    if (atHead && type !== 6 && type !== 9) fail("neither topic nor cursor in a checkpoint");
+    const { entries, cursors, acknowledged, first, next } = topic;
+    if (type === 6 || type === 7) acknowledged.delete(utf8.decode(payload));
     if (type === 1 && index === next) topic.next++;
     else if (type === 2 && index >= first && index < next) topic.next = index;
     else if (type === 3 && index > first)
       Object.assign(topic, { first: index, next: Math.max(index, next) });
     else if (type === 6) cursors.set(utf8.decode(payload), index);
     else if (type === 7) cursors.delete(utf8.decode(payload));
+    else if (type === 9 && segment.version === 3) acknowledge(topic, index, payload);
     else if (type === 8) this.topics.delete(id);
     else if (type !== 5 || index < first || index >= next)
       fail(`a record of type ${type} that does not fit`);
     if (type === 1 || type === 5) entries.set(index, { segment: segment.number, offset, payload });
-    for (const [cursor, place] of cursors)
-      cursors.set(cursor, Math.min(Math.max(place, topic.first), topic.next));
+    settleCursors(topic);
   }
 
   #declare(
@@ -269,6 +276,7 @@ export class FormatReader {
       next,
       entries: new Map(),
       cursors: new Map(),
+      acknowledged: new Map(),
     });
   }
 
@@ -280,6 +288,25 @@ export class FormatReader {
       if (liveIndexes(topic).some((index) => !topic.entries.has(index)))
         throw new Corruption(name, 0, `a segment before it is missing: ${topic.name}`);
     }
+  }
+}
+
+function acknowledge(topic: FormatTopic, first: number, payload: Uint8Array): void {
+  const name = utf8.decode(payload.subarray(8));
+  const next = Number(toDataView(payload).getBigUint64(0, true));
+  const indexes = topic.acknowledged.get(name) ?? new Set<number>();
+  for (let index = first; index < next; index++) indexes.add(index);
+  topic.acknowledged.set(name, indexes);
+  if (!topic.cursors.has(name)) topic.cursors.set(name, topic.first);
+}
+
+function settleCursors({ cursors, acknowledged, first, next }: FormatTopic): void {
+  for (const [name, stored] of cursors) {
+    const indexes = acknowledged.get(name) ?? new Set<number>();
+    let position = Math.min(Math.max(stored, first), next);
+    while (position < next && indexes.has(position)) position++;
+    cursors.set(name, position);
+    for (const index of indexes) if (index < position || index >= next) indexes.delete(index);
   }
 }
 

@@ -58,6 +58,7 @@ export interface Trailer {
 
 export class Segment {
   readonly name: string;
+  readonly version: number;
   readonly number: bigint;
   readonly bytes: Uint8Array;
   readonly logId: string;
@@ -75,7 +76,8 @@ export class Segment {
     if (text(bytes.subarray(0, 8)) !== "OCTOWAL1") fail(0, "wrong magic");
     this.headerChecksum = view.getBigUint64(56, true);
     if (xxh64(0n, bytes.subarray(0, 56)) !== this.headerChecksum) fail(56, "the header's checksum");
-    if (view.getUint16(8, true) !== 2) fail(8, "wrong version");
+    this.version = view.getUint16(8, true);
+    if (this.version !== 2 && this.version !== 3) fail(8, "wrong version");
     if (view.getUint32(12, true) !== 0) fail(12, "an unknown feature");
     this.number = view.getBigUint64(16, true);
     if (`${this.number.toString().padStart(16, "0")}.wal` !== name)
