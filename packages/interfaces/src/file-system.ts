@@ -46,6 +46,11 @@ export interface FileStats extends FileAttributes {
    * attributes are set.
    */
   readonly version: string;
+  /**
+   * Like `version`, but unchanged by a new or removed hard link. A program that restores the
+   * modification time can write the file without changing it. Default: `version`.
+   */
+  readonly contentVersion?: string;
 }
 
 /** An open file. Operations may run concurrently unless they touch the same bytes. */

@@ -16,8 +16,8 @@ import type {
  *   detached. Remedy: Send it again, or send a copy.
  * - `OCTOPII_LANE_NAME_INVALID`: The name is unsafe, or it or the metadata is invalid or too long.
  *   Remedy: Change or shorten it.
- * - `OCTOPII_LANE_REJECTED`: The peer rejected the offer or request. Remedy: Resolve its reason,
- *   which is in the message.
+ * - `OCTOPII_LANE_REJECTED`: The peer rejected the offer, the request or a symbolic link. Remedy:
+ *   Resolve its reason, which is in the message.
  * - `OCTOPII_LANE_TOO_LARGE`: The size exceeds the receiver's limit. Remedy: Raise its `maxBytes`.
  * - `OCTOPII_LANE_EXISTS`: The destination has different content, or is not a regular file.
  *   Remedy: Use another path, or `replace` for a regular file.
@@ -92,6 +92,20 @@ export function createLocalError(
   return new LaneError(code, message, { ...options, details: { ...options.details, reason } });
 }
 
+/** Longer text is not a valid path on Linux. */
+const maxPathChars = 4_096;
+const maxQuotedChars = 256;
+
+/** Returns the start of a long input, for use in messages. */
+export function abbreviate(text: string): string {
+  return text.length <= maxQuotedChars ? text : `${text.slice(0, maxQuotedChars)}...`;
+}
+
+/** Returns a path for use in messages. Only one that cannot exist is abbreviated. */
+export function abbreviatePath(path: string): string {
+  return path.length <= maxPathChars ? path : abbreviate(path);
+}
+
 /** Returns the system error code, such as `ENOENT`, for use in messages. */
 export function getSystemCode(error: unknown): string {
   const { code } = error as { code?: unknown };
@@ -110,12 +124,39 @@ export function createStorageError(
 ): LaneError {
   const code = getSystemCode(cause);
   const remedy = findPermissionRemedy(cause) ?? "Check the disk and its free space";
-  const message = `Failed to ${action} ${path} (${code}). ${remedy}.`;
+  const message = `Failed to ${action} ${abbreviatePath(path)} (${code}). ${remedy}.`;
   return createLocalError(
     "OCTOPII_LANE_STORAGE_FAILED",
     message,
     `the receiver could not store it (${code})`,
     { cause, outcome },
+  );
+}
+
+/** The error for a destination that may not be replaced. */
+export function createExistsError(path: string): LaneError {
+  return createLocalError(
+    "OCTOPII_LANE_EXISTS",
+    `${path} already exists. Choose another path or set the 'replace' option.`,
+    "a file with that name already exists",
+  );
+}
+
+/** The codes with which a file system refuses to replace one file, such as an immutable one. */
+const irreplaceableCodes = ["EACCES", "EPERM", "EBUSY", "ETXTBSY", "EISDIR"];
+
+/**
+ * Returns `EXISTS` if the entry at `path` refused to be replaced, and `cause` otherwise. Unlike a
+ * failure of the disk, that does not stop the other entries of a directory.
+ */
+export function asReplaceError(path: string, cause: unknown): unknown {
+  const code = getSystemCode(cause);
+  if (!irreplaceableCodes.includes(code)) return cause;
+  return createLocalError(
+    "OCTOPII_LANE_EXISTS",
+    `${path} cannot be replaced (${code}). Check its owner and flags, and whether it is in use.`,
+    `the existing file cannot be replaced (${code})`,
+    { cause },
   );
 }
 
@@ -125,7 +166,7 @@ export function createPathError(path: string, action: string, cause: unknown): L
   if (code !== "ENAMETOOLONG" && code !== "EILSEQ") return createStorageError(path, action, cause);
   return createLocalError(
     "OCTOPII_LANE_NAME_INVALID",
-    `The file system cannot store the name ${path} (${code}). Choose another name.`,
+    `The file system cannot store the name ${abbreviatePath(path)} (${code}). Choose another name.`,
     `the receiver's file system cannot store the name (${code})`,
     { cause },
   );

@@ -162,7 +162,7 @@ describe.each([
     expect(await Promise.all([sending, receiving])).toMatchObject([error, error]);
   });
 
-  it.each(Object.entries(byteValues))("delivers %s as a plain Uint8Array", async (_, create) => {
+  it.each(Object.entries(byteValues))("delivers %s as a Buffer", async (_, create) => {
     const received: Uint8Array[] = [];
     acceptLate(async (offer) => received.push((await offer.toMemory()).data));
     await lane.sendBytes(connection, create(), named);
@@ -172,7 +172,7 @@ describe.each([
       }),
     );
     await lane.sendStream(connection, Readable.from([create()]), named);
-    expect(received).toStrictEqual([Uint8Array.of(1, 2, 3), Uint8Array.of(1, 2, 3)]);
+    expect(received).toStrictEqual([Buffer.of(1, 2, 3), Buffer.of(1, 2, 3)]);
   });
 
   it.each(Object.entries(nonByteValues))("refuses %s as bytes", async (_, create) => {

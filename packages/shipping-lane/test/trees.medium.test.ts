@@ -174,7 +174,7 @@ describe("on a real disk", () => {
     await expect(send({ links: true, onProgress })).rejects.toMatchObject({
       code: "OCTOPII_LANE_EXISTS",
     });
-    expect(fs.readdirSync(at("in/d"))).toEqual(["s"]);
+    expect(fs.readdirSync(at("in/d"))).toEqual(["g", "s"]);
   });
 
   it("creates no link through a link of a concurrent batch after the tree moved", async () => {
@@ -252,21 +252,63 @@ describe("on a real disk", () => {
     });
   });
 
-  it.each([false, true])("reports the skipped entries with links %s", async (links) => {
+  it.each([false, true])("fails for each missing link with links %s", async (links) => {
     const { at, send, saved } = await setUp();
     fs.symlinkSync("../outside", at("d/away"));
     fs.symlinkSync("s", at("d/near"));
     execFileSync("mkfifo", [at("d/pipe")]);
     fs.writeFileSync(at("d/.octopii-lane-1"), "");
-    const refused = [{ path: "away", reason: "unsafe-link" }];
-    if (!links) refused.push({ path: "near", reason: "link-refused" });
-    expect((await send({ links })).skipped).toEqual([
+    const missing = links ? ["away"] : ["away", "near"];
+    await expect(send({ links })).rejects.toMatchObject({
+      code: "OCTOPII_LANE_REJECTED",
+      details: { failedEntries: missing.map((path) => ({ path })) },
+    });
+    expect(saved.filter(({ directory }) => directory)).toEqual([]);
+    expect(fs.readdirSync(at("in/d"))).toEqual(links ? ["near", "s"] : ["s"]);
+    expect((await send({ links }, { filter: (path) => !missing.includes(path) })).skipped).toEqual([
       { path: ".octopii-lane-1", reason: "partial-file" },
-      ...refused,
       { path: "pipe", reason: "special-file" },
     ]);
-    expect(new Set(saved.flatMap(({ skipped }) => skipped))).toEqual(new Set(refused));
-    expect(fs.readdirSync(at("in/d"))).toEqual(links ? ["near", "s"] : ["s"]);
+  });
+
+  it("sends the other entries beside one that cannot be replaced", async () => {
+    const { at, send, saved, mode } = await setUp();
+    for (const name of ["a", "config", "z"]) fs.writeFileSync(at(`d/${name}`), "new");
+    fs.mkdirSync(at("in/d/config"), { recursive: true });
+    fs.chmodSync(at("in/d"), 0o700);
+    await expect(send({ replace: true })).rejects.toMatchObject({
+      code: "OCTOPII_LANE_EXISTS",
+      details: { failedEntries: [{ path: "config" }] },
+    });
+    for (const name of ["a", "s/f", "z"])
+      expect(fs.readFileSync(at(`in/d/${name}`), "utf8")).toBe("new");
+    expect(saved.filter(({ directory }) => directory)).toEqual([]);
+    expect(mode("in/d")).toBe(0o700);
+  });
+
+  it("lists a tree again if a file moves into a directory that was read", async () => {
+    const { at, send } = await setUp();
+    fs.mkdirSync(at("d/new/today"), { recursive: true });
+    fs.writeFileSync(at("d/new/today/job"), "job");
+    const filter = (path: string): boolean => {
+      if (path === "s/f" && !fs.existsSync(at("d/s/job")))
+        fs.renameSync(at("d/new/today/job"), at("d/s/job"));
+      return true;
+    };
+    await send({}, { filter });
+    expect(fs.readdirSync(at("in/d/s"))).toEqual(["f", "job"]);
+  });
+
+  it("sends nothing of a tree that keeps gaining entries, unless the filter excludes them", async () => {
+    const { at, send } = await setUp();
+    let count = 0;
+    const filter = (path: string): boolean => {
+      if (path === "s") fs.writeFileSync(at(`d/${count++}.log`), "");
+      return true;
+    };
+    await expect(send({}, { filter })).rejects.toThrow('most recently "2.log"');
+    expect(fs.existsSync(at("in/d"))).toBe(false);
+    await send({}, { filter: (path) => filter(path) && !path.endsWith(".log") });
   });
 
   it("does not enter a directory that the filter excludes", async () => {
@@ -320,7 +362,7 @@ describe("on simulated disks", () => {
     for (let at = 0; at < 70; at++) await harness.wait(disk("a").makeDirectory(`/out/${at}`));
     await harness.put("/out/f", content(5));
     await harness.wait(disk("a").makeSymbolicLink("../f", "/out/0/link"));
-    await harness.wait(disk("a").makeSymbolicLink("/etc", "/out/away"));
+    await harness.put("/out/.octopii-lane-1", content(1));
     harness.disk.failNext("write", { code: "EIO" });
     await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
     await send();
@@ -333,6 +375,22 @@ describe("on simulated disks", () => {
     });
     await harness.restart({ unsynced: "lose" });
     expect(await harness.wait(disk("b").readSymbolicLink("/in/out/0/link"))).toBe("../f");
+  });
+
+  it.each([5, 600_000])("passes over a busy file of %i bytes", async (size) => {
+    const { harness, send, disk } = await setUp();
+    await harness.put("/out/busy", content(size));
+    await send();
+    await harness.wait(disk("a").remove("/out/busy"));
+    for (const name of ["busy", "other"]) await harness.put(`/out/${name}`, content(size, 2));
+    const rename = disk("b").rename.bind(disk("b"));
+    disk("b").rename = (from, to) =>
+      to.endsWith("/busy") ? Promise.reject({ code: "EBUSY" }) : rename(from, to);
+    await expect(send()).rejects.toMatchObject({
+      message: expect.stringContaining("cannot be replaced (EBUSY)"),
+      details: { failedEntries: [{ path: "busy" }] },
+    });
+    expect(harness.cached("/in/out/other")).toHaveLength(size);
   });
 
   it("completes concurrent transfers of a tree with links", async () => {

@@ -45,7 +45,7 @@ describe("a custom transport", () => {
     const received: Uint8Array[] = [];
     lane.onOffer = async (offer) => {
       const { data } = await offer.toMemory({ maxBytes: 100_000 });
-      received.push(data);
+      received.push(new Uint8Array(data.buffer, data.byteOffset, data.length));
     };
     await createTransport(identify(1)).listen({
       address: "server:1",

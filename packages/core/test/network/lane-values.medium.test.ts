@@ -75,7 +75,7 @@ it.each(["node", "client"] as const)("a %s's lane takes the values of Node.js", 
   for (const [name, create] of Object.entries(byteValues)) {
     await lane.sendBytes(2, create(), named);
     await lane.sendStream(2, Readable.from([create()]), named);
-    expect(takeData(), name).toStrictEqual([Uint8Array.of(1, 2, 3), Uint8Array.of(1, 2, 3)]);
+    expect(takeData(), name).toStrictEqual([Buffer.of(1, 2, 3), Buffer.of(1, 2, 3)]);
   }
 
   // The caller changes its working directory and its metadata right after the calls.

@@ -238,28 +238,31 @@ describe("octopii send and octopii receive", () => {
     expect(await receiver.ended).toBe(0);
   });
 
-  it.for([
-    ["--links", 0],
-    ["--recursive", 1],
-  ] as const)(
-    "transfer a directory as one file with %s",
-    async ([flag, skippedEntries], { skip }) => {
-      skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
-      const [site, inbox] = [path(flag, "site"), path(flag, "inbox")];
-      mkdirSync(join(site, "pages"), { recursive: true });
-      writeFileSync(join(site, "pages/a"), small);
-      symlinkSync("pages/a", join(site, "index"));
-      const receiver = await receive("--directory", inbox, flag, "--count", "1");
-      const sent = await send(site, "--to", receiver.address);
-      expect(sent).toMatchObject({ code: skippedEntries, stdout: "site/\n" });
-      expect(sent.stderr.includes("Skipped site/index")).toBe(skippedEntries === 1);
-      expect(await receiver.ended).toBe(0);
-      expect(receiver.events().slice(1)).toMatchObject([
-        { event: "received", name: "site", files: 1, bytes: 5, skippedEntries },
-      ]);
-      expect(readFileSync(join(inbox, "site/pages/a"), "utf8")).toBe("hello");
-    },
-  );
+  it("transfer a directory as one file, which is complete only with its links", async ({
+    skip,
+  }) => {
+    skip(process.platform === "win32", "Windows needs a privilege for symbolic links.");
+    const [site, inbox] = [path("links", "site"), path("links", "inbox")];
+    mkdirSync(join(site, "pages"), { recursive: true });
+    writeFileSync(join(site, "pages/a"), small);
+    symlinkSync("pages/a", join(site, "index"));
+    const refusing = await receive("--directory", inbox, "--recursive", "--count", "1");
+    const refused = await send(site, join(site, "pages/a"), "--to", refusing.address);
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/"index".*--links/) });
+    expect(await refusing.ended).toBe(0);
+    expect(refusing.events().slice(1)).toMatchObject([{ event: "received", name: "a" }]);
+    expect(readFileSync(join(inbox, "site/pages/a"), "utf8")).toBe("hello");
+
+    const receiver = await receive("--directory", inbox, "--links", "--count", "1");
+    expect(await send(site, "--to", receiver.address)).toMatchObject({
+      code: 0,
+      stdout: "site/\n",
+    });
+    expect(await receiver.ended).toBe(0);
+    expect(receiver.events().slice(1)).toMatchObject([
+      { event: "received", name: "site", files: 1, bytes: 5, skippedEntries: 0 },
+    ]);
+  });
 
   it("warn of a directory that keeps a wider mode than its source", async ({ skip }) => {
     skip(process.platform === "win32", "Windows has no POSIX modes");

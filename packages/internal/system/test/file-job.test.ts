@@ -53,13 +53,17 @@ it.each([
       ["write", 1, 3],
       ["setAttributes", attributes],
       ["sync"],
+      ["createEmpty", at("claim")],
       ["expectUnused", at("new")],
+      ["tryRemove", at("claim")],
+      ["tryRemove", at("claim")],
+      ["expectUnused", at("claim")],
       ["rename", at("staged"), at("new")],
       ["stat", at("new"), true],
     ],
     [
       ["open", at("old"), "read"],
-      ["expectVersion", (await lstat("old")).version],
+      ["expectVersion", (await lstat("old")).contentVersion ?? ""],
       ["read", 4, 7],
     ],
     [["stat", at("link"), false]],
@@ -74,6 +78,7 @@ it.each([
       ["rename", at("old"), at("link")],
     ],
     [["open", at("link"), "create"]],
+    [["createEmpty", at("old")]],
     [["stat", at("link"), true]],
   ];
   expect(await run({ ...job, sequences, content })).toEqual([
@@ -81,7 +86,7 @@ it.each([
     { bytesRead: 2 },
     { stats: await lstat("link") },
     { stats: await lstat("sticky") },
-    ...["ECHANGED", "EEXIST", "EEXIST", "ENOENT"].map((code) => ({
+    ...["ECHANGED", "EEXIST", "EEXIST", "EEXIST", "ENOENT"].map((code) => ({
       error: expect.objectContaining({ code }),
     })),
   ]);

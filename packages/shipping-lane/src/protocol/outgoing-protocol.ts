@@ -93,6 +93,11 @@ export class OutgoingProtocol {
     return this.#resumed;
   }
 
+  /** The bytes of content that have been sent or copied. */
+  get sent(): number {
+    return this.#sent;
+  }
+
   /** The size of the content, which in a batch excludes the files that are not needed. */
   get size(): number | null {
     return this.#size;

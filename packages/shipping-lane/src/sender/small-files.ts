@@ -8,6 +8,7 @@ import {
   createFileError,
   createSizeError,
   createTimeoutError,
+  getContentVersion,
   type SourceLimits,
 } from "./file-source.js";
 
@@ -22,6 +23,7 @@ interface ListedFile {
   readonly path: string;
   readonly size: number | null;
   readonly version: string;
+  readonly contentVersion: string;
 }
 
 /**
@@ -34,14 +36,14 @@ export async function readFiles(
 ): Promise<Uint8Array[]> {
   const starts: number[] = [];
   let end = 0;
-  const sequences = files.map(({ path, size, version }): FileStep[] => {
+  const sequences = files.map(({ path, size, contentVersion }): FileStep[] => {
     const start = end;
     starts.push(start);
     // Generated files, such as those in /proc, report a size of 0. Reading a byte detects them.
     end += Math.max(size ?? 0, 1);
     return [
       ["open", `${tree.root}/${path}`, "read"],
-      ["expectVersion", version],
+      ["expectVersion", contentVersion],
       ["read", start, end],
     ];
   });
@@ -58,15 +60,28 @@ export async function readFiles(
   });
 }
 
-/** Checks that each path still has its listed version. Fails like {@link readFiles}. */
+/**
+ * Checks that each path still has the content that was read. Fails like {@link readFiles}.
+ * A file is read again if only its ctime has changed, as it does with a new hard link.
+ */
 export async function assertFilesUnchanged(
   tree: SourceTree,
   files: readonly ListedFile[],
+  contents: readonly Uint8Array[],
 ): Promise<void> {
   const results = await statFiles(tree, files);
-  for (const [at, { path, version }] of files.entries()) {
+  const suspects = new Map<ListedFile, Uint8Array>();
+  for (const [at, file] of files.entries()) {
     const { error, stats } = results[at] as StepResult;
-    if (stats?.version !== version) throw createReadError(tree, path, error, ["ENOENT", "ENOTDIR"]);
+    if (stats === undefined || getContentVersion(stats) !== file.contentVersion)
+      throw createReadError(tree, file.path, error, ["ENOENT", "ENOTDIR"]);
+    if (stats.version !== file.version) suspects.set(file, contents[at] as Uint8Array);
+  }
+  if (suspects.size === 0) return;
+  const current = await readFiles(tree, [...suspects.keys()]);
+  for (const [at, [{ path }, sent]] of [...suspects].entries()) {
+    const isEqual = Buffer.compare(sent, current[at] as Uint8Array) === 0;
+    if (!isEqual) throw createReadError(tree, path, undefined, []);
   }
 }
 

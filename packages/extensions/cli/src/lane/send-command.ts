@@ -5,6 +5,7 @@ import type { Connection } from "@octopii/interfaces";
 import {
   createShippingLane,
   isLaneError,
+  type LaneError,
   type OnProgress,
   type ShippingLane,
   type TransferResult,
@@ -28,8 +29,8 @@ too large, or whose name is taken or invalid, is skipped. Progress goes to
 stderr.
 
 A directory arrives with its modes and times at "octopii receive --recursive",
-and with its symbolic links at "octopii receive --links". Each link or special
-file that is left out is listed, and counts as a file that was not sent.
+and with its symbolic links at "octopii receive --links". If a link or special
+file is left out, the rest is sent, and the command names it and exits with 1.
 
 The file "-" is stdin, which cannot be resumed. Its name at the receiver is
 "stdin" unless you pass --name.
@@ -114,7 +115,7 @@ async function send(
       } catch (error) {
         // Continue with the next file, so that a rerun gets past files that were already delivered
         // or will always be rejected.
-        if (!isLaneError(error) || !isPerFileError(error.code, files.length)) throw error;
+        if (!isLaneError(error) || !isPerFileError(error, files.length)) throw error;
         line.printLine(`octopii: ${file}: ${describeError(error)}`);
         if (json)
           io.stdout.write(
@@ -134,9 +135,7 @@ async function send(
   }
 }
 
-const skipReasons = {
-  "link-refused": 'the receiver refused the link. Run "octopii receive" with --links',
-  "unsafe-link": "the link may lead out of the directory, or its target is not UTF-8",
+const skipReasons: Readonly<Record<string, string>> = {
   "special-file": "it is a socket, pipe or device",
   "partial-file": "it belongs to an unfinished transfer",
 };
@@ -155,7 +154,7 @@ async function sendDirectory(
   const durationMs = Math.round(performance.now() - startedAt);
   for (const { path, reason } of result.skipped)
     line.printLine(
-      `octopii: Skipped ${name}/${sanitizeText(path, path.length)}: ${skipReasons[reason]}.`,
+      `octopii: Skipped ${name}/${sanitizeText(path, path.length)}: ${skipReasons[reason] ?? reason}.`,
     );
   const { peer } = connection;
   const fields = { name, ...result, peer: peer.name, nodeId: peer.nodeId, durationMs };
@@ -168,8 +167,9 @@ async function sendDirectory(
  * Whether to skip the current file and continue. If there is only one file, an invalid name is
  * thrown instead, so that the command exits with code 2.
  */
-function isPerFileError(code: string, fileCount: number): boolean {
+function isPerFileError({ code, details }: LaneError, fileCount: number): boolean {
   return (
+    (code === "OCTOPII_LANE_REJECTED" && details.failedEntries !== undefined) ||
     code === "OCTOPII_LANE_EXISTS" ||
     code === "OCTOPII_LANE_TOO_LARGE" ||
     (code === "OCTOPII_LANE_NAME_INVALID" && fileCount > 1)

@@ -1,0 +1,94 @@
+import type { FileSystem } from "@octopii/interfaces";
+import { describe, expect, it } from "vitest";
+import { ExclusiveRenamer } from "../src/receiver/exclusive-rename.js";
+import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
+
+const job = { root: "/in", signal: new AbortController().signal, onWork: () => undefined };
+
+/** Returns a function that publishes a file as `/in/f`, as a separate process would. */
+async function setUp(seed = 1) {
+  const harness = await LaneHarness.open(seed);
+  const { fileSystem, clock, scheduler, random } = harness.b;
+  const prepare = async (writer: number, beforeCall: () => unknown = () => undefined) => {
+    const temporary = `/in/.octopii-lane-1-${"0".repeat(32)}-1-${writer}`;
+    const file = await harness.wait(fileSystem.open(temporary, { mode: "create" }));
+    await harness.wait(file.write([Uint8Array.of(writer)], 0).then(() => file.close()));
+    const delayed = new Proxy(fileSystem, {
+      get:
+        (target, name: "rename") =>
+        async (...args: [string, string]) => {
+          await beforeCall();
+          return target[name](...args);
+        },
+    }) as FileSystem;
+    const dependencies = { fileSystem: delayed, clock, scheduler, random };
+    const renamer = new ExclusiveRenamer(dependencies as never);
+    return async () => {
+      const [error] = await renamer.renameAll([{ temporary, path: "/in/f" }], job);
+      return (error as { code: string } | undefined)?.code ?? "saved";
+    };
+  };
+  const expectOneWinner = (results: string[]): void => {
+    expect(results.filter((result) => result !== "EEXIST")).toEqual(["saved"]);
+    expect(harness.cached("/in/f")?.[0]).toBe(results.indexOf("saved"));
+  };
+  return { harness, prepare, expectOneWinner };
+}
+
+describe("of several writers of one path", () => {
+  it("exactly one wins, whatever their pauses", async () => {
+    for (let seed = 1; seed <= 200; seed++) {
+      const { harness, prepare, expectOneWinner } = await setUp(seed);
+      const { random, scheduler } = harness.b;
+      const pause = () =>
+        new Promise<void>((resolve) => scheduler.setTimer(3 ** (random.uint32() % 5), resolve));
+      const writers = [await prepare(0, pause), await prepare(1, pause), await prepare(2, pause)];
+      expectOneWinner(await harness.wait(Promise.all(writers.map((publish) => publish()))));
+    }
+  });
+
+  it.each([1, 2, 3, 4])("one that stops before call %i blocks no other", async (call) => {
+    const { harness, prepare, expectOneWinner } = await setUp();
+    let calls = 0;
+    let resume = (): void => undefined;
+    const stop = () => ++calls === call && new Promise<void>((resolve) => (resume = resolve));
+    const [first, second] = [await prepare(0, stop), await prepare(1)];
+    const stopped = first();
+    await harness.wait(
+      new Promise<void>((resolve) => harness.b.scheduler.setTimer(1_000, resolve)),
+    );
+    expect(await harness.wait(second())).toBe("saved");
+    resume();
+    expectOneWinner([await harness.wait(stopped), "saved"]);
+    expect((await harness.names()).filter((name) => name.includes("claim"))).toEqual([]);
+  });
+});
+
+it.each(["file", "directory"])("two lanes never both confirm a %s at one path", async (type) => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const harness = await LaneHarness.open(seed);
+    const lanes = [harness.receiver, harness.lane(harness.b)];
+    const sends: (() => Promise<unknown>)[] = [];
+    for (const [at, lane] of lanes.entries()) {
+      lane.onOffer = (offer) => offer.saveTo("/in/x", { recursive: true });
+      const address = `b:800${at}`;
+      const onConnection = lane.serve.bind(lane);
+      await harness.wait(harness.b.transport.listen({ address, onConnection }));
+      const connection = await harness.wait(harness.a.transport.connect(address));
+      await harness.wait(harness.a.fileSystem.makeDirectory(`/out/${at}`));
+      await harness.put(`/out/${at}/f`, content(10, at + 1));
+      await harness.put(`/out/${at}/only-${at}`, content(10));
+      sends.push(() =>
+        type === "file"
+          ? harness.sender.sendFile(connection, `/out/${at}/f`)
+          : harness.sender.sendDirectory(connection, `/out/${at}`),
+      );
+    }
+    const errors = await harness.wait(Promise.all(sends.map((send) => captureError(send()))));
+    expect(errors.filter(Boolean)).toMatchObject([{ code: "OCTOPII_LANE_EXISTS" }]);
+    const saved = harness.cached(type === "file" ? "/in/x" : "/in/x/f");
+    expect(fingerprint(saved)).toBe(fingerprint(content(10, errors.indexOf(null) + 1)));
+    await harness.wait(Promise.all(lanes.map((lane) => lane.close())));
+    expect(await harness.names()).toEqual(["x"]);
+  }
+});
