@@ -42,7 +42,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
           "custom-transport",
         ),
       },
-      { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
+      { text: "Use one part", items: linkToGuides("raft", "rpc", "quic") },
       ...linkTo("migrate-from-rust"),
     ],
   },

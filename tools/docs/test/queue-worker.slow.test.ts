@@ -42,7 +42,7 @@ it.each([
   "the WAL guide's worker skips no job when it is killed with a %s queue",
   { timeout: 120_000 },
   async (state, limits) => {
-    const example = loadExample("docs/guides/wal.md", "// parallel-worker.ts", {
+    const example = loadExample("docs/parts/walrus.md", "// parallel-worker.ts", {
       "const retryDelayMs = 1_000;": createProgram(limits),
     });
     const file = compileExample(example);

@@ -15,14 +15,14 @@ const expectOutput = async (example: Example, expectedOutput: string) =>
 
 describe("the documentation", { timeout }, () => {
   it("recovers the WAL example's state in a second run", async () => {
-    const example = loadExample("docs/guides/wal.md", "// stock.ts");
+    const example = loadExample("docs/parts/walrus.md", "// stock.ts");
     await expectOutput(example, "3");
     await expectOutput(example, "6");
   });
 
   it("keeps the appends that are in flight when a timer compacts the WAL example", async () => {
     // Each run prints what it has recovered. Only the timer compacts.
-    const example = loadExample("docs/guides/wal.md", "// stock.ts", {
+    const example = loadExample("docs/parts/walrus.md", "// stock.ts", {
       "await compact();": `let compactions = 0;
         const timer = setInterval(() => void compact().then(() => compactions++), 1);
         await Promise.all(Array.from({ length: 20 }, async () => {
