@@ -87,6 +87,10 @@ export class BackupNonces {
   async restore(reader: ChunkReader): Promise<void> {
     const header = await reader.expect(8);
     const [ownerId, count] = [readU32(header, 0), readU32(header, 4)];
+    // This section has no version, and the oldest snapshots have the application's state in its
+    // place. Refuse what `encode` cannot have written: an owner is only recorded with a nonce.
+    if (count > maxNonces || (count === 0 && ownerId !== 0))
+      throw new Error("The snapshot's backup nonces are malformed.");
     const nonces: TermNonce[] = [];
     while (nonces.length < count) {
       const bytes = await reader.expect(recordBytes);
@@ -96,6 +100,8 @@ export class BackupNonces {
         lastIndex: readU64(bytes, 16),
       });
     }
+    if (!nonces.flatMap(Object.values).every(Number.isSafeInteger))
+      throw new Error("The snapshot's backup nonces are malformed.");
     if (getEnd(nonces) < getEnd(this.#nonces)) return;
     this.ownerId = ownerId;
     this.#nonces = nonces;

@@ -159,6 +159,8 @@ export function listBatchProblems(batch: Partial<StateBatch> | undefined): strin
 export interface EmbeddedStateMachine extends StateMachine {
   /** Lets the node repair a damaged or diverged state. Requires `snapshot` and `restore`. */
   readonly integrity?: StateIntegrity;
+  /** If a command of format 1 is too old to be applied, returns the last commit that reads it. */
+  findOldFormat?(command: Uint8Array): string | undefined;
   /** Lets a continuous backup be restored to the state machine's own revisions, not log indexes. */
   readonly revisions?: {
     getCurrent(): number;

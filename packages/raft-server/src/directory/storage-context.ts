@@ -70,6 +70,14 @@ export interface DirectoryOwner {
     /** False if the directory was claimed, but has never belonged to a cluster. */
     readonly hasData: boolean;
   }): void;
+  /** Decides whether a directory of format 1 can be converted. Default: it can. */
+  readonly oldData?: OldDataCheck | undefined;
+}
+
+/** Each method throws if the state machine cannot read the data. */
+export interface OldDataCheck {
+  checkSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  checkCommand(data: Uint8Array): void;
 }
 
 /** {@link StorageDependencies} with the defaults filled in. */

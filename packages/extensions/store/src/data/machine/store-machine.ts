@@ -14,7 +14,13 @@ import type { Engine, EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
-import { decodeEntry, encodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
+import {
+  decodeEntry,
+  encodeEntry,
+  type RequestSummary,
+  type StoreEntry,
+  writesAny,
+} from "./entry.js";
 import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
 
 const discardedResult = Uint8Array.of(0);
@@ -165,6 +171,17 @@ export class StoreMachine implements EmbeddedStateMachine {
   subscribe(listener: MachineListener): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
+  }
+
+  /** Early stores had a shorter header, and then listed their releases in one row. */
+  findOldFormat(command: Uint8Array): string | undefined {
+    try {
+      const releasesKey = encodeKey("$settings", "releases");
+      return writesAny(decodeEntry(command), [releasesKey]) ? "b5d97591" : undefined;
+    } catch {
+      // A proposal with another first byte was never a store's entry. Every release rejects it.
+      return command[0] === 1 ? "e242a475" : undefined;
+    }
   }
 
   apply(command: Uint8Array): Uint8Array {
