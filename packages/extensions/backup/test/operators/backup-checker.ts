@@ -105,6 +105,7 @@ export class BackupChecker {
     const path = `/restored-${this.#files++}`;
     const options = { ...target, createStateMachine: () => machine };
     const deletions = this.stored.objects.has("head") ? this.#deletions : null;
+    const namedIndexes = new Map(this.#namedIndexes);
     const info = await replayBackup({ destination }, path, options, this.#host).catch((error) => {
       if (isCoreError(error)) return error;
       throw error;
@@ -129,7 +130,7 @@ export class BackupChecker {
         expect(writtenAt, `${label}, but has a later write`).toBeLessThan(time + precisionMs);
     }
     // A restore may end with an object after the head, which another writer can still replace.
-    if (deletions === this.#deletions && revision <= (this.#namedIndexes.get(history) ?? 0))
+    if (deletions === this.#deletions && revision <= (namedIndexes.get(history) ?? 0))
       this.#promises.push({ history, revision, until: writtenAt + retentionMs });
     return { ...info, state, path };
   }
