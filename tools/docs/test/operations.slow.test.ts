@@ -9,11 +9,12 @@ import { expect, it } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { Deployment } from "./deployment.js";
-import { TaskPage } from "./task-page.js";
+import { readTaskSections, TaskPage } from "./task-page.js";
 
 const taskPages = readdirSync(join(repositoryRoot, "docs/operations"))
   .map((file) => basename(file, ".md"))
-  .filter((name) => name !== "index" && !name.startsWith("alerts-"));
+  .filter((name) => name !== "index" && !name.startsWith("alerts-"))
+  .concat(...readTaskSections().keys());
 
 /** Why a page has no scenario. The tests are in tools/deploy/test. */
 const notRun = {
@@ -173,7 +174,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     await shop.run(`${status} --certificates web-tls --addresses $ADDRESS_1`);
   },
 
-  async "back-up"(page, shop) {
+  async "backup#take-a-backup"(page, shop) {
     await shop.run(page.block("backup"));
     await shop.run(`cp today.backup copy; ${page.check("verify")} copy`);
     await shop.fail(`truncate -s -1 copy; ${page.check("verify")} copy`);
@@ -216,9 +217,9 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     await shop.setSeats(7);
   },
 
-  async restore(page, shop) {
+  async "backup#restore"(page, shop) {
     await shop.loseDisks(1, 6);
-    const restore = page.block("restore");
+    const restore = page.block("restore today");
     expect(await shop.fail(onHost(6, restore))).toContain("remove the join option");
     shop.configure(`unset ${page.span("_JOIN")}`);
     for (const id of [1, 6]) await shop.run(onHost(id, restore));
@@ -293,6 +294,6 @@ it("follows the task pages, whose checks stop an unsafe step", async ({ skip }) 
   for (const [name, follow] of Object.entries(scenarios)) {
     const page = new TaskPage(name);
     await follow(page, shop);
-    expect([...page.unused], `the commands of ${name}.md that did not run`).toEqual([]);
+    expect([...page.unused], `the commands of ${name} that did not run`).toEqual([]);
   }
 }, 1_200_000);

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { expect } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
@@ -7,7 +7,21 @@ import { parseCodeBlocks } from "../code-blocks.js";
 const listCodeSpans = (text: string): string[] =>
   [...text.matchAll(/`([^`\n]+)`/g)].map(([, code = ""]) => code);
 
-/** The commands of a page in docs/operations. */
+const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
+
+/** Returns the sections of docs/operate that end with a check, by names such as `backup#restore`. */
+export function readTaskSections(): Map<string, string> {
+  const tasks = new Map<string, string>();
+  for (const file of readdirSync(join(repositoryRoot, "docs/operate")))
+    for (const section of read(`docs/operate/${file}`).split(/^(?=## )/m)) {
+      if (!section.includes("\n### Check the result\n")) continue;
+      const anchor = section.slice(3, section.indexOf("\n")).toLowerCase().replaceAll(" ", "-");
+      tasks.set(`${basename(file, ".md")}#${anchor}`, section);
+    }
+  return tasks;
+}
+
+/** The commands of a page in docs/operations, or of a section from {@link readTaskSections}. */
 export class TaskPage {
   readonly text: string;
   /** The blocks and the final checks that a test must still run. */
@@ -16,10 +30,9 @@ export class TaskPage {
   readonly #checks: readonly string[];
 
   constructor(name: string) {
-    const path = `docs/operations/${name}.md`;
-    this.text = readFileSync(join(repositoryRoot, path), "utf8");
+    this.text = readTaskSections().get(name) ?? read(`docs/operations/${name}.md`);
     const lines = this.text.split("\n");
-    const blocks = parseCodeBlocks(path, this.text);
+    const blocks = parseCodeBlocks(name, this.text);
     const required = blocks.filter(
       ({ language, line }) => language === "sh" && !lines[line - 3]?.startsWith("<!-- tested in"),
     );

@@ -43,7 +43,7 @@ it('follows the runbook "I deleted the wrong rows"', async () => {
   await write("counts", [7, 71], [9], [10, 100]);
   const { snapshotIndex } = app.node.cluster.status();
   const guide = readFileSync(
-    new URL("../../../../docs/guides/backups.md", import.meta.url),
+    new URL("../../../../docs/operate/backup.md", import.meta.url),
     "utf8",
   );
   const results = [];

@@ -152,7 +152,7 @@ it("restores copies between a directory and a bucket", slow, async ({ skip }) =>
 it("fails the guide's cron line only for an old or damaged backup", slow, async ({ skip }) => {
   skip(process.platform === "win32", "Windows has no cron.");
   checkBuild();
-  const guide = readFileSync(new URL("../../../../../docs/guides/backups.md", import.meta.url));
+  const guide = readFileSync(new URL("../../../../../docs/operate/backup.md", import.meta.url));
   const [, line = ""] = /^0 \* \* \* \* (.*)$/m.exec(String(guide)) ?? [];
   const share = join(directory, "checked");
   const main = fileURLToPath(new URL("../../dist/main.js", import.meta.url));
