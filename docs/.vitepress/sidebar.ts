@@ -90,7 +90,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     items: [
       { text: "Operations", collapsed: true, items: linkTo(...listFolder("operations", "index")) },
       ...linkTo("security"),
-      ...linkToGuides("docker", "backups", "worker-thread"),
+      ...linkToGuides("docker", "worker-thread"),
     ],
   },
   {

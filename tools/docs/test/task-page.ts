@@ -9,7 +9,7 @@ const listCodeSpans = (text: string): string[] =>
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
-/** Returns the sections of docs/operate that end with a check, by names such as `backup#restore`. */
+/** Returns the sections of docs/operate that have a check, by names such as `backup#restore`. */
 export function readTaskSections(): Map<string, string> {
   const tasks = new Map<string, string>();
   for (const file of readdirSync(join(repositoryRoot, "docs/operate")))
