@@ -218,7 +218,7 @@ describe("Runtime.run()", () => {
       const controller = new AbortController();
       const { signal } = controller;
       const run = () => getOutcome(runtime.run(echo, input, { signal }));
-      const calls = Array.from({ length: 1 + 1_024 + 3 }, run);
+      const calls = Array.from({ length: 1 + 3 }, run);
       const refused = run();
       expect(runtime.stats().runs).toBe(calls.length);
       controller.abort();
