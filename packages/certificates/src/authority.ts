@@ -146,6 +146,12 @@ function sign(
 
 function checkKey(authority: IssuedCertificate): void {
   const certificate = parseCertificate(authority.certificate);
+  const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
+  const keyType = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyType;
+  if (keyType !== "prime256v1") {
+    const message = `The authority has a key of type ${keyType}, but Octopii signs only with ECDSA P-256. Issue the certificate with the tool that created the authority, or use createAuthority().`;
+    throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message);
+  }
   let matches: boolean;
   try {
     matches = certificate.checkPrivateKey(createPrivateKey(authority.privateKey));
