@@ -1,4 +1,5 @@
 import { posix, win32 } from "node:path";
+import { quoteStart } from "@octopii/common";
 import { LaneError } from "./errors.js";
 import { maxMetadataBytes, maxMetadataFields, maxNameBytes } from "./protocol/frame-format.js";
 
@@ -91,7 +92,7 @@ export function checkName(name: string): string {
   // The peer's platform is unknown here. A peer on Windows applies those rules itself.
   const problem = findNameProblem(name, false);
   if (problem === null) return name;
-  const message = `Invalid transfer name ${JSON.stringify(name)}: ${problem}. Choose another name.`;
+  const message = `Invalid transfer name ${quoteStart(name)}: ${problem}. Choose another name.`;
   throw new LaneError("OCTOPII_LANE_NAME_INVALID", message, { details: { name } });
 }
 

@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import type { Logger } from "@octopii/interfaces";
 import { getMessageWithCause } from "./errors.js";
+import { escapeControls } from "./text.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -44,10 +45,7 @@ export function formatLogLine(
   fields: Fields,
 ): string {
   const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${formatField(value)}`);
-  return `${time} ${level.padEnd(5)} ${message}${pairs.join("")}`.replace(
-    /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
-    (char) => `\\u${char.codePointAt(0)?.toString(16).padStart(4, "0")}`,
-  );
+  return escapeControls(`${time} ${level.padEnd(5)} ${message}${pairs.join("")}`);
 }
 
 function formatField(value: unknown): string {

@@ -1,4 +1,9 @@
-import { createArgumentError, formatLogLine, getMessageWithCause } from "@octopii/common";
+import {
+  createArgumentError,
+  escapeControls,
+  formatLogLine,
+  getMessageWithCause,
+} from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 
 /** From most to least verbose. */
@@ -38,8 +43,15 @@ function rejectSetting(problem: string): never {
   throw createArgumentError("Invalid environment", problem);
 }
 
-/** The JSON format: one object per line. Fields cannot override `time`, `level` or `message`. */
-export const jsonLine: Format = (time, level, message, fields) => {
+/**
+ * The JSON format: one object per line. Fields cannot override `time`, `level` or `message`.
+ * `JSON.stringify` leaves some characters that a terminal obeys, such as U+009B, so those are
+ * escaped too.
+ */
+export const jsonLine: Format = (time, level, message, fields) =>
+  escapeControls(toJson(time, level, message, fields));
+
+const toJson: Format = (time, level, message, fields) => {
   try {
     return JSON.stringify({ ...fields, time, level, message }, (_name, value: unknown) => {
       if (value instanceof Error) return { ...value, message: getMessageWithCause(value) };

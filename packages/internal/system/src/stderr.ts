@@ -1,5 +1,5 @@
 import type { Writable } from "node:stream";
-import { formatLogLine, shareAcrossCopies } from "@octopii/common";
+import { escapeLines, formatLogLine, shareAcrossCopies } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { createLineLogger, type Format, jsonLine, readLogSettings } from "./line-logger.js";
 
@@ -88,6 +88,6 @@ export function printToStderr(message: string, level: "warn" | "error" = "error"
   const time = new Date().toISOString();
   const line = settings.isJson
     ? jsonLine(time, level, message, {})
-    : `${time} ${level.padEnd(5)} octopii: ${message}`;
+    : `${time} ${level.padEnd(5)} octopii: ${escapeLines(message)}`;
   writeLogLine(process.stderr, `${line}\n`);
 }

@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, quoteForShell } from "@octopii/common";
 import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import type { TaskContext } from "@octopii/runtime";
@@ -163,11 +163,11 @@ export function getJoinState(
 }
 
 function removedMessage({ id, address }: Member): string {
-  return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${address}" or call addLearner().`;
+  return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${quoteForShell(address, "ADDRESS")}" or call addLearner().`;
 }
 
 function notContactedMessage({ id, address }: Member): string {
-  return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${address}".`;
+  return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${quoteForShell(address, "ADDRESS")}".`;
 }
 
 /** Returns an error if a member runs another state machine than `own`. */

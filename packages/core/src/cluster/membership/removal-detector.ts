@@ -1,3 +1,4 @@
+import { quoteForShell } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import type { Settings } from "../../options/settings.js";
@@ -89,7 +90,7 @@ export class RemovalDetector implements Feature {
     const { config, dependencies } = this.#context;
     dependencies.logger.warn(
       {},
-      `A member reports that this node was removed from the cluster. Stop it, or add it again with "octopii members add ${config.id} ${config.address}".`,
+      `A member reports that this node was removed from the cluster. Stop it, or add it again with "octopii members add ${config.id} ${quoteForShell(config.address, "ADDRESS")}".`,
     );
   }
 }

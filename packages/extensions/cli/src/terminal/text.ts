@@ -1,6 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { stripVTControlCharacters } from "node:util";
 
+export { escapeControls as escapeText } from "@octopii/common";
+
 /**
  * Starts one of the program's own control sequences, in place of `ESC [`. It is random, so that no
  * data can contain it.
@@ -9,16 +11,6 @@ export const csi: string = randomUUID();
 
 /** Turns each {@link csi} into the real introducer. */
 export const revealControls = (text: string): string => text.replaceAll(csi, "\x1b[");
-
-/** Replaces control and invisible characters, including line breaks, with JSON escapes. */
-export function escapeText(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) =>
-    character.replace(
-      /[\s\S]/g,
-      (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
-    ),
-  );
-}
 
 /** A text style. */
 export type Tone = "good" | "bad" | "warning" | "quiet" | "strong";
