@@ -103,6 +103,41 @@ it("fails no idempotent call on a frozen server, and repeats no other call", asy
   expect(await callAfterLookup()).toBe("aabb");
 });
 
+it("repeats no call if both servers are blocked, and resume one after the other", async () => {
+  const { channel, world, settle } = await start();
+  world.process("a").pause();
+  world.process("b").pause();
+  const calls = [1, 2, 3, 4].map(() => channel.call(ask, "", { idempotent: true }));
+  await world.runFor(6_000);
+  world.process("a").resume();
+  await world.runFor(300);
+  world.process("b").resume();
+  expect(((await settle(Promise.all(calls))) as string[]).sort().join("")).toBe("aabb");
+  expect(channel.stats()).toMatchObject({ callsCancelled: 0 });
+});
+
+it("leaves a frozen server if the other was also unresponsive when it fell silent", async () => {
+  const { channel, world, settle } = await start();
+  world.process("a").pause();
+  world.process("b").pause();
+  const calls = [1, 2].map(() => channel.call(ask, "", { idempotent: true }));
+  await world.runFor(4_500);
+  world.process("a").resume();
+  expect(await settle(Promise.all(calls))).toEqual(["a", "a"]);
+});
+
+it("leaves a frozen server for one to which it has no connection yet", async () => {
+  const { channel, world, settle, disconnect, dialErrors } = await start();
+  dialErrors.set("a:1", new Error("ECONNREFUSED"));
+  disconnect("a");
+  await world.runFor(100);
+  world.process("b").pause();
+  const call = channel.call(ask, "", { idempotent: true });
+  await world.runFor(500);
+  dialErrors.clear();
+  expect(await settle(call)).toBe("a");
+});
+
 it("leaves an idempotent call on a server whose handler is only slow", async () => {
   const { channel, routers, world, settle } = await start();
   const result = defer<string>();
