@@ -1,0 +1,89 @@
+import type { Timer } from "@octopii/interfaces";
+import { systemScheduler } from "@octopii/system";
+
+type Messages = AsyncIterableIterator<unknown>;
+type Caller = (request: unknown, options: unknown) => Promise<unknown> | Messages;
+
+/**
+ * Keeps the process alive while a client's calls run.
+ *
+ * The sockets and timers of the client are unreferenced, so that an idle one lets a script exit.
+ * Without another handle, the script would also exit in the middle of an awaited call. This class
+ * therefore has one ordinary timer for as long as any call, started stream or close is running.
+ */
+export class ProcessHold {
+  #running = 0;
+  #timer: Timer | null = null;
+
+  /** Returns a client whose calls and streams hold the process. */
+  wrapClient<Client extends object>(client: Client): Client {
+    const wrap =
+      (call: Caller): Caller =>
+      (request, options) => {
+        const result = call(request, options);
+        return "then" in result ? this.during(result) : this.#wrapStream(result);
+      };
+    const entries = Object.entries(client as Record<string, Caller>);
+    return Object.fromEntries(entries.map(([key, call]) => [key, wrap(call)])) as Client;
+  }
+
+  /** Holds the process until `work` has settled. */
+  during<T>(work: Promise<T>): Promise<T> {
+    this.#acquire();
+    return work.then(this.#releaseAndReturn, this.#releaseAndThrow);
+  }
+
+  /** A stream starts at its first `next()`, and ends when it is done, throws or is returned. */
+  #wrapStream(source: Messages): Messages {
+    let state: "new" | "running" | "ended" = "new";
+    const end = (): void => {
+      if (state === "running") this.#release();
+      state = "ended";
+    };
+    const onStep = (step: IteratorResult<unknown>): IteratorResult<unknown> => {
+      if (step.done) end();
+      return step;
+    };
+    const onError = (error: unknown): never => {
+      end();
+      throw error;
+    };
+    return {
+      next: () => {
+        if (state === "new") {
+          state = "running";
+          this.#acquire();
+        }
+        return source.next().then(onStep, onError);
+      },
+      return: (reason) => (source as Required<Messages>).return(reason).finally(end),
+      [Symbol.asyncIterator]() {
+        // This throws if the stream is spent.
+        source[Symbol.asyncIterator]();
+        return this;
+      },
+    };
+  }
+
+  #acquire(): void {
+    this.#running += 1;
+    this.#timer ??= systemScheduler.setTimer(Number.POSITIVE_INFINITY, () => undefined);
+  }
+
+  #release(): void {
+    this.#running -= 1;
+    if (this.#running > 0) return;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  readonly #releaseAndReturn = <T>(value: T): T => {
+    this.#release();
+    return value;
+  };
+
+  readonly #releaseAndThrow = (error: unknown): never => {
+    this.#release();
+    throw error;
+  };
+}
