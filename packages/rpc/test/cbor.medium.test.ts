@@ -124,12 +124,7 @@ describe("cborCodec", () => {
   });
 
   it("prevents prototype pollution", () => {
-    const decoded = codec.decode(hex("a1 69 5f5f70726f746f5f5f a1 61 78 01")) as Record<
-      string,
-      unknown
-    >;
-    expect(Object.getPrototypeOf(decoded)).toBe(Object.prototype);
-    expect(decoded.x).toBeUndefined();
+    expect(() => codec.decode(hex("a1 69 5f5f70726f746f5f5f a1 61 78 01"))).toThrow("__proto__");
     const parsed = codec.decode(codec.encode(JSON.parse('{"__proto__":{"x":1}}')));
     expect(Object.getPrototypeOf(parsed)).toBe(Object.prototype);
     expect(Object.entries(parsed as object)).toEqual([["__proto__", { x: 1 }]]);
