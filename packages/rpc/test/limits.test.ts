@@ -120,10 +120,11 @@ describe("client limits", () => {
   it("rejects metadata that is too large", async () => {
     const { client } = createHarness();
     const options = { metadata: { key: "v".repeat(8_192) } };
-    expect(await rejection(client.call(bytesMethod("x"), none, options))).toBeInstanceOf(
-      RangeError,
-    );
-    expect(() => client.notify(bytesOneWay("x"), none, options)).toThrow(RangeError);
+    expect(await rejection(client.call(bytesMethod("x"), none, options))).toMatchObject({
+      code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
+      outcome: "failed",
+    });
+    expect(() => client.notify(bytesOneWay("x"), none, options)).toThrow("metadata is too large");
   });
 });
 

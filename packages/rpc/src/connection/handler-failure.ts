@@ -20,7 +20,7 @@ export function createInternalError(method: string, failure: unknown): RpcError 
   const limit = describeCodecLimit(failure) ?? describeCodecLimit(objectOrEmpty(failure).cause);
   if (limit !== null) {
     const message = `The handler of "${method}" produced a message that exceeds a limit of its codec (${limit}). Send less in one message, or raise the limit on both ends.`;
-    return new RpcError("INTERNAL", message);
+    return new RpcError("RESOURCE_EXHAUSTED", message);
   }
   const summary =
     failure instanceof InvalidResponseError ? failure.summary : `The handler of "${method}" failed`;

@@ -33,6 +33,7 @@ async function start(addresses = ["a:1", "b:1"]) {
   const link = new Link("a:1", client, dialedAt, settings, {
     addresses,
     onStateChange: ({ state }) => states.push(state),
+    hasReadyLink: () => false,
     failOverFrom: (address) => failovers.push(address),
   });
   const call = (): Promise<unknown> => {

@@ -75,6 +75,21 @@ describe.each<[keyof RpcOptions, number, unknown]>([
   });
 });
 
+it.each<[keyof RpcOptions, number, unknown]>([
+  ["maxItems", 10, Array(20).fill(0)],
+  ["maxDepth", 3, nest(5)],
+  ["maxFrameBytes", 32_768, "x".repeat(40_000)],
+])("fails a response above %s with RESOURCE_EXHAUSTED", async (name, limit, value) => {
+  const { server, client, time } = createHarness({ server: { [name]: limit } });
+  const single = defineService("app", { get: unary<null, unknown>() });
+  registerService(server.router, single, { get: () => value });
+  const error = createServiceClient(client, single)
+    .get(null)
+    .catch((thrown) => thrown);
+  await time.settle();
+  expect(await error).toMatchObject({ status: "RESOURCE_EXHAUSTED", outcome: "unknown" });
+});
+
 describe.each<[string, NonNullable<ServiceOptions["limits"]>, unknown]>([
   ["maxItems", { maxItems: 300_000 }, Array(250_001).fill(0)],
   ["maxDepth", { maxDepth: 100 }, nest(80)],
