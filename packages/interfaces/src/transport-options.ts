@@ -33,7 +33,7 @@ export interface TlsTransportOptions {
   /**
    * The maximum number of incoming connections per listen address, including those still in the
    * handshake, and separately the maximum number of outgoing connections. Beyond it, incoming
-   * attempts are dropped and `connect()` rejects. Default: 3,072.
+   * attempts are refused and `connect()` rejects. Default: 3,072.
    */
   readonly maxConnections?: number;
   /**

@@ -21,6 +21,7 @@ import {
 } from "./options.js";
 import { Endpoint, type EndpointOwner } from "./session/endpoint.js";
 import type { QuicConnection } from "./session/quic-connection.js";
+import { renewalProtocol } from "./wire/renewal.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
 export const applicationProtocol: string = "octopii/1";
@@ -197,7 +198,7 @@ class QuicTransport
     return this.loadCredentials(credentials, (normalized) =>
       engine.createContext({
         ...normalized,
-        applicationProtocol,
+        applicationProtocols: [renewalProtocol, applicationProtocol],
         idleTimeoutMs: config.idleTimeoutMs,
         streamWindowBytes: config.streamWindowBytes,
         connectionWindowBytes: config.connectionWindowBytes,

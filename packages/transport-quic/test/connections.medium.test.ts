@@ -248,18 +248,50 @@ describe("connecting", () => {
 
   it("enforces maxConnections", async () => {
     const { listener, accepted } = await nodes.listening({ maxConnections: 2 });
-    const transport = await nodes.node(2, { connectTimeoutMs: 300, maxConnections: 3 });
+    const transport = await nodes.node(2, { maxConnections: 3 });
     const [first] = await Promise.all([
       transport.connect(listener.address),
       transport.connect(listener.address),
     ]);
     await expect(transport.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_TRANSPORT_UNREACHABLE",
+      code: "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
+      message: expect.stringContaining("raise maxConnections"),
     });
     first?.close(0, "");
     await until(() => accepted.length === 2);
     await accepted[0]?.closed;
     await transport.connect(listener.address);
+  });
+
+  it("fails a dial at once if the server has restarted since its Retry", async () => {
+    const before = await nodes.listening();
+    const after = await nodes.listening();
+    // The client's socket sends the first Initial to one listener, and the token to the other.
+    const getListenerPort = ({ listener }: typeof before) => Number(listener.address.split(":")[1]);
+    let port = getListenerPort(before);
+    let isTokenSent = false;
+    const open: UdpSockets["open"] = async (options) => {
+      const socket = await nodeUdpSockets.open({
+        ...options,
+        onDatagram: (...received) => {
+          port = getListenerPort(after);
+          options.onDatagram(...received);
+        },
+      });
+      const send = socket.send.bind(socket);
+      socket.send = (buffer, length, host) => {
+        // The first response to the token must be enough, so the client gets no second one.
+        if (isTokenSent) return socket.release(buffer);
+        isTokenSent = port === getListenerPort(after);
+        send(buffer, length, host, port);
+      };
+      return socket;
+    };
+    const transport = await nodes.node(2, {}, { sockets: { open } });
+    await expect(transport.connect(before.listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
+      message: expect.stringContaining("invalid Retry token"),
+    });
   });
 
   it("rejects on a closed transport", async () => {

@@ -69,7 +69,7 @@ export class RawClient {
     const binding = withoutCertificate ? bareBinding : onNative && (() => watchedBinding(onNative));
     const context = (await loadNativeEngine(binding)).createContext({
       ...credentials,
-      applicationProtocol,
+      applicationProtocols: [applicationProtocol],
       idleTimeoutMs: 10_000,
       streamWindowBytes: 65_536,
       connectionWindowBytes: 1_048_576,

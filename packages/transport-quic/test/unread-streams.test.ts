@@ -60,6 +60,7 @@ it.each([
     streamWindowBytes: streamKib * 1024,
     connectionWindowBytes: connectionKib * 1024,
     keyLogFile: null,
+    applicationProtocols: [],
   } as never);
   expect(config.setMaxConnectionWindow?.mock.lastCall?.[0]).toBeGreaterThanOrEqual(
     1.5 * config.setMaxStreamWindow?.mock.lastCall?.[0],

@@ -21,7 +21,7 @@ export class RejectionLog {
   }
 
   /** @param remote - the peer's address. The port is ignored because it changes with each dial. */
-  record(remote: string, reason: string): void {
+  record(remote: string, reason: string, message = "Peer identity rejected"): void {
     const key = `${remote.replace(/:\d+$/, "")} ${reason}`;
     const now = this.#clock.now();
     for (const [oldest, warnedAt] of this.#warnedAt) {
@@ -30,6 +30,6 @@ export class RejectionLog {
     }
     const shouldWarn = !this.#warnedAt.has(key) && this.#warnedAt.size < maxEntries;
     if (shouldWarn) this.#warnedAt.set(key, now);
-    this.#logger[shouldWarn ? "warn" : "debug"]({ remote, reason }, "Peer identity rejected");
+    this.#logger[shouldWarn ? "warn" : "debug"]({ remote, reason }, message);
   }
 }

@@ -89,13 +89,15 @@ export class StreamReceiver {
    * Moves the data of streams that were not read since the last call out of the engine, until
    * `maxBytes` are buffered. After its first credit, the engine's connection window may be as small
    * as 48 KiB whatever the configuration, so one unread stream could fill it.
+   * @param includesActive - Whether to move the data of streams that are being read as well.
    */
-  bufferIdleStreams(maxBytes: number): void {
+  bufferIdleStreams(maxBytes: number, includesActive = false): void {
     let room = maxBytes;
     for (const stream of this.#table.values()) room -= stream.bufferedBytes;
     for (const id of this.#engine.readableStreams()) {
       const stream = this.#table.get(id);
       if (stream === undefined || stream.isDiscarding || stream.partialPreamble !== null) continue;
+      if (includesActive) stream.wasRead = false;
       while (!stream.wasRead && !stream.isWireReceiveDone && room > 0) {
         const bytes = this.receive(stream, true);
         if (bytes === null) break;

@@ -70,7 +70,15 @@ export function destinationKey(datagram: Uint8Array): number {
     : -1;
 }
 
-/** Parses a long header. Returns null if it is truncated or an ID is too long for version 1. */
+/** Returns the last byte of the destination of a datagram that {@link destinationKey} accepts. */
+export function getLastDestinationByte(datagram: Uint8Array): number | undefined {
+  return datagram[(isLongHeader(datagram) ? 5 : 0) + connectionIdBytes];
+}
+
+/**
+ * Parses a long header. Returns null if it is truncated, or is of version 1 and has too long an ID.
+ * Other versions may have longer IDs, and must still get a response (RFC 9000 §17.2.1).
+ */
 export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
   return readLongHeader(new Reader(datagram));
 }
@@ -80,12 +88,8 @@ function readLongHeader(reader: Reader): LongHeader | null {
   const version = reader.unsigned(4);
   const destinationId = reader.view(reader.byte());
   const sourceId = reader.view(reader.byte());
-  if (
-    reader.failed ||
-    destinationId.length > maxConnectionIdBytes ||
-    sourceId.length > maxConnectionIdBytes
-  )
-    return null;
+  const hasLongId = Math.max(destinationId.length, sourceId.length) > maxConnectionIdBytes;
+  if (reader.failed || (hasLongId && version === quicVersion)) return null;
   const type = longTypes[(first >>> 4) & 3] ?? "initial";
   if (version !== quicVersion || type !== "initial")
     return { version, type, destinationId, sourceId, token: empty };
@@ -93,21 +97,27 @@ function readLongHeader(reader: Reader): LongHeader | null {
   return reader.failed ? null : { version, type, destinationId, sourceId, token };
 }
 
+/** Returns the length of the Initial or Handshake packet at the start of a datagram, or 0. */
+export function measureFirstPacket(datagram: Uint8Array): number {
+  const reader = new Reader(datagram);
+  const header = isLongHeader(datagram) ? readLongHeader(reader) : null;
+  const isHandshake = header?.type === "initial" || header?.type === "handshake";
+  reader.view(reader.varint());
+  return isHandshake && header.version === quicVersion && !reader.failed ? reader.offset : 0;
+}
+
 /**
  * Returns the length of the handshake packets at the start of a datagram. Any 0-RTT or 1-RTT packet
  * that is coalesced with them (RFC 9000 §12.2) lies beyond it.
  */
 export function measureHandshakePackets(datagram: Uint8Array): number {
+  const header = isLongHeader(datagram) ? parseLongHeader(datagram) : null;
+  // Version Negotiation and Retry packets have no length field, and fill their datagram.
+  if (header?.version === 0 || header?.type === "retry") return datagram.length;
   for (let length = 0; ; ) {
-    const reader = new Reader(datagram.subarray(length));
-    const header = isLongHeader(reader.bytes) ? readLongHeader(reader) : null;
-    if (header === null) return length;
-    // Version Negotiation and Retry packets have no length field, and fill their datagram.
-    if (length === 0 && (header.version === 0 || header.type === "retry")) return datagram.length;
-    const isHandshake = header.type === "initial" || header.type === "handshake";
-    reader.view(reader.varint());
-    if (header.version !== quicVersion || !isHandshake || reader.failed) return length;
-    length += reader.offset;
+    const packetBytes = measureFirstPacket(datagram.subarray(length));
+    if (packetBytes === 0) return length;
+    length += packetBytes;
   }
 }
 

@@ -1,7 +1,7 @@
 import { createDialError, transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
 import type { EngineConnection, EngineError } from "../../src/dependencies.js";
-import { ClosedConnections } from "../../src/session/endpoint.js";
+import { ClosedConnections } from "../../src/session/closed-connections.js";
 import { getEngineClose } from "../../src/session/quic-connection.js";
 import { QuicStream, type QuicStreamOwner } from "../../src/session/quic-stream.js";
 import { ReceiveBuffer } from "../../src/session/receive-buffer.js";

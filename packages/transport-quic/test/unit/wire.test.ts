@@ -182,6 +182,9 @@ describe("packet headers", () => {
       "handshake",
     );
     expect(parseLongHeader(long(7, 0, new Uint8Array(4), new Uint8Array(4), []))?.version).toBe(7);
+    expect(parseLongHeader(long(7, 0, new Uint8Array(255), new Uint8Array(21), []))?.version).toBe(
+      7,
+    );
     expect(parseLongHeader(long(1, 0, new Uint8Array(21), new Uint8Array(0), [0]))).toBeNull();
     expect(parseLongHeader(long(1, 0, new Uint8Array(4), new Uint8Array(4), [63, 1]))).toBeNull();
   });
