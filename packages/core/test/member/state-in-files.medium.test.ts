@@ -31,7 +31,7 @@ function createFileMembers(kind: Kind, { canReset = false } = {}) {
     await members.world.runFor(2_000);
     return ids.map(read);
   }
-  return { ...members, hooks, startAll, count };
+  return { ...members, hooks, startAll, count, read };
 }
 
 describe.each(kinds)("a state in files under %s", (kind) => {
@@ -49,18 +49,21 @@ describe.each(kinds)("a state in files under %s", (kind) => {
     expect(await count()).toEqual([2, 2, 2]);
   });
 
-  it.each(["log", "snapshot"])("restarts on a new member that got the %s", async (source) => {
-    const { startAll, start, count, findLeaders, node, run } = createFileMembers(kind);
-    await startAll();
-    await count();
-    const leader = node((await findLeaders())[0] as number);
-    if (source === "snapshot") await run(leader.snapshot());
-    await start(4, [1, 2, 3, 4], true);
-    await run(leader.add(4));
-    expect(await count([4])).toEqual([2]);
-    await start(4, [1, 2, 3, 4], true);
-    expect(await count([1, 4])).toEqual([3, 3]);
-  });
+  it.each(["first", "later"])(
+    "restarts on a new member that got the %s snapshot",
+    async (source) => {
+      const { startAll, start, count, findLeaders, node, run } = createFileMembers(kind);
+      await startAll();
+      await count();
+      const leader = node((await findLeaders())[0] as number);
+      if (source === "later") await run(leader.snapshot());
+      await start(4, [1, 2, 3, 4], true);
+      await run(leader.add(4));
+      expect(await count([4])).toEqual([2]);
+      await start(4, [1, 2, 3, 4], true);
+      expect(await count([1, 4])).toEqual([3, 3]);
+    },
+  );
 
   it("gets no command twice after a forced recovery", async () => {
     const { startAll, start, count, crash, recover } = createFileMembers(kind);
@@ -72,8 +75,13 @@ describe.each(kinds)("a state in files under %s", (kind) => {
     expect(await count([1])).toEqual([2]);
   });
 
-  it.each(["corrupt", "wipe"] as const)("is reset after the fault %s", async (fault) => {
-    const members = createFileMembers(kind, { canReset: true });
+  it.each([
+    ["corrupt", true],
+    ["corrupt", false],
+    ["wipe", true],
+    ["wipe", false],
+  ] as const)("is replaced after the fault %s (reset: %s)", async (fault, canReset) => {
+    const members = createFileMembers(kind, { canReset });
     await members.startAll();
     await members.count();
     await members.count();
@@ -83,15 +91,19 @@ describe.each(kinds)("a state in files under %s", (kind) => {
     expect(await members.count()).toEqual([3, 3, 3]);
   });
 
-  it("gets commands, an error and a reset if snapshot() throws", async () => {
-    const { startAll, count, hooks, logs } = createFileMembers(kind, { canReset: true });
+  it("gets no command until snapshot() stops throwing", async () => {
+    const { startAll, count, hooks, logs, world, read } = createFileMembers(kind, {
+      canReset: true,
+    });
     hooks.onSnapshot = () => {
       throw new Error("broken");
     };
     await startAll();
-    expect(await count()).toEqual([1, 1, 1]);
-    expect(logs.filter((line) => line.includes("a restart repeats commands"))).toHaveLength(3);
-    await startAll();
+    await expect(count()).rejects.toMatchObject({ outcome: "unknown" });
+    expect([1, 2, 3].map(read)).toEqual([0, 0, 0]);
+    expect(logs.join()).toContain("commands wait for it");
+    hooks.onSnapshot = () => undefined;
+    await world.runFor(6_000);
     expect(await count()).toEqual([2, 2, 2]);
   });
 });

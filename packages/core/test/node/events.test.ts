@@ -68,8 +68,10 @@ describe("node events", () => {
 
   it("reports a failed snapshot", async () => {
     const fault = new Error("a bug of the state machine");
-    const snapshot = (): never => {
-      throw fault;
+    let isBroken = false;
+    const snapshot = (): Uint8Array[] => {
+      if (isBroken) throw fault;
+      return [];
     };
     const restore = (): Promise<void> => Promise.resolve();
     const { world, leader } = await startCluster(
@@ -83,6 +85,7 @@ describe("node events", () => {
       { seed: 103 },
     );
     await world.runUntilSettled(leader().propose(bytes("a")));
+    isBroken = true;
     const failed = once(leader().events, "snapshot:failed");
     leader()
       .snapshot()

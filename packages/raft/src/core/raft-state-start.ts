@@ -13,5 +13,6 @@ export interface RaftStateStart {
   readonly hardState: HardState;
   readonly configuration: Configuration;
   readonly snapshot: SnapshotMetadata | null;
+  readonly takesFirstSnapshot?: boolean;
   readonly log: RaftLog;
 }
