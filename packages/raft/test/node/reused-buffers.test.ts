@@ -16,23 +16,17 @@ it.each(["resolved", "timed out"])("replicates a command reused after its call %
   await group.close();
 });
 
-it("applies the caller's own bytes only with copy: false", async () => {
-  const applied: Uint8Array[] = [];
-  const group = await Group.open({
-    dependencies: (id, { stateMachine }) => ({
-      stateMachine: {
-        apply: (commands) => {
-          if (id === 1) applied.push(...commands.map(({ data }) => data));
-          return stateMachine.apply(commands);
-        },
-      },
-    }),
-  });
+it("logs the caller's own bytes only with copy: false", async () => {
+  const group = await Group.open();
   const { node } = await group.elect(1);
   const command = set("key");
   await group.waitFor(node.propose(command));
   await group.waitFor(node.propose(command, { copy: false }));
-  expect(applied.map((data) => data === command)).toEqual([false, true]);
+  const logged = group
+    .member(1)
+    .events.flatMap((event) => (event.type === "applied" ? event.entries : []))
+    .filter(({ kind }) => kind === "command");
+  expect(logged.map(({ data }) => data === command)).toEqual([false, true]);
   await group.close();
 });
 
