@@ -2,6 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { BackupHistory } from "../../../packages/extensions/backup/src/index.js";
@@ -54,6 +55,7 @@ it.for(["typed", "store", "lmdb"])(
       expect(code, output).toBe(0);
       const node = await startLedger(newRelease, kind, options);
       await load.expectRows(node, rows);
+      expect((await node.getStatus()).clusterVersion).toBe(2);
       expect(await node.call("append", [{}])).toBeGreaterThanOrEqual(rows);
       await node.close();
     }
@@ -105,6 +107,17 @@ it.for(["typed", "store", "lmdb"])(
       await cluster.lead(3);
       await cluster.verify();
       await cluster.stop(3, "kill");
+      // The leader checks the versions four times a second.
+      await sleep(1_000);
+      expect(await cluster.listVersions()).toEqual([1, 1]);
+      await cluster.start(3, newRelease);
+    });
+    await runPhase("the version rises, and the old client continues", () =>
+      load.waitFor("version 2", async () => (await cluster.listVersions()).join() === "2,2,2"),
+    );
+    await runPhase("an old member is refused", async () => {
+      await cluster.stop(3, "close");
+      await cluster.expectRefusal(3, oldRelease);
       await cluster.start(3, newRelease);
     });
 

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
-/** The baseline until there is a release. It has the formats of version 0.1.0. */
-const firstBaseline = "79e6a9cd548746d16a21383513e2cfbf2c6ecc80";
+/** The last release that has no tag. Moving it forward would hide a change that breaks upgrades. */
+const firstBaseline = "7c2178c478fef3b91a93dbf2473ff5c2acd6d37d";
 
 /**
  * Returns the release from which users would upgrade to the working tree: the highest tag `vX.Y.Z`

@@ -98,6 +98,32 @@ export class MixedCluster {
     }
   }
 
+  /** Returns the cluster version of each node whose release reports one. */
+  async listVersions(): Promise<number[]> {
+    const statuses = await Promise.all([...this.#running.values()].map((node) => node.getStatus()));
+    return statuses.flatMap(({ clusterVersion }) => clusterVersion ?? []);
+  }
+
+  /** Checks that a stopped member can return with an old release neither with nor without data. */
+  async expectRefusal(id: number, project: string): Promise<void> {
+    await expect(this.start(id, project)).rejects.toThrow(
+      "node.json has format 3, but this release reads format 2. Run the release that wrote it.",
+    );
+    const { kind, root, ...shared } = this.#settings;
+    const options = { ...shared, cluster: "test", id, directory: join(root, "empty") };
+    const empty = await startLedger(project, kind, options);
+    await this.#load.waitFor(`the refusal of the ${empty.name}`, () =>
+      [...this.#running.values()].every(({ stderr }) => stderr.includes("too old for the cluster")),
+    );
+    await this.#load.waitFor(`the ${empty.name} to name the cause`, async () => {
+      const { members } = await empty.getStatus();
+      const causes = `${empty.stderr} ${members.map((one) => one.connectionError)}`;
+      return /runs the same version|needs a newer release/.test(causes);
+    });
+    expect((await empty.getStatus()).lastIndex).toBe(0);
+    await empty.kill();
+  }
+
   async #expectHealthy(id: number): Promise<void> {
     const node = this.getNode(id);
     const { role, alarms } = await node.getStatus();
