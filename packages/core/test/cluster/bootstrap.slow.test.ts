@@ -48,12 +48,12 @@ describe("bootstrap", () => {
     }
   });
 
-  it.each([0, 1, 2, 3])("completes after disk write %i of a single node fails", async (skip) => {
+  it.each([0, 1, 2, 3, 4])("completes after disk write %i of a single node fails", async (skip) => {
     for (let seed = 0; seed < 8; seed++) {
       const cluster = withWrites(createCluster(keyValueStore, { seed, size: 1 }));
       await cluster.start(1);
       cluster.world.process("n1").disk.failNext("write", { code: "EIO", skip });
-      await cluster.world.runFor(2_000);
+      await cluster.world.runFor(5_000);
       cluster.crash(1);
       await cluster.start(1);
       await cluster.write(1);

@@ -172,6 +172,8 @@ describe.each(kinds)("a member of %s()", (kind) => {
     await start(1, [1]);
     expect(await write()).toEqual([2, 1]);
     expect(logs).toContain("1 Created a new cluster, because no listed member has data");
+    // In its first minute, the new cluster would stop at the contact.
+    await world.runFor(60_000);
     world.network.heal();
     expect(await write()).toEqual([3, 2]);
     await world.runFor(40_000);
@@ -183,6 +185,7 @@ describe.each(kinds)("a member of %s()", (kind) => {
 
   it("reports the others if its directory is a copy from before the growth", async () => {
     const cluster = await startCluster([1]);
+    await cluster.world.runFor(60_000);
     const copy = cluster.disk(1).durableImage();
     await grow(cluster);
     cluster.crash(1);

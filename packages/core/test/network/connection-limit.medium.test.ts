@@ -59,7 +59,15 @@ describe("maxClients", () => {
       };
       const directory = await mkdtemp(join(tmpdir(), "octopii-clients-"));
       const node = createNode(
-        { id: 1, cluster, directory, members: members.slice(0, 1), tickMs: 10, maxClients: 1 },
+        {
+          id: 1,
+          cluster,
+          directory,
+          members: members.slice(0, 1),
+          tickMs: 10,
+          maxClients: 1,
+          tuning: { reconnectMaxMs: 10 },
+        },
         { stateMachine: keyValueStore(), transport },
       );
       onTestFinished(() => node.close().then(() => rm(directory, { recursive: true })));

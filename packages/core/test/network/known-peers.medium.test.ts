@@ -97,6 +97,8 @@ describe("a node that was bootstrapped as a separate cluster", () => {
     await world.runUntilSettled(node.start());
     await world.runUntil(() => node.isLeader);
     await world.runUntilSettled(keyValueClient(node).put("whose", bytes("mine")));
+    // In its first minute, the node would stop at the contact.
+    await world.runFor(60_000);
     await world.runUntilSettled(leader().addLearner(4, own.address));
     await world.runUntilSettled(keyValueClient(leader()).put("whose", bytes("ours")));
     await world.runFor(5_000);

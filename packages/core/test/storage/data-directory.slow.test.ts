@@ -69,7 +69,7 @@ class Harness {
       directory: "/data",
       members: [{ id: 1, address }],
       tickMs: 20,
-      tuning: { logSegmentBytes: 4_096 },
+      tuning: { logSegmentBytes: 4_096, reconnectMaxMs: 10 },
       ...credentials,
     };
     this.node = createNode(options, {

@@ -28,6 +28,7 @@ it("claims a destination, deletes only the earlier history, and turns the backup
       directory: join(directory, disk),
       ...(backup && { backup }),
       tickMs: 10,
+      tuning: { reconnectMaxMs: 10 },
     };
     const node = createStoreNode(coordinationStore, options, {
       transport: await createTransport({ credentials }),

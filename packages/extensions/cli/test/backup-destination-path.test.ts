@@ -20,7 +20,16 @@ async function create(backup: string): Promise<Node> {
   const [port] = await reservePorts(1);
   const members = [{ id: 1, address: `127.0.0.1:${port}` }];
   return createNode(
-    { cluster, id: 1, members, directory: "data", credentials, transport: "tcp", backup },
+    {
+      cluster,
+      id: 1,
+      members,
+      directory: "data",
+      credentials,
+      transport: "tcp",
+      backup,
+      tuning: { reconnectMaxMs: 10 },
+    },
     { stateMachine: keyValueStore(), continuousBackup },
   );
 }

@@ -46,7 +46,13 @@ beforeAll(async () => {
   config = await writeClient(directory, cluster, authority, members);
   const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "node-1" });
   const credentials = { ...own, authorities: authority.certificate };
-  const options = { cluster, id: 1, members, directory: join(directory, "node") };
+  const options = {
+    cluster,
+    id: 1,
+    members,
+    directory: join(directory, "node"),
+    tuning: { reconnectMaxMs: 10 },
+  };
   const noop = (): void => undefined;
   const logger = { trace: noop, debug: noop, info: noop, warn: noop, error: noop };
   node = createStoreNode(store, options, {

@@ -22,7 +22,13 @@ it("clears the alarm of a single node whose clock was ahead", async () => {
   });
   let errorMs = 30 * 86_400_000;
   const clock = { now: () => performance.now(), wallTime: () => Date.now() + errorMs };
-  const options = { cluster, id: 1, members, directory: join(directory, "node") };
+  const options = {
+    cluster,
+    id: 1,
+    members,
+    directory: join(directory, "node"),
+    tuning: { reconnectMaxMs: 10 },
+  };
   await using node = createStoreNode(coordinationStore, options, { transport, clock });
   await node.start();
   await node.commands.kvPut({ key: "k", value: "v" });

@@ -30,7 +30,11 @@ async function measureStarts(host: string, cluster: string, port = 7000): Promis
 it("accepts the first write of a single node before the first tick", async () => {
   for (const ms of await measureStarts("localhost", "development")) expect(ms).toBeLessThan(100);
   for (const ms of await measureStarts("localhost", "test", 0)) expect(ms).toBeLessThan(100);
-  for (const ms of await measureStarts("n1", "test")) expect(ms).toBeLessThan(100);
+});
+
+it("listens for other members only at the first start of a node that they could know", async () => {
+  const times = await measureStarts("n1", "test");
+  expect(times.map((ms) => Math.floor(ms / 200) * 200)).toEqual([3_000, 0, 0]);
 });
 
 it.each(["startNode", "createStoreNode"])("%s never shares an engine in memory", async (call) => {

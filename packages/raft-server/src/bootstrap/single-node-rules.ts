@@ -29,9 +29,9 @@ interface StoredMembership {
 /**
  * Keeps a node that has lost its disk from creating a second cluster.
  *
- * A node that lists only itself and has no data cannot know whether it is new or wiped. Waiting for
- * other members to dial it would not settle that, because a partition can outlast any wait. It
- * creates a cluster at once, so those options must never belong to a member of a larger cluster:
+ * A node that lists only itself and has no data cannot know whether it is new or wiped. It listens
+ * for other members (see `FounderGuard`), but a partition can outlast any wait. It then creates a
+ * cluster, so those options must never belong to a member of a larger cluster:
  *
  * 1. Such a node accepts no second member.
  * 2. It refuses to run if its cluster has other members.

@@ -1,17 +1,16 @@
-import { hashFnv1a, ifMissing } from "@octopii/common";
+import { hashFnv1a } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { RaftServerError } from "../errors.js";
+import { readTextFile, replaceTextFile } from "../storage/text-file.js";
 
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
 /**
- * Format 3 adds `clusterVersion`. A directory without one keeps format 2, so that its node can be
- * rolled back to a release that knows no cluster versions.
+ * Format 3 adds `clusterVersion`, `isOnProbation` and `contestedBy`. A directory without them keeps
+ * format 2, so that its node can be rolled back to a release that knows none of them.
  */
 const formatVersion = 3;
 const unversionedFormat = 2;
-/** Enough for any valid file, even with the maximum number of authorities and peers. */
-const maxIdentityBytes = 64 * 1024;
 /** The contents of `node.json` from the start of a restore until its last step replaces it. */
 export const unfinishedRestoreText = '{"restore":"unfinished"}\n';
 
@@ -31,6 +30,10 @@ export interface BootstrapState {
   readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
   /** On an initial member that has bootstrapped or was restored, the initial members' IDs. */
   readonly bootstrapIds?: readonly NodeId[];
+  /** Present during the first minute of a cluster that this node created alone. */
+  readonly isOnProbation?: true | undefined;
+  /** The node of another cluster that made contact in that minute. This node then never starts. */
+  readonly contestedBy?: NodeId | undefined;
   /** The cluster version that a release must support to use this directory; absent for 1. */
   readonly clusterVersion?: number;
 }
@@ -62,7 +65,7 @@ export async function readIdentity(
   directory: string,
 ): Promise<DirectoryIdentity | "corrupt" | null> {
   const path = `${directory}/${identityFile}`;
-  const text = await readText(fileSystem, path);
+  const text = await readTextFile(fileSystem, path);
   if (text === null) return null;
   if (text === unfinishedRestoreText)
     throw mismatchError(
@@ -90,20 +93,10 @@ export async function writeIdentity(
   directory: string,
   identity: DirectoryIdentity,
 ): Promise<void> {
-  const temporary = `${directory}/${identityFile}.new`;
-  await fileSystem.remove(temporary).catch(ifMissing(undefined));
-  const file = await fileSystem.open(temporary, { mode: "create" });
-  try {
-    const format = identity.clusterVersion === undefined ? unversionedFormat : formatVersion;
-    const value = { format, ...identity };
-    const text = JSON.stringify({ ...value, checksum: hashFnv1a(JSON.stringify(value)) });
-    await file.write([new TextEncoder().encode(`${text}\n`)], 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await fileSystem.rename(temporary, `${directory}/${identityFile}`);
-  await fileSystem.syncDirectory(directory);
+  const addition = identity.clusterVersion ?? identity.isOnProbation ?? identity.contestedBy;
+  const value = { format: addition === undefined ? unversionedFormat : formatVersion, ...identity };
+  const text = JSON.stringify({ ...value, checksum: hashFnv1a(JSON.stringify(value)) });
+  await replaceTextFile(fileSystem, directory, identityFile, `${text}\n`);
 }
 
 /** Whether `node.json` is the one that `markUnfinishedRestore` writes. */
@@ -111,7 +104,7 @@ export async function hasUnfinishedRestore(
   fileSystem: FileSystem,
   directory: string,
 ): Promise<boolean> {
-  return (await readText(fileSystem, `${directory}/${identityFile}`)) === unfinishedRestoreText;
+  return (await readTextFile(fileSystem, `${directory}/${identityFile}`)) === unfinishedRestoreText;
 }
 
 /** Creates a `DATA_DIRECTORY_MISMATCH` error. */
@@ -125,17 +118,5 @@ function parse(text: string): Record<string, unknown> | null {
     return typeof value === "object" ? (value as Record<string, unknown> | null) : null;
   } catch {
     return null;
-  }
-}
-
-async function readText(fileSystem: FileSystem, path: string): Promise<string | null> {
-  const file = await fileSystem.open(path, { mode: "read" }).catch(ifMissing(null));
-  if (file === null) return null;
-  try {
-    const bytes = new Uint8Array(Math.min(await file.size(), maxIdentityBytes));
-    const length = await file.read(bytes, 0);
-    return new TextDecoder().decode(bytes.subarray(0, length));
-  } finally {
-    await file.close();
   }
 }

@@ -25,8 +25,9 @@ export interface RaftServerOptions extends StorageOptions, RaftNodeOptions {
    * which forms once all of them run with the same IDs and none has data. Later changes replicate
    * their addresses.
    *
-   * A node that lists only itself creates a cluster whenever its directory is empty. It therefore
-   * accepts no second member: to grow, list the new nodes too, and restart it.
+   * A node that lists only itself creates a cluster if its directory is empty, and no member of an
+   * existing one dials it within three seconds. It therefore accepts no second member: to grow,
+   * list the new nodes too, and restart it.
    */
   readonly members: readonly MemberAddress[];
   /**
@@ -43,7 +44,10 @@ export interface RaftServerOptions extends StorageOptions, RaftNodeOptions {
   readonly bootstrap?: boolean;
   /** Default: this node's address in `members`. */
   readonly listenAddress?: string;
-  /** The maximum backoff between two dials of a member. Default: 500. */
+  /**
+   * The maximum backoff between two dials of a member. A new cluster of one first listens for six
+   * times as long, and at most for three seconds. Default: 500.
+   */
   readonly reconnectMaxMs?: number;
 }
 

@@ -58,7 +58,11 @@ beforeAll(async () => {
   };
   const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "node-1" });
   const options = { cluster, id: 1, members: [{ id: 1, address }], directory: join(root, "data") };
-  node = await startNode(shop, { ...options, certificates: save("node", own) });
+  node = await startNode(shop, {
+    ...options,
+    tuning: { reconnectMaxMs: 10 },
+    certificates: save("node", own),
+  });
   const serve = async (role: "admin" | "read-write") => {
     const files = save(
       role,

@@ -94,6 +94,7 @@ export async function startApplication(
     directory: data,
     certificates: directory,
     tickMs: 10,
+    tuning: { reconnectMaxMs: 10 },
     ...options,
   };
   const start = async (version: number): Promise<RunningApplication> => {

@@ -60,6 +60,7 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
       directory: join(directory, "data"),
       members,
       tickMs: 10,
+      tuning: { reconnectMaxMs: 10 },
       engine: observeWrites(onChange),
     },
     { transport },

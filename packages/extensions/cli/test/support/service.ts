@@ -139,7 +139,9 @@ export class Service {
   ): Promise<void> {
     await this.stop(id);
     this.select(id);
-    const node = createNode({ ...readEnvironment(), ...options } as NodeOptions, {
+    // A short backoff shortens a single node's wait for other members before it creates a cluster.
+    const quick = this.addresses.size === 1 && { tuning: { reconnectMaxMs: 10 } };
+    const node = createNode({ ...readEnvironment(), ...quick, ...options } as NodeOptions, {
       stateMachine,
       continuousBackup,
       logger: noopLogger,

@@ -45,8 +45,9 @@ export async function createSingleNode(directory: string): Promise<SingleNode> {
     privateKey: "node.key",
     authorities: "authority.pem",
     // A short tick for a fast election, and small segments so that a few writes create several.
+    // A short backoff shortens the wait for other members before the cluster is created.
     tickMs: 10,
-    tuning: { logSegmentBytes: 8 * 1024 },
+    tuning: { logSegmentBytes: 8 * 1024, reconnectMaxMs: 10 },
   };
   const configure = (name: string, changes: Readonly<Record<string, unknown>>): string => {
     const path = join(directory, `${name}.json`);

@@ -1,0 +1,126 @@
+import type { Logger, NodeId, Scheduler, Timer } from "@octopii/interfaces";
+import { listMembers, type RaftNode } from "@octopii/raft";
+import type { DataDirectory } from "../directory/data-directory.js";
+import { RaftServerError } from "../errors.js";
+
+interface Host {
+  readonly id: NodeId;
+  readonly path: string;
+  readonly reconnectMaxMs: number;
+  readonly directory: DataDirectory;
+  readonly raft: Pick<RaftNode<unknown>, "status" | "fail">;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+}
+
+const maxListenMs = 3_000;
+/** A member dials a missing one at least once in two backoffs, so it dials about three times. */
+const listenBackoffs = 6;
+const listenSteps = 30;
+const probationSteps = 60;
+const probationStepMs = 1_000;
+
+/**
+ * Protects a cluster from its founder, if that is rebuilt with an empty disk and with the options
+ * of its first day. Such a node lists only itself, so it looks new. The real members keep dialing
+ * its address, which gives two defenses:
+ *
+ * 1. The node listens before it creates a cluster. If a member dials it meanwhile, it learns that
+ *    the cluster exists, and creates none.
+ * 2. The new cluster is then on probation for a minute of running, or until it has a second member.
+ *    Contact with another cluster stops the node, and keeps it from starting again.
+ *
+ * Later contact only raises an alarm, because a forgotten machine must not stop a cluster that is
+ * in use. Both periods are counted in short timers. A single timer would expire while the process
+ * is paused, and fire before the node has read the connections that arrived meanwhile.
+ */
+export class FounderGuard {
+  readonly #host: Host;
+  #listening: "notStarted" | "running" | "passed" = "notStarted";
+  #timer: Timer | null = null;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** @throws {RaftServerError} `MEMBERS_MISMATCH` if another cluster has stopped this node. */
+  start(): void {
+    const { contestedBy } = this.#host.directory.state;
+    if (contestedBy !== undefined) throw this.#createError(contestedBy);
+    if (this.#isOnProbation) this.startProbation();
+  }
+
+  /** Whether the node has listened for long enough. The first call starts to listen. */
+  hasListened(): boolean {
+    if (this.#listening === "notStarted") this.#listen();
+    return this.#listening === "passed";
+  }
+
+  /** Call this when the node has created its cluster. */
+  startProbation(): void {
+    if (this.#host.directory.state.isOnProbation === undefined) return;
+    const end = (): void => this.#save({ isOnProbation: undefined });
+    this.#countDown(probationSteps, probationStepMs, end, () => this.#hasSecondMember);
+  }
+
+  onOtherCluster(peer: NodeId): void {
+    if (!this.#isOnProbation || this.#hasSecondMember) return;
+    this.close();
+    // A supervisor restarts the node, which would then serve until the next contact. Closing the
+    // member waits for this write.
+    this.#save({ isOnProbation: undefined, contestedBy: peer });
+    const { scheduler, raft } = this.#host;
+    scheduler.nextTurn(() => raft.fail(this.#createError(peer)));
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  /** The flag precedes the cluster, so the node may have found an existing one instead. */
+  get #isOnProbation(): boolean {
+    const { isOnProbation, bootstrapIds } = this.#host.directory.state;
+    return isOnProbation === true && bootstrapIds?.length === 1;
+  }
+
+  get #hasSecondMember(): boolean {
+    return listMembers(this.#host.raft.status().configuration).length > 1;
+  }
+
+  #listen(): void {
+    const { directory, raft, logger, reconnectMaxMs } = this.#host;
+    const durationMs = Math.min(maxListenMs, listenBackoffs * reconnectMaxMs);
+    this.#listening = "running";
+    logger.info({ durationMs }, "Listening for an existing cluster before creating one");
+    this.#countDown(listenSteps, durationMs / listenSteps, () => {
+      directory.update({ isOnProbation: true }).then(
+        () => {
+          this.#listening = "passed";
+        },
+        (error: unknown) => raft.fail(error),
+      );
+    });
+  }
+
+  #countDown(steps: number, stepMs: number, onEnd: () => void, endsEarly?: () => boolean): void {
+    this.#timer = this.#host.scheduler.setTimer(stepMs, () => {
+      if (steps <= 1 || endsEarly?.()) onEnd();
+      else this.#countDown(steps - 1, stepMs, onEnd, endsEarly);
+    });
+  }
+
+  #save(changes: Parameters<DataDirectory["update"]>[0]): void {
+    const { directory, logger } = this.#host;
+    directory
+      .update(changes)
+      .catch((error: unknown) => logger.warn({ error }, "Failed to update the data directory"));
+  }
+
+  #createError(peer: NodeId): RaftServerError {
+    const { id, path } = this.#host;
+    return new RaftServerError(
+      "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
+      `Node ${id} has created a cluster alone, but node ${peer} belongs to another cluster with the same name and expects this node there. To return to that cluster, move ${path} away, and list all members in the options; any writes that this node acknowledged are only in that directory. To keep the new cluster instead, stop the nodes of the other one, and run "octopii recover" or recoverRaftServer() on this node.`,
+    );
+  }
+}
