@@ -241,3 +241,21 @@ it.each<[string, unknown]>([
   }
   expect([...seen].map(cloneState)).toEqual([2, 4, 6].map((count) => ({ count, value })));
 });
+
+it.each([3, 300])("encodes what a query's wrapper of a view with %i keys shows", async (size) => {
+  const user = { ...createState(size).byId, password: "secret" };
+  const get = (view: object, key: string) => (key === "password" ? null : Reflect.get(view, key));
+  const result = await new ScriptedReplica({ user }).read(({ user }) => [new Proxy(user, { get })]);
+  expect(result).toEqual([{ ...user, password: null }]);
+});
+
+it("gives a query no stored value through a descriptor or a callback", async () => {
+  const replica = new ScriptedReplica({ row: { tags: ["a"], lines: [{ count: 1 }] } });
+  const isSame = await replica.read(({ row }) => [
+    Object.getOwnPropertyDescriptor(row, "tags")?.value === row.tags,
+    Object.getOwnPropertyDescriptor(row.lines, 0)?.value === row.lines[0],
+    row.tags.every((_tag, _at, all) => all === row.tags),
+    row.lines.reduce((_is, line, at, all) => all === row.lines && line === all[at], false),
+  ]);
+  expect(isSame).toEqual([true, true, true, true]);
+});

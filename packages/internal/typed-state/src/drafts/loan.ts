@@ -1,4 +1,3 @@
-import { inspect } from "node:util";
 import { refuseChange } from "../state/refuse-change.js";
 
 /** The loans that have been opened since the last call of `settleLoans`. */
@@ -12,18 +11,21 @@ let period = 0;
  * object, which cannot refuse every write. If it has changed at the end, the query fails.
  */
 export abstract class Loan {
-  protected value: object | null = null;
+  #value: object | null = null;
   #period = -1;
 
-  /** Returns what a query sees of a child, which is the child itself unless it is a loan. */
-  static open(child: unknown): unknown {
-    if (typeof child !== "object" || child === null || !(#period in child)) return child;
-    if (child.#period === period) return child.value;
+  /** Returns what a parent keeps in place of a view; see {@link openLoan}. */
+  toHandle(): () => object {
+    return this.#open.bind(this);
+  }
+
+  #open(): object {
+    if (this.#period === period) return this.#value as object;
     // The application may have kept the value of an earlier query, and changed it since.
-    if (child.value === null || !child.isIntact(child.value)) child.value = child.create();
-    opened.push(child);
-    child.#period = period;
-    return child.value;
+    if (this.#value === null || !this.isIntact(this.#value)) this.#value = this.create();
+    opened.push(this);
+    this.#period = period;
+    return this.#value;
   }
 
   protected abstract create(): object;
@@ -31,13 +33,16 @@ export abstract class Loan {
 
   /** Returns whether the query has left the value unchanged. */
   settle(): boolean {
-    return this.isIntact(this.value as object);
+    return this.isIntact(this.#value as object);
   }
 }
-// `util.inspect` bypasses the proxy of a row, and so reaches the loans in it.
-Reflect.set(Loan.prototype, inspect.custom, function (this: Loan) {
-  return Loan.open(this);
-});
+
+/**
+ * Returns what a query sees of a primitive, a view or the handle of a loan. A handle is a function,
+ * because `typeof` is the only test that is fast on a proxy.
+ */
+export const openLoan = (child: unknown): unknown =>
+  typeof child === "function" ? child() : child;
 
 function settleLoans(): boolean {
   period++;

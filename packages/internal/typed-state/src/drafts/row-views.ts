@@ -1,74 +1,106 @@
 // What a query sees of a small object or array. A frozen object would not do, because code outside
-// strict mode ignores a failed write, and only a proxy can throw there. A trap is slow, so the
-// target of these proxies has all that a query may read, and most reads reach it without one.
+// strict mode ignores a failed write, and only a proxy can throw there. The target of each proxy is
+// the stored value itself, so only writes and the reads of children need a trap.
 import { refuseChange, refuseFreezing } from "../state/refuse-change.js";
-import { Loan } from "./loan.js";
+import { KeptView } from "./kept-view.js";
 
-/** Where the trap `isExtensible` leaves its stored value for {@link findStoredRow}. */
-let revealed: object | undefined;
+type Key = string | symbol | number;
+type Row = Record<Key, unknown>;
+type Method = (this: unknown[], ...call: unknown[]) => unknown;
+/** Returns what a query sees of a stored object, which is the child `key` of `parent`. */
+type OpenChild = (stored: object, parent: object, key: unknown) => unknown;
 
-class RowTraps implements ProxyHandler<object> {
-  /** Null if the target is the stored value, so that all such views can share their traps. */
-  readonly #stored: object | null;
+/** Reading this property of a view returns its stored value. */
+const storedKey = Symbol("stored");
+/** Reading this property of an array's view returns a native array with the same items. */
+const itemsKey = Symbol("items");
 
-  constructor(stored: object | null) {
-    this.#stored = stored;
-  }
+/** A native method reads each item of a proxy through its traps, so these run on a native array. */
+const arrayMethods = new Map<Key, Method>();
 
-  isExtensible(target: object): boolean {
-    revealed = this.#stored ?? target;
-    return true;
-  }
+function addArrayMethod(name: Key, adapt: (call: unknown[], view: unknown[]) => unknown[]): void {
+  const native = Reflect.get(Array.prototype, name) as Method;
+  const method: Method = function (...call) {
+    const items: unknown[] | undefined = this[itemsKey as never] as never;
+    return items === undefined ? native.apply(this, call) : native.apply(items, adapt(call, this));
+  };
+  arrayMethods.set(name, Object.freeze(method));
 }
-// Without a prototype, the search for a missing trap is shorter, and finds no polluted property.
-Object.assign(Object.setPrototypeOf(RowTraps.prototype, null), {
+
+for (const name of [Symbol.iterator, "entries", "includes", "indexOf", "join", "slice"])
+  addArrayMethod(name, (call) => call);
+// A callback also receives the array. That must be the view, because nothing protects the other.
+for (const name of ["every", "filter", "find", "findIndex", "flatMap", "forEach", "map", "some"])
+  addArrayMethod(name, ([callback, thisArg], view) =>
+    typeof callback === "function"
+      ? [(item: unknown, index: number) => callback.call(thisArg, item, index, view)]
+      : [callback],
+  );
+addArrayMethod("reduce", (call, view) => {
+  const [combine] = call;
+  if (typeof combine === "function")
+    call[0] = (total: unknown, item: unknown, index: number) => combine(total, item, index, view);
+  return call;
+});
+
+const refusals: ProxyHandler<object> = {
   set: refuseChange,
   deleteProperty: refuseChange,
   defineProperty: refuseChange,
   setPrototypeOf: refuseChange,
   preventExtensions: refuseFreezing,
-});
+};
 
-class LendingTraps extends RowTraps {
-  get(target: object, key: string | symbol): unknown {
-    return Loan.open(target[key as never]);
+const isChildObject = (child: unknown): child is object =>
+  typeof child === "object" && child !== null;
+
+/** Returns the function that creates the view of a small object or array. */
+export function createRowViews(openChild: OpenChild): (stored: object) => object {
+  function get(stored: Row, key: Key): unknown {
+    const value = stored[key];
+    if (!isChildObject(value)) return key === storedKey ? stored : value;
+    return Object.hasOwn(stored, key) ? openChild(value, stored, key) : value;
   }
 
-  getOwnPropertyDescriptor(target: object, key: string | symbol): PropertyDescriptor | undefined {
-    const property = Reflect.getOwnPropertyDescriptor(target, key);
-    if (property !== undefined) property.value = Loan.open(property.value);
-    return property;
+  function getOfArray(stored: Row, key: Key): unknown {
+    const items = stored as never as unknown[];
+    if (key === itemsKey)
+      return items.map((item, at) => (isChildObject(item) ? openChild(item, stored, at) : item));
+    // An index arrives as a string, and a lookup is several times as fast with a number.
+    const digit = typeof key === "string" && key.length === 1 ? key.charCodeAt(0) - 0x30 : -1;
+    const isDigit = digit >= 0 && digit <= 9;
+    const value = isDigit ? items[digit] : stored[key];
+    if (typeof value === "function") return arrayMethods.get(key) ?? value;
+    if (!isChildObject(value) || !(isDigit || Object.hasOwn(stored, key)))
+      return key === storedKey ? stored : value;
+    return openChild(value, stored, isDigit ? digit : Number(key));
   }
+
+  const addDescriptors = (traps: ProxyHandler<Row>): ProxyHandler<Row> => ({
+    ...traps,
+    getOwnPropertyDescriptor(stored, key) {
+      const property = Reflect.getOwnPropertyDescriptor(stored, key);
+      if (isChildObject(property?.value)) property.value = traps.get?.(stored, key, undefined);
+      return property;
+    },
+  });
+
+  const flatTraps: ProxyHandler<Row> = { get, ...refusals };
+  const nestedTraps = addDescriptors(flatTraps);
+  const arrayTraps = addDescriptors({ get: getOfArray, ...refusals });
+
+  return (stored) => {
+    const row = stored as Row;
+    if (Array.isArray(stored)) return new Proxy(row, arrayTraps);
+    // A spread reads each descriptor, which is faster without a trap.
+    for (const key in row) if (isChildObject(row[key])) return new Proxy(row, nestedTraps);
+    return new Proxy(row, flatTraps);
+  };
 }
 
-const flatTraps = new RowTraps(null);
-
-/** @param openChild - Returns the view or the {@link Loan} of a stored object. */
-export function createRowView(stored: object, openChild: (child: object) => object): object {
-  const children = stored as Record<string | number, unknown>;
-  let target = children;
-  let hasLoans = false;
-  for (const key of Array.isArray(stored) ? stored.keys() : Object.keys(stored)) {
-    const child = children[key];
-    if (typeof child !== "object" || child === null) continue;
-    if (target === children) target = copyShallowly(stored) as typeof children;
-    const view = openChild(child);
-    target[key] = view;
-    hasLoans ||= view instanceof Loan;
-  }
-  if (target === children) return new Proxy(stored, flatTraps);
-  return new Proxy(target, hasLoans ? new LendingTraps(stored) : new RowTraps(stored));
-}
-
-function copyShallowly(stored: object): object {
-  if (Array.isArray(stored)) return stored.slice();
-  const isBare = Object.getPrototypeOf(stored) === null;
-  return isBare ? Object.assign(Object.create(null), stored) : { ...stored };
-}
-
-/** Returns the stored value behind a result of {@link createRowView}, or else undefined. */
+/** Returns the stored value behind the view of a row, or undefined for any other value. */
 export function findStoredRow(value: object): object | undefined {
-  revealed = undefined;
-  Reflect.isExtensible(value);
-  return revealed;
+  const stored: unknown = value[storedKey as never];
+  // An object that inherits from a view, or wraps it to hide a field, passes that read on.
+  return isChildObject(stored) && KeptView.find(stored) === value ? stored : undefined;
 }

@@ -1,4 +1,4 @@
-import { keyCountKey } from "@octopii/common";
+import { types } from "node:util";
 import { addNativeChild, createNative } from "../state/native-collection.js";
 import { holdsBytes, Tree } from "../state/stored-value.js";
 import { findStoredRow } from "./row-views.js";
@@ -20,10 +20,10 @@ export function unwrapViews(result: unknown, maxItems: number): unknown {
   return unwrapper.itemsLeft < 0 ? result : unwrapped;
 }
 
-/** The application may have kept the view of a command, which differs from its base. */
+/** The view of a command, which the application may have kept, and a wrapper both differ from it. */
 function findQueriedBase(value: object): object | undefined {
   const draft = findDraft(value);
-  return draft?.owner.isQuery ? draft.base : undefined;
+  return draft?.owner.isQuery && draft.view === value ? draft.base : undefined;
 }
 
 class Unwrapper {
@@ -35,14 +35,14 @@ class Unwrapper {
 
   unwrap(value: unknown, depth: number): unknown {
     if (typeof value !== "object" || value === null || depth > maxDepth) return value;
+    if (!types.isProxy(value)) {
+      const prototype: unknown = Object.getPrototypeOf(value);
+      if (prototype === Array.prototype) return this.#unwrapItems(value as unknown[], depth + 1);
+      if (prototype === Object.prototype)
+        return this.#unwrapFields(value as Record<string, unknown>, depth + 1);
+    }
     const stored = findStoredRow(value) ?? findQueriedBase(value);
-    if (stored !== undefined) return holdsBytes(stored) ? value : this.#toNative(stored);
-    const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === Array.prototype) return this.#unwrapItems(value as unknown[], depth + 1);
-    // Listing the keys of a large view is slow, and the encoder may refuse it without doing so.
-    if (prototype !== Object.prototype || Reflect.get(value, keyCountKey) !== undefined)
-      return value;
-    return this.#unwrapFields(value as Record<string, unknown>, depth + 1);
+    return stored === undefined || holdsBytes(stored) ? value : this.#toNative(stored);
   }
 
   #unwrapItems(items: unknown[], depth: number): unknown[] {
