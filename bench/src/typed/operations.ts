@@ -22,6 +22,7 @@ interface ShopCluster {
 
 const callIntervalMs = 2;
 const maxBlockMs = 200;
+/** 1.3 times the heap of the same rows in a native Map. */
 const maxRowBytes = 310;
 
 const createLimitRow = (name: string, value: number, unit: string, goal: number): Row =>

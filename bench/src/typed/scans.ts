@@ -6,15 +6,21 @@ import { planCluster } from "../store/cluster.js";
 import { commands, createShop, queries, type Scan, timeScan } from "./shop.js";
 import type { ShopProbes } from "./shop-node.js";
 
+/**
+ * A command may take 30 times as long as plain JavaScript, and three times that if it opens nested
+ * objects or dates. A query reads through proxies, so that its writes throw. Its goal is three
+ * times the ratio that frozen rows reach, or eight times if it opens nested objects or dates.
+ */
 const workloads: readonly { name: string; scan: Scan; goalRatio: number }[] = [
   { name: "command-sweeps-map", scan: "sweep", goalRatio: 30 },
   { name: "command-reads-nested", scan: "sweepNested", goalRatio: 90 },
-  { name: "query-for-of-map", scan: "iterateMap", goalRatio: 6.7 },
-  { name: "query-for-of-array", scan: "iterateArray", goalRatio: 7.7 },
-  { name: "query-find", scan: "findLast", goalRatio: 11.5 },
-  { name: "query-filter", scan: "filter", goalRatio: 14.5 },
+  { name: "query-sums-field", scan: "sumField", goalRatio: 24 },
+  { name: "query-for-of-map", scan: "iterateMap", goalRatio: 30 },
+  { name: "query-for-of-array", scan: "iterateArray", goalRatio: 30 },
+  { name: "query-find", scan: "findLast", goalRatio: 62 },
+  { name: "query-filter", scan: "filter", goalRatio: 18 },
   { name: "command-reads-dates", scan: "sweepDates", goalRatio: 90 },
-  { name: "query-reads-dates", scan: "countDates", goalRatio: 14.5 },
+  { name: "query-reads-dates", scan: "countDates", goalRatio: 118 },
 ];
 
 /**

@@ -80,6 +80,11 @@ export const queries = {
   countUsers: ({ users }: ReadonlyShop) => users.size,
   getVisits: ({ users }: ReadonlyShop, id: number) => users.get(`user-${id}`)?.visits,
   countDates,
+  sumField({ orders }: ReadonlyShop) {
+    let sum = 0;
+    for (const { expiresAt } of orders.values()) sum += expiresAt % 10;
+    return sum;
+  },
   iterateMap: ({ orders }: ReadonlyShop) => countFirstLines(orders.values()),
   iterateArray: ({ archive }: ReadonlyShop) => countFirstLines(archive),
   findLast({ archive }: ReadonlyShop) {
