@@ -6,8 +6,8 @@ import { quoteStart } from "@octopii/common";
 
 /** Up to this size, a loop over ASCII text is faster than a call of `isUtf8`. */
 const maxLoopBytes = 64;
-/** Up to this many keys, comparing each pair is faster than building a set of strings. */
-const maxPairedKeys = 32;
+/** The hashes of a small map's keys. For so few, comparing each pair is faster than sorting. */
+const smallHashes = new Int32Array(32);
 const textType = 3;
 /** The first byte of a text string of 0 bytes. Lengths up to 23 are added to it. */
 const emptyText = 0x60;
@@ -37,7 +37,7 @@ export function findKeyProblem(
   from: number,
   isMap: boolean,
 ): string | null {
-  if (keys.length - from <= maxPairedKeys && areDistinctShortTexts(bytes, keys, from)) return null;
+  if (areDistinctShortTexts(bytes, keys, from)) return null;
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const seen = new Set<Key>();
   for (let index = from; index < keys.length; index++) {
@@ -55,21 +55,27 @@ export function findKeyProblem(
   return null;
 }
 
-/** Recognizes the keys of a typical object without allocating. False means that it is unsure. */
+/**
+ * Recognizes distinct short texts, which most keys are, without decoding them. It compares hashes,
+ * so false only means that it is unsure.
+ */
 function areDistinctShortTexts(bytes: Uint8Array, keys: readonly number[], from: number): boolean {
-  for (let index = from; index < keys.length; index++) {
-    const at = keys[index] as number;
+  const count = keys.length - from;
+  const isSmall = count <= smallHashes.length;
+  const hashes = isSmall ? smallHashes : new Int32Array(count);
+  for (let index = 0; index < count; index++) {
+    const at = keys[from + index] as number;
     const length = (bytes[at] as number) - emptyText;
     if (length < 0 || length > 23) return false;
     if (length === protoKey.length && bytes[at + 1] === protoKey.charCodeAt(0)) return false;
-    for (let earlier = from; earlier < index; earlier++) {
-      const other = keys[earlier] as number;
-      let same = 0;
-      while (same <= length && bytes[at + same] === bytes[other + same]) same++;
-      if (same > length) return false;
-    }
+    let hash = length;
+    for (let byte = at + 1; byte <= at + length; byte++)
+      hash = Math.imul(hash, 0x01000193) ^ (bytes[byte] as number);
+    hashes[index] = hash;
+    if (!isSmall) continue;
+    for (let earlier = 0; earlier < index; earlier++) if (hashes[earlier] === hash) return false;
   }
-  return true;
+  return isSmall || hashes.sort().every((hash, index) => hash !== hashes[index - 1]);
 }
 
 type Key = string | number | bigint;
