@@ -35,14 +35,9 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     items: [
       {
         text: "Write an application",
-        items: linkToGuides(
-          "custom-state-machine",
-          "state-machine-recipes",
-          "registry",
-          "custom-transport",
-        ),
+        items: linkToGuides("custom-state-machine", "state-machine-recipes", "registry"),
       },
-      { text: "Use one part", items: linkToGuides("raft", "rpc", "quic") },
+      { text: "Use one part", items: linkToGuides("raft") },
       ...linkTo("migrate-from-rust"),
     ],
   },

@@ -64,7 +64,7 @@ describe("the documentation", { timeout }, () => {
 
   it("runs the RPC guide as two processes, and survives a server restart", async () => {
     const loop = "for await (const text of client.list()) console.log(text);";
-    const example = loadExample("docs/guides/rpc.md", "// client.ts", {
+    const example = loadExample("docs/parts/rpc.md", "// client.ts", {
       "7400": String(await reservePort()),
       // A loaded machine can take longer than this for the first handshake.
       "timeoutMs: 1_000": `timeoutMs: ${timeout}`,

@@ -83,7 +83,7 @@ describe("install-into", () => {
       expect(await installAndLoad(join(root, "first"))).toBe("1\n");
       const installed = join(root, "first/node_modules/@octopii/rpc");
       const readme = readFileSync(join(installed, "README.md"), "utf8");
-      expect(readme).toContain("](docs/reference/rpc.md)");
+      expect(readme).toContain("](docs/parts/rpc.md)");
       expect(inspectLinks(installed, "README.md", readme)).toEqual([]);
       renameSync(join(root, "first"), join(root, "moved"));
       vendorRpc(join(root, "moved"), [], 2);
