@@ -13,19 +13,21 @@ import {
 import { formats, wireFormats } from "../formats.js";
 
 /** These cannot run beside the current code, so their messages do not matter to it. */
-const distantReleases = ["8f3eeb45"];
+const distantReleases = ["f45181ee", "7c840acd", "8f3eeb45"];
 const checksums = readChecksums();
 
-describe.each(Object.entries(checksums))("the fixtures of %s", (commit, checksum) => {
+it.each(Object.entries(checksums))("has the recorded bytes in %s", (folder, checksum) => {
+  const remedy = "A fixture never changes. Restore it, and make the code read it";
+  expect(hashFiles(join(fixturesDirectory, folder)), remedy).toBe(checksum);
+});
+
+const releases = Object.keys(checksums).filter((folder) => folder !== "refused");
+
+describe.each(releases)("the fixtures of %s", (commit) => {
   const directory = join(fixturesDirectory, commit);
   const names = readdirSync(directory).filter(
     (name) => !(distantReleases.includes(commit) && name in wireFormats),
   );
-
-  it("are unchanged", () => {
-    const remedy = "A fixture never changes. Restore it, and make the code read it";
-    expect(hashFiles(directory), remedy).toBe(checksum);
-  });
 
   it.each(names)("reads %s", async (name) => {
     await expect(formats[name]?.verify(readFiles(join(directory, name)))).resolves.toBeUndefined();

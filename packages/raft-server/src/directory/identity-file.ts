@@ -2,6 +2,7 @@ import { hashFnv1a } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { RaftServerError } from "../errors.js";
 import { readTextFile, replaceTextFile } from "../storage/text-file.js";
+import { createOldDirectoryError, OldFormatError } from "./check-old-directory.js";
 
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
@@ -30,6 +31,8 @@ export interface BootstrapState {
   readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
   /** On an initial member that has bootstrapped or was restored, the initial members' IDs. */
   readonly bootstrapIds?: readonly NodeId[];
+  /** Their number, which an early release recorded in place of `bootstrapIds`. */
+  readonly bootstrapSize?: number;
   /** Present during the first minute of a cluster that this node created alone. */
   readonly isOnProbation?: true | undefined;
   /** The node of another cluster that made contact in that minute. This node then never starts. */
@@ -53,6 +56,8 @@ export interface DirectoryIdentity extends BootstrapState {
   readonly log?: string;
   /** Present if the dependency `openLog` opens the log. */
   readonly hasCustomLog?: true | undefined;
+  /** Present until a start has converted the directory. Only the file's format records it. */
+  readonly hasFormat1?: true | undefined;
 }
 
 /**
@@ -75,26 +80,38 @@ export async function readIdentity(
   // Verify the checksum first, so that a flipped bit is not mistaken for another owner or format.
   // A later format must keep this checksum or omit the field.
   const isIntact = checksum === hashFnv1a(JSON.stringify(value));
+  if (value.format === 1 && checksum === undefined && !("storageId" in value))
+    throw createOldDirectoryError(directory, new OldFormatError("2b1423d"));
   const isOtherFormat =
-    typeof value.format === "number" && ![unversionedFormat, formatVersion].includes(value.format);
+    typeof value.format === "number" &&
+    ![1, unversionedFormat, formatVersion].includes(value.format);
   if (isOtherFormat && (isIntact || checksum === undefined)) {
     throw mismatchError(
       `${path} has format ${value.format}, but this release reads format ${formatVersion}. Run the release that wrote it.`,
     );
   }
   if (!isIntact) return "corrupt";
-  const { format: _, ...identity } = value;
-  return identity as unknown as DirectoryIdentity;
+  const { format, ...fields } = value;
+  const identity = fields as unknown as DirectoryIdentity;
+  return format === 1 ? readFormat1(identity) : identity;
+}
+
+/** If the file lacks the initial members' IDs, only the node that created the cluster has them. */
+function readFormat1(identity: DirectoryIdentity): DirectoryIdentity {
+  const ids = identity.bootstrapStorageIds.map(([id]) => id);
+  const isKnown = identity.bootstrapSize === ids.length;
+  return { ...(isKnown && { bootstrapIds: ids }), ...identity, hasFormat1: true };
 }
 
 /** Replaces `node.json` atomically and durably. */
 export async function writeIdentity(
   fileSystem: FileSystem,
   directory: string,
-  identity: DirectoryIdentity,
+  { hasFormat1, ...identity }: DirectoryIdentity,
 ): Promise<void> {
   const addition = identity.clusterVersion ?? identity.isOnProbation ?? identity.contestedBy;
-  const value = { format: addition === undefined ? unversionedFormat : formatVersion, ...identity };
+  const format = addition === undefined ? unversionedFormat : formatVersion;
+  const value = { format: hasFormat1 ? 1 : format, ...identity };
   const text = JSON.stringify({ ...value, checksum: hashFnv1a(JSON.stringify(value)) });
   await replaceTextFile(fileSystem, directory, identityFile, `${text}\n`);
 }

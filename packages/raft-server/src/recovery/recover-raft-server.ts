@@ -103,6 +103,11 @@ export async function recoverRaftServer(
     const message = `${damage} Start and stop the node once, so that it quarantines its files, then run the recovery again.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
+  // Only a start has the state machine, which decides whether the data can be converted.
+  if (directory.hasFormat1) {
+    const message = `${config.directory} has format 1. Start and stop the node once, so that it converts its files, then run the recovery again.`;
+    throw new RaftServerError("OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", message);
+  }
   if (directory.expectedLogId === null) {
     const message = `${config.directory} contains no log to recover from. Use another surviving node, check that the volume is mounted, or restore a backup.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);

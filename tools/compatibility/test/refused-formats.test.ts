@@ -1,0 +1,142 @@
+// Data that is too old to open. Each folder is named after the commit that wrote it.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import {
+  createNode,
+  keyValueStore,
+  recoverCluster,
+  restoreBackup,
+} from "../../../packages/core/src/index.js";
+import { createStoreNode } from "../../../packages/extensions/store/src/index.js";
+import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
+import { systemScheduler } from "../../../packages/internal/system/src/index.js";
+import { startRaftServer } from "../../../packages/raft-server/src/index.js";
+import {
+  createMemoryNetwork,
+  createMemoryTransport,
+  type SimulatedProcess,
+} from "../../../packages/testkit/testing/src/index.js";
+import {
+  encodeText,
+  type Files,
+  fixturesDirectory,
+  hashFiles,
+  readFiles,
+  writeFiles,
+} from "../fixture.js";
+import { startTable, typedTable } from "../formats/nodes.js";
+import { defineLedger } from "../ledger.js";
+import {
+  copyDisk,
+  getDependencies,
+  getNodeOptions,
+  getSystem,
+  simulate,
+  spawn,
+} from "../simulation.js";
+
+const read = (path: string): Files => readFiles(join(fixturesDirectory, path));
+const filter = (files: Files, keep: (path: string) => boolean): Files =>
+  new Map([...files].filter(([path]) => keep(path)));
+const describeRefusal = (commit: string) =>
+  new RegExp(`too old for this release. It is not damaged.*\\(commit ${commit} or earlier\\)`);
+
+const startKeyValue = (process: SimulatedProcess) =>
+  createNode(getNodeOptions(1, 2), {
+    ...getDependencies(process),
+    stateMachine: keyValueStore(),
+  }).start();
+
+function expectRefusal(files: Files, message: RegExp, use: (process: SimulatedProcess) => unknown) {
+  return simulate(async (world) => {
+    const process = spawn(world, 1, files);
+    await expect(use(process)).rejects.toThrow(message);
+    process.kill();
+    // The restore marks its own directory, so that no node starts on it.
+    const left = filter(copyDisk(process), (path) => !path.startsWith("restored/"));
+    expect(left).toEqual(files);
+  });
+}
+
+const snapshots = [
+  ["e242a475", "b629e5de"],
+  ["b629e5de", "b629e5de"],
+  ["b5d97591", "b5d97591"],
+];
+
+it.each(snapshots)("refuses a node of %s, and names %s", (commit, named) =>
+  expectRefusal(read(`refused/${commit}/core-directories`), describeRefusal(named), startKeyValue),
+);
+
+it.each(snapshots)("refuses a backup file of %s, and names %s", (commit, named) =>
+  expectRefusal(read(`refused/${commit}/store-backup`), describeRefusal(named), (process) => {
+    const options = { ...getNodeOptions(1, 1), directory: "/restored" };
+    return restoreBackup("/ledger.backup", options, getSystem(process));
+  }),
+);
+
+it.each([
+  ["e242a475", "snapshots", "b629e5de"],
+  ["b629e5de", "snapshots", "b629e5de"],
+  ["b5d97591", "snapshots", "b5d97591"],
+  ["e242a475", "log", "e242a475"],
+  ["b629e5de", "log", "b5d97591"],
+  ["b5d97591", "log", "b5d97591"],
+])("refuses an LMDB store of %s by its %s, and names %s", async (commit, part, named) => {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-refused-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const files = read(`refused/${commit}/lmdb-directory`);
+  writeFiles(
+    directory,
+    filter(files, (path) => part === "snapshots" || !path.startsWith("snapshots/")),
+  );
+  const before = hashFiles(directory);
+  const identity = { name: "n1", cluster: "test", nodeId: 1 };
+  const network = createMemoryNetwork(systemScheduler);
+  const node = createStoreNode(
+    defineLedger(async () => undefined),
+    { ...getNodeOptions(1, 1), directory, engine: lmdbEngine(), minFreeBytes: 0 },
+    { transport: createMemoryTransport(network, { identity, host: "n1" }) },
+  );
+  await expect(node.start()).rejects.toThrow(describeRefusal(named));
+  expect(hashFiles(directory)).toBe(before);
+});
+
+it.each(["3d9e9909", "94fda2da"])(
+  "refuses the log and snapshot of a typed node of %s",
+  async (commit) => {
+    for (const name of ["typed-log", "typed-snapshot"])
+      await expectRefusal(read(`refused/${commit}/${name}`), describeRefusal(commit), (process) =>
+        startTable(typedTable, process),
+      );
+  },
+);
+
+it.each(["/log", "/"])("refuses a Raft server's log without node.json in %s", (directory) =>
+  expectRefusal(read("refused/f45181ee/raft-server"), describeRefusal("f45181ee"), (process) =>
+    startRaftServer(
+      { cluster: "test", id: 1, directory, members: getNodeOptions(1, 1).members },
+      { ...getDependencies(process), stateMachine: { apply: () => [] } },
+    ),
+  ),
+);
+
+it("refuses the first layout of node.json", () => {
+  const identity = '{"format":1,"cluster":"test","nodeId":1,"disk":7,"founders":7,"peers":[]}\n';
+  const files = new Map([["n1/node.json", encodeText(identity)]]);
+  return expectRefusal(files, describeRefusal("2b1423d"), startKeyValue);
+});
+
+it.each(["log", "snapshots"])("does not quarantine format 1 with damaged %s", (folder) => {
+  const files = read("7c840acd/core-directories");
+  for (const [path, bytes] of files)
+    if (path.startsWith(`n1/${folder}/0`)) bytes.fill(255, 300, 310);
+  return expectRefusal(files, /Cannot convert \/n1 from format 1.*7c840acd/, startKeyValue);
+});
+
+it("leaves the conversion to a start, and not to a forced recovery", () =>
+  expectRefusal(read("7c840acd/core-directories"), /Start and stop the node once/, (process) =>
+    recoverCluster(getNodeOptions(1, 2), getSystem(process)),
+  ));
