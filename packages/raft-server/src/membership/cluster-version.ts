@@ -17,8 +17,8 @@ export const encodeVersionContext = (version: number): Uint8Array =>
   new TextEncoder().encode(`\nversion ${version}`);
 
 /**
- * The version of the rules by which the members apply entries. It is replicated state: a new cluster
- * has it in its first entry, and `VersionUpgrader` logs each later one.
+ * The version of the rules by which the members apply entries. It is replicated state: a new
+ * cluster has it in its first entry, and `VersionUpgrader` logs each later one.
  *
  * Replicas agree only if each applies an entry under the same rules, also when it replays an old
  * log with newer code. Code that applies an entry therefore calls {@link getAt} with its index.

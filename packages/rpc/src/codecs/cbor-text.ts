@@ -1,6 +1,6 @@
-// cbor-x repairs invalid UTF-8, drops a byte order mark, renames the key `__proto__`, and keeps only
-// the last value of a repeated key. These checks refuse such input (RFC 8949 §5.3). Our own encoder
-// never produces it, because `toEncodable` gives those strings and keys tags of their own.
+// cbor-x repairs invalid UTF-8, drops a byte order mark, renames the key `__proto__`, and keeps
+// only the last value of a repeated key. These checks refuse such input (RFC 8949 §5.3). Our own
+// encoder never produces it, because `toEncodable` gives those strings and keys tags of their own.
 import { isUtf8 } from "node:buffer";
 import { quoteStart } from "@octopii/common";
 

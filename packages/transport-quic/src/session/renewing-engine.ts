@@ -15,9 +15,10 @@ import { Renewal, type RenewalSettings } from "./renewal.js";
  *
  * One key of AES-GCM may encrypt only 2^23 packets (RFC 9001 §6.6), and the engine cannot start a
  * key update. Reconnecting would fail the running calls and streams. This class therefore moves the
- * open streams to a new QUIC connection, as {@link Renewal} describes, and its callers see only one.
- * The dialer starts at an eighth of the limit in either direction. The rest is a margin for packets
- * that it has not seen because they were lost, and for those that are sent during the renewal.
+ * open streams to a new QUIC connection, as {@link Renewal} describes, and its callers see only
+ * one. The dialer starts at an eighth of the limit in either direction. The rest is a margin for
+ * packets that it has not seen because they were lost, and for those that are sent during the
+ * renewal.
  */
 export class RenewingEngine implements EngineConnection {
   finished = false;

@@ -128,7 +128,9 @@ export function createKeyedView(draft: TableDraft): object {
   return view;
 }
 
-/** Returns a property that has been assigned to a Map, a Set or a date, as by `map[key] = value`. */
+/**
+ * Returns a property that has been assigned to a Map, a Set or a date, as by `map[key] = value`.
+ */
 export function findNamedProperty(native: object): string | undefined {
   for (const name in native) if (Object.hasOwn(native, name)) return name;
   return undefined;

@@ -20,7 +20,9 @@ export function unwrapViews(result: unknown, maxItems: number): unknown {
   return unwrapper.itemsLeft < 0 ? result : unwrapped;
 }
 
-/** The view of a command, which the application may have kept, and a wrapper both differ from it. */
+/**
+ * The view of a command, which the application may have kept, and a wrapper both differ from it.
+ */
 function findQueriedBase(value: object): object | undefined {
   const draft = findDraft(value);
   return draft?.owner.isQuery && draft.view === value ? draft.base : undefined;
