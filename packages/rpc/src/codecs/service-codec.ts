@@ -1,4 +1,4 @@
-import { markAllocating } from "@octopii/common";
+import { encodeWithin, markAllocating } from "@octopii/common";
 import type { RpcConfig, RpcOptions } from "../options.js";
 import { cborCodec, findCborOptions } from "./cbor-codec.js";
 import type { Codec } from "./codec.js";
@@ -40,7 +40,9 @@ export function applyCodecLimits(
     return limited;
   };
   return {
-    encode: markAllocating((value) => (limited ?? resolve()).encode(value)),
+    encode: markAllocating((value, maxBytes) =>
+      encodeWithin(limited ?? resolve(), value, maxBytes),
+    ),
     decode: (bytes) => (limited ?? resolve()).decode(bytes),
   };
 }

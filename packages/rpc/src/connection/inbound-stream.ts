@@ -1,4 +1,5 @@
 import { openMessages } from "@octopii/common";
+import { isSizeError } from "../codecs/size-error.js";
 import { isRpcError, RpcError } from "../errors.js";
 import { headerBytes, noBytes } from "../frames/frame-format.js";
 import type { StreamRoute } from "../router.js";
@@ -21,19 +22,22 @@ export function runStreamHandler(
 ): void {
   const { owner, method } = call;
   const { config, counters } = owner.endpoint;
+  const createTooLargeError = (): RpcError =>
+    new RpcError(
+      "RESOURCE_EXHAUSTED",
+      `A response of "${method}" is too large (maxFrameBytes is ${config.maxFrameBytes}). Split it, or raise the limit on both ends.`,
+    );
   const duplex = new Duplex(
     {
       callId: call.callId,
       uploads: null,
+      maxMessageBytes: config.maxFrameBytes,
       send: (frame) => frames.send(frame),
       grow: (bytes) => frames.grow(bytes),
       hold: (bytes) => memory.addPayload(bytes),
       isCrowded: () => counters.runningHandlers > maxUncrowdedCalls,
       admit: (bytes) => {
-        if (headerBytes + bytes > config.maxFrameBytes) {
-          const message = `A response of "${method}" is too large (maxFrameBytes is ${config.maxFrameBytes}). Split it, or raise the limit on both ends.`;
-          throw new RpcError("RESOURCE_EXHAUSTED", message);
-        }
+        if (headerBytes + bytes > config.maxFrameBytes) throw createTooLargeError();
         // Without memory, a large message fails the call. A small one is still sent, but the result
         // `false` pauses the handler until it is written.
         const hasMemory = owner.hasMemory();
@@ -41,10 +45,11 @@ export function runStreamHandler(
         const { status, message } = createMemoryRejection(config);
         throw new RpcError(status, message);
       },
-      createEncodeError: (reason, cause) =>
-        cause instanceof InvalidResponseError
-          ? cause
-          : new TypeError(`Failed to encode a response of "${method}": ${reason}.`, { cause }),
+      createEncodeError: (reason, cause) => {
+        if (isSizeError(cause)) return createTooLargeError();
+        if (cause instanceof InvalidResponseError) return cause;
+        return new TypeError(`Failed to encode a response of "${method}": ${reason}.`, { cause });
+      },
       onUndecodable: (cause) => {
         // The outcome is unknown, because the handler is already running.
         const error = isRpcError(cause)

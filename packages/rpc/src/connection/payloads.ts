@@ -1,6 +1,8 @@
 import { types } from "node:util";
-import { describeCause } from "@octopii/common";
+import { describeCause, encodeWithin } from "@octopii/common";
 import { type Codec, toOwnedBytes } from "../codecs/codec.js";
+import { isSizeError } from "../codecs/size-error.js";
+import type { RpcContext } from "../context.js";
 import { RpcError } from "../errors.js";
 import type { Method } from "../method.js";
 import type { RpcStatus } from "../status.js";
@@ -37,6 +39,27 @@ export function encodeArgument<T>(codec: Codec<T>, value: T, method: string): Ui
       `Failed to encode the payload for "${method}": ${describeCause(cause)}.`,
       cause,
     );
+  }
+}
+
+/** The key of a call's `maxFrameBytes` in its context. A context that a test made has none. */
+export const maxFrameBytesKey: unique symbol = Symbol("maxFrameBytes");
+
+/** The handler has run, so the outcome is unknown. */
+export const createOversizedError = (method: string, maxFrameBytes: number): RpcError =>
+  new RpcError(
+    "RESOURCE_EXHAUSTED",
+    `The response of "${method}" is too large (maxFrameBytes is ${maxFrameBytes}). Use a stream, or raise the limit on both ends.`,
+  );
+
+/** @throws {RpcError} `RESOURCE_EXHAUSTED` as soon as the codec finds the response too large. */
+export function encodeResponse<T>(codec: Codec<T>, value: T, context: RpcContext): Uint8Array {
+  const maxBytes = (context as { [maxFrameBytesKey]?: number } | undefined)?.[maxFrameBytesKey];
+  try {
+    return toOwnedBytes(codec, encodeWithin(codec, value, maxBytes));
+  } catch (error) {
+    if (maxBytes === undefined || !isSizeError(error)) throw error;
+    throw createOversizedError(context.method, maxBytes);
   }
 }
 

@@ -1,6 +1,14 @@
-import { andThen, describeCause, describeIssues, markAllocating, toIssue } from "@octopii/common";
+import {
+  andThen,
+  describeCause,
+  describeIssues,
+  encodeWithin,
+  markAllocating,
+  toIssue,
+} from "@octopii/common";
 import type { Outcome, StandardSchema } from "@octopii/interfaces";
 import type { Codec } from "../codecs/codec.js";
+import { isSizeError } from "../codecs/size-error.js";
 import { InvalidResponseError } from "../connection/handler-failure.js";
 import { RpcError } from "../errors.js";
 import { wrapStream } from "./wrap-stream.js";
@@ -28,10 +36,11 @@ export function createResponseValidator(schema: StandardSchema, method: string):
 
 /** Wraps the CBOR codec, so that its error names the schema as the source of the value. */
 export function createOutputCodec(cbor: Codec<unknown>, method: string): Codec<unknown> {
-  const encode = (output: unknown): Uint8Array => {
+  const encode = (output: unknown, maxBytes?: number): Uint8Array => {
     try {
-      return cbor.encode(output);
+      return encodeWithin(cbor, output, maxBytes);
     } catch (cause) {
+      if (isSizeError(cause)) throw cause;
       const problem = `The output of the response schema of "${method}" cannot be sent. It must be plain data within the codec's limits`;
       throw new InvalidResponseError(problem, describeCause(cause), { cause });
     }

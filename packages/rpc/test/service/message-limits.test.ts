@@ -103,3 +103,19 @@ describe.each<[string, NonNullable<ServiceOptions["limits"]>, unknown]>([
     expect(getFew).toContain("maxItems is 2");
   });
 });
+
+it("reads an oversized response only up to maxFrameBytes", async () => {
+  let reads = 0;
+  const row = {
+    get picture() {
+      reads++;
+      return "x".repeat(20_000);
+    },
+  };
+  const limits = { maxFrameBytes: 32_768 };
+  const results = await send(Array(1_000).fill(row), { server: limits, caller: limits });
+  for (const key of ["get", "getChecked", "getTyped", "getEach"])
+    expect(results[key]).toContain("too large (maxFrameBytes is 32768)");
+  // Each of those four stops at its second row. The two requests are encoded in full.
+  expect(reads).toBe(4 * 2 + 2 * 1_000);
+});
