@@ -186,20 +186,29 @@ const notes = defineStateMachine({
   },
   queries: {
     list: ({ texts }) => [...texts.keys()],
-    corrupt: ({ texts }) => void Map.prototype.set.call(texts, "first", "other"),
   },
 });
 
 it("replicates a command's time and randomness, and notices a state that differs", async () => {
-  const cluster = await startCluster(notes.create);
+  let replicas = 0;
+  let faultyId = 0;
+  const cluster = await startCluster(() => {
+    const id = ++replicas;
+    const replica = notes.create();
+    const damage = (entry: Uint8Array) =>
+      Buffer.from(Buffer.from(entry).toString("latin1").replace("xxxx", "yyyy"), "latin1");
+    const apply: typeof replica.apply = (entry, context) =>
+      replica.apply(id === faultyId ? damage(entry) : entry, context);
+    return { ...replica, apply };
+  });
   const { run, nodes, leader, follower, world } = cluster;
   await run(notes.client(leader()).add(1));
   const keys = await run(notes.client(leader()).list());
   for (const node of nodes) expect(await run(notes.client(node).list())).toEqual(keys);
   await world.runFor(3_000);
   expect(listAlarms(cluster).flat()).toEqual([]);
-  await run(notes.client(follower()).corrupt());
-  await run(notes.client(leader()).add(1));
+  faultyId = follower().id;
+  await run(notes.client(leader()).add(4));
   await world.runFor(4_000);
   const alarm = { type: "stateDiverged", minorityNodes: [follower().id] };
   expect(leader().status().alarms).toMatchObject([alarm]);
