@@ -1,3 +1,4 @@
+import { encodeWithin } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.js";
 
@@ -52,7 +53,7 @@ export function rethrowQueryError(error: unknown): never {
 
 function tryEncode(fields: Fields): Uint8Array | undefined {
   try {
-    const bytes = fieldsCodec.encode(fields);
+    const bytes = encodeWithin(fieldsCodec, fields, maxFieldsBytes);
     return bytes.length <= maxFieldsBytes ? new Uint8Array(bytes) : undefined;
   } catch {
     return undefined;

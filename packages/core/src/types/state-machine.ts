@@ -32,8 +32,8 @@ export interface StateMachine {
    * and applies nothing more until the cluster skips it, or the node restarts with a state machine
    * that can apply it.
    * @param command - The proposed bytes, never a Buffer: decode text with `TextDecoder`, not
-   *   `toString`. Do not modify them. Copy any part you keep, or it retains the whole batch it
-   *   arrived in.
+   *   `toString`. They are a copy, which `apply` may keep and modify. Small commands share a
+   *   buffer of up to 16 KiB, so do not transfer `command.buffer`.
    * @returns The result. It is copied, as is that of `query`, so the state may keep or reuse it.
    * @throws {Rejection} to reject the command. The state must be unchanged, unless `batch` undoes
    *   the writes. The caller receives the rejection, and later commands are applied as usual.
@@ -85,7 +85,8 @@ export interface StateMachine {
    *
    * `snapshot` and `restore` enable log compaction and let a lagging member catch up. Without them
    * the log grows without limit, and every start replays all of it. With them, and without
-   * `persistence`, a snapshot precedes the first command, so a restart begins with `restore`.
+   * `persistence`, a snapshot precedes the first command, so a restart begins with `restore`. So
+   * does a member that joins or has lost its data. Commands wait until that snapshot succeeds.
    */
   snapshot?(): SnapshotSource | Promise<SnapshotSource>;
   /**
@@ -96,8 +97,8 @@ export interface StateMachine {
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
    * Resets to the initial state. Called when the node starts, and when the state is rebuilt without
-   * a snapshot. A state in files needs it: after a quarantine, or with an emptied data directory,
-   * there is no snapshot to restore, and the log would be applied on top of the old state.
+   * a snapshot. A state in files needs it if it has no `snapshot` and `restore`, or if a new cluster
+   * must not start from what the files hold.
    */
   reset?(): void | Promise<void>;
   /**

@@ -1,5 +1,5 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { cloneState, defineStateMachine } from "../../src/index.js";
 
 type Migration = (state: Record<string, never>) => unknown;
@@ -59,6 +59,8 @@ it.each<[string, object, object, ...Migration[]]>([
   ['dropped "n", and the field "n.a"', { n: 1 }, { n: { a: 0 } }, () => ({ n: {} })],
   ['dropped the old state, and the field "a"', new Set([1]), { a: 0 }, () => ({})],
   ['dropped "b", and the field "c"', {}, { c: 0 }, () => ({ b: 1 }), () => ({})],
+  ['dropped "a" from the definition but not from the state', { a: 1 }, { b: 0 }, () => undefined],
+  ['dropped "n.a" from the definition', { n: { a: 1 } }, { n: { b: 0 } }, () => undefined],
   ['field "b" is NaN', { a: 1 }, { a: 0, b: 0 }, ({ a, b }) => ({ a, b: Number(b) + 1 })],
   [
     "also returned an object",
@@ -101,6 +103,63 @@ it("accepts a removed field, deleted rows, and a field that is undefined by desi
   });
 });
 
+// biome-ignore lint/suspicious/noExplicitAny: a migration reads rows of any shape
+type Row = any;
+const rebuild = (convert: (row: Row) => unknown) => (rows: Row) =>
+  new Map([...rows].map(([id, row]) => [id, convert(row)]));
+const edit = (change: (row: Row) => unknown) => (rows: Row) => rows.forEach(change);
+
+describe.each([2, 500])("a migration of %i rows", (length) => {
+  // Only the last row has a bonus.
+  const createRow = (id: number) => ({
+    credits: id + 1,
+    tags: ["a"],
+    ratio: Number.NaN,
+    ...(id === length - 1 && { bonus: 1 }),
+  });
+  const rows = new Map(Array.from({ length }, (_, id) => [id, createRow(id)]));
+
+  it.each<[string, (rows: Row) => unknown]>([
+    ['loses "credits"', rebuild((row) => ({ points: row.credit ?? 0 }))],
+    ['loses "credits"', edit((row) => (row.credits = (row.credit ?? 0) * 100))],
+    ['loses "tags"', edit((row) => (row.tags = row.tag ?? []))],
+    [
+      'loses "bonus"',
+      edit((row) => {
+        row.extra = row.bouns ?? 0;
+        delete row.bonus;
+      }),
+    ],
+    ['reads "isActive"', (all) => new Map([...all].filter(([, row]) => row.isActive))],
+    ["stores undefined at state.0.credits", rebuild((row) => ({ ...row, credits: row.credit }))],
+    ["stores NaN at state.0.cents", edit((row) => (row.cents = row.dollars * 100))],
+    ["stores NaN at state.0.total", edit((row) => (row.total = row.credits + row.bonus))],
+    ["stores NaN at state.NaN", (all) => void all.set(Number(all.get(0).tags[0]), {})],
+  ])("is refused if it %s", async (message, step) => {
+    await expect(migrate(rows, new Map(), step)).rejects.toThrow(message);
+  });
+
+  it.each<[string, (rows: Row) => unknown]>([
+    ["reads what only some rows have", rebuild((row) => ({ points: row.bonus ?? 0 }))],
+    ["tests first", rebuild((row) => ({ note: "note" in row ? row.note : "" }))],
+    ["carries an absent property", rebuild((row) => ({ ...row, note: row.note }))],
+    ["copies the rest", rebuild((row) => ({ ...cloneState(row), label: row.note ?? "" }))],
+    ["moves a stored NaN", rebuild(({ ratio }) => ({ share: ratio }))],
+    [
+      "adds a default and deletes a field",
+      edit((row) => {
+        row.note ??= "-";
+        delete row.tags;
+      }),
+    ],
+    ["moves rows", (all) => new Map([...all].map(([id, row]) => [row.key ?? id + 1, row]))],
+    ["serializes", rebuild((row) => JSON.stringify(row))],
+  ])("gives the result of plain JavaScript if it %s", async (_what, step) => {
+    const copy = structuredClone(rows);
+    expect(await migrate(rows, new Map(), step)).toEqual(step(copy) ?? copy);
+  });
+});
+
 const users = { admin: { role: "admin" }, bob: { role: "guest" } };
 const withoutPrototype = (value: object): object => Object.assign(Object.create(null), value);
 const manyUsers = Object.fromEntries(Array.from({ length: 2_000 }, (_, id) => [`u${id}`, {}]));
@@ -110,6 +169,12 @@ it.each<[string, object, object, (state: never) => unknown]>([
   ["a large table", { ...users, ...manyUsers }, {}, (all: typeof users) => all.admin],
   ["a table without a prototype", withoutPrototype(users), {}, (all: typeof users) => all.admin],
   ["its only table", { users }, {}, (all: { users: typeof users }) => all.users.admin],
+  [
+    "a table with one row",
+    { admin: users.admin },
+    {},
+    (all: typeof users) => (all.admin ??= { role: "" }),
+  ],
   ["declared fields", { n: 1, last: { n: 0 } }, { n: 0 }, (all: { last: object }) => all.last],
   ["an array", [[1], [2]], [], (all: number[][]) => all[0]],
   [
@@ -127,8 +192,8 @@ it("refuses the result of a splice that removes nothing", async () => {
   await expect(migrate([1, 2], [], trim as never)).rejects.toThrow("also returned an object");
 });
 
-it("accepts the only part, a copy of a part, and a part of the newly declared kind", async () => {
-  expect(await migrate({ users }, {}, (old) => old.users)).toEqual(users);
+it("accepts a copy of a part, and a part of the newly declared kind", async () => {
+  expect(await migrate({ users }, {}, (old) => cloneState(old.users))).toEqual(users);
   expect(await migrate({ users, n: 1 }, {}, (old) => Object.assign({}, old.users))).toEqual(users);
   expect(await migrate({ ids: [1], n: 1 }, [], (old) => old.ids)).toEqual([1]);
   await expect(migrate({ ids: [1], n: 1 }, {}, (old) => old.ids)).rejects.toThrow("is an array");

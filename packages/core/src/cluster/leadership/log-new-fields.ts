@@ -1,0 +1,45 @@
+import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
+import type { Settings } from "../../options/settings.js";
+import type { Executor } from "../../replication/executor/executor.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import type { Feature } from "../../types/feature.js";
+
+/**
+ * Makes a leader log the fields that its definition has added to a typed state. Their initial
+ * values may differ between processes, so no query reads one before it is in the log. Older code
+ * keeps the fields that it does not know, so unlike a migration, this needs no poll of the voters.
+ */
+export function logNewFields(
+  { config, dependencies }: Settings<"logger">,
+  { group, events }: { readonly group: RaftGroup; readonly events: NodeEventEmitter },
+  executor: Executor,
+): Feature {
+  const { hooks } = executor;
+  let isRunning = false;
+  async function propose(): Promise<void> {
+    // A new leader may not have applied the fields that its predecessor has logged.
+    await group.raft.readIndex({ timeoutMs: config.electionTimeoutMs });
+    if (hooks.hasNewFields && group.stateMachine.isWorking && !group.isOutvoted)
+      await executor.proposeMigration();
+  }
+  function start(): void {
+    if (isRunning || group.raft.leaderId !== config.id) return;
+    isRunning = true;
+    void propose()
+      .catch((error: unknown) =>
+        dependencies.logger.debug({ error }, "New fields were not committed; retrying"),
+      )
+      .finally(() => {
+        isRunning = false;
+      });
+  }
+  events.emitter.on("leader:changed", () => {
+    // A node that has just started may still have to replay its log, so it cannot tell yet.
+    if (hooks.hasNewFields || hooks.stateVersion < hooks.release.version) start();
+  });
+  return {
+    runRound() {
+      if (hooks.hasNewFields) start();
+    },
+  };
+}
