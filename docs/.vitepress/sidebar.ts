@@ -37,7 +37,6 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
         text: "Write an application",
         items: linkToGuides("custom-state-machine", "state-machine-recipes", "registry"),
       },
-      { text: "Use one part", items: linkToGuides("raft") },
       ...linkTo("migrate-from-rust"),
     ],
   },
@@ -109,6 +108,6 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Internals",
     collapsed: true,
-    items: linkTo("architecture", "evidence", "dependencies"),
+    items: linkTo("architecture", ...listFolder("internals"), "evidence", "dependencies"),
   },
 ];

@@ -1,7 +1,7 @@
 /*
  * A Spin model of who may vote: Raft with more data directories than node IDs, and with
  * configurations that take effect when they are applied. test/voters.long.test.ts lists the runs,
- * and docs/guarantees/raft.md says what the model leaves out. Read `steps`, at the end, first.
+ * and docs/internals/raft.md says what the model leaves out. Read `steps`, at the end, first.
  *
  * Nothing forces a step, which covers crashes, partitions and lost messages. A wiped disk is a
  * directory that takes no further step, while another one has its node ID. If both continue, they

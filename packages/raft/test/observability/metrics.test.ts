@@ -135,7 +135,7 @@ describe("raft metrics", () => {
     const made = [...metrics.kinds.keys()].map((key) =>
       key.slice("octopii_raft_".length, key.indexOf("{")),
     );
-    const path = new URL("../../../../docs/reference/raft.md", import.meta.url);
+    const path = new URL("../../../../docs/parts/raft.md", import.meta.url);
     const page = await readFile(path, "utf8");
     const table = page.slice(page.indexOf("## Metrics"));
     const named = table
