@@ -9,9 +9,12 @@ const maxThreads = 4;
 /** Fewer files do not pay for a thread. */
 const minSequences = 24;
 
-/** Each root has its own thread, so that a hung mount does not delay other directories. */
+/**
+ * Each root has its own thread, so that a hung mount does not delay other directories. A thread has
+ * the program of the copy that started it, so raise the key's version when a step changes.
+ */
 const threads = /* @__PURE__ */ shareAcrossCopies(
-  "fileThreads.v1",
+  "fileThreads.v2",
   () => new Map<string, FileThread>(),
 );
 
