@@ -1,4 +1,10 @@
-import { copyError, defineError, defineErrorGuard, findPermissionRemedy } from "@octopii/common";
+import {
+  copyError,
+  defineError,
+  defineErrorGuard,
+  findPermissionRemedy,
+  quoteStart,
+} from "@octopii/common";
 import type {
   CodedError,
   CodedErrorClass,
@@ -94,16 +100,10 @@ export function createLocalError(
 
 /** Longer text is not a valid path on Linux. */
 const maxPathChars = 4_096;
-const maxQuotedChars = 256;
-
-/** Returns the start of a long input, for use in messages. */
-export function abbreviate(text: string): string {
-  return text.length <= maxQuotedChars ? text : `${text.slice(0, maxQuotedChars)}...`;
-}
 
 /** Returns a path for use in messages. Only one that cannot exist is abbreviated. */
 export function abbreviatePath(path: string): string {
-  return path.length <= maxPathChars ? path : abbreviate(path);
+  return path.length <= maxPathChars ? path : quoteStart(path);
 }
 
 /** Returns the system error code, such as `ENOENT`, for use in messages. */

@@ -32,7 +32,7 @@ const encoder = new TextEncoder();
 export function findNameProblem(name: unknown, isWindows: boolean): string | null {
   if (typeof name !== "string") return "it is not a string";
   if (name === "") return "it is empty";
-  if (encoder.encode(name).length > maxNameBytes) return `it is longer than ${maxNameBytes} bytes`;
+  if (Buffer.byteLength(name) > maxNameBytes) return `it is longer than ${maxNameBytes} bytes`;
   if (/[/\\]/.test(name)) return "it contains a path separator";
   // Some file systems, such as HFS+, ignore format characters and case when they compare names.
   const visible = name.replace(formatCharacters, "");
@@ -93,7 +93,8 @@ export function checkName(name: string): string {
   const problem = findNameProblem(name, false);
   if (problem === null) return name;
   const message = `Invalid transfer name ${quoteStart(name)}: ${problem}. Choose another name.`;
-  throw new LaneError("OCTOPII_LANE_NAME_INVALID", message, { details: { name } });
+  const details = { name: name.slice(0, maxNameBytes) };
+  throw new LaneError("OCTOPII_LANE_NAME_INVALID", message, { details });
 }
 
 /**
@@ -107,7 +108,7 @@ export function encodeMetadata(
     if (typeof value !== "string")
       throw new LaneError(
         "OCTOPII_LANE_NAME_INVALID",
-        `Metadata values must be strings, but ${key} is of type ${typeof value}.`,
+        `Metadata values must be strings, but ${quoteStart(key)} is of type ${typeof value}.`,
       );
     return [encoder.encode(key), encoder.encode(value)] as const;
   });

@@ -1,5 +1,8 @@
+import { inspect } from "node:util";
 import { expect, it } from "vitest";
-import { findNameProblem } from "../src/name.js";
+import { createPathError } from "../src/errors.js";
+import { checkName, encodeMetadata, findNameProblem } from "../src/name.js";
+import { createFileError } from "../src/sender/file-source.js";
 
 it.each([
   "résumé 2024 (final).pdf",
@@ -35,4 +38,19 @@ it.each([
 it.each(["a:b", "a.", "NUL .txt", "com¹", "CONIN$"])("rejects %j only on Windows", (name) => {
   expect(findNameProblem(name, false)).toBeNull();
   expect(findNameProblem(name, true)).not.toBeNull();
+});
+
+const long = "x".repeat(10_000_000);
+
+it.each<[string, () => unknown]>([
+  ["name", () => checkName(long)],
+  ["metadata key", () => encodeMetadata({ [long]: 1 as never })],
+  ["source", () => createFileError("open", long, { code: "ENAMETOOLONG" })],
+  ["destination", () => createPathError(long, "create", { code: "ENAMETOOLONG" })],
+])("quotes only the start of a long %s", async (_, fail) => {
+  const error = await Promise.resolve()
+    .then(fail)
+    .catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ message: expect.stringContaining("10000000 characters") });
+  expect(inspect(error).length).toBeLessThan(5_000);
 });

@@ -1,6 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { ExclusiveRenamer } from "../src/receiver/exclusive-rename.js";
+import { ExclusiveRenamer, planAttempt } from "../src/receiver/exclusive-rename.js";
 import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
 
 const job = { root: "/in", signal: new AbortController().signal, onWork: () => undefined };
@@ -24,7 +24,9 @@ async function setUp(seed = 1) {
     const dependencies = { fileSystem: delayed, clock, scheduler, random };
     const renamer = new ExclusiveRenamer(dependencies as never);
     return async () => {
-      const [error] = await renamer.renameAll([{ temporary, path: "/in/f" }], job);
+      const attempt = planAttempt(temporary, "/in/f");
+      await delayed.rename(temporary, attempt.candidate);
+      const [error] = await renamer.renameAll([attempt], job);
       return (error as { code: string } | undefined)?.code ?? "saved";
     };
   };

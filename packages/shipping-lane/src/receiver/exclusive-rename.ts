@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { ifMissing } from "@octopii/common";
 import { type FileJob, type FileStep, runFileJob } from "@octopii/system";
 import type { ResolvedDependencies } from "../dependencies.js";
@@ -11,13 +11,10 @@ const claimPrefix = `${temporaryPrefix}claim-`;
 /** Two writers may evict each other. A random pause of up to this length separates them. */
 const maxPauseMs = 20;
 
-/** A complete temporary file, and its destination in the same directory. */
-export interface Rename {
+/** The names involved in moving a temporary file to its destination in the same directory. */
+export interface Attempt {
   readonly temporary: string;
   readonly path: string;
-}
-
-interface Attempt extends Rename {
   readonly tag: string;
   readonly candidate: string;
   readonly claim: string;
@@ -30,7 +27,7 @@ interface Attempt extends Rename {
  * but one that a crash leaves behind must be broken after some time. Its owner may only be paused,
  * and would then overwrite a confirmed file. Writers therefore take away each other's file instead:
  *
- * 1. A writer renames its file to a candidate, whose name ends with a digest of the destination's.
+ * 1. A writer gives its file the name of a candidate, which ends with the destination's digest.
  * 2. It creates the destination's claim, an empty file. If that exists already, the writer lists
  *    the directory, and evicts all other candidates by giving them their old names back.
  * 3. It checks that the path is unused, and renames its candidate. An evicted writer starts again.
@@ -48,16 +45,14 @@ export class ExclusiveRenamer {
   }
 
   /**
-   * Returns the error of each file, or undefined if it was renamed. The code `EEXIST` means that
-   * its path is taken. A file that failed keeps its temporary name. Never rejects.
+   * Publishes candidates. Returns the error of each, or undefined if it was renamed. The code
+   * `EEXIST` means that its path is taken. A failed file gets its temporary name. Never rejects.
    */
   async renameAll(
-    files: readonly Rename[],
+    attempts: readonly Attempt[],
     job: Pick<FileJob, "root" | "signal" | "onWork">,
   ): Promise<unknown[]> {
-    const attempts = files.map(planAttempt);
-    const sequences = attempts.map(({ temporary, candidate, claim, path }): FileStep[] => [
-      ["rename", temporary, candidate],
+    const sequences = attempts.map(({ candidate, claim, path }): FileStep[] => [
       ["createEmpty", claim],
       ["expectUnused", path],
       ["rename", candidate, path],
@@ -140,10 +135,9 @@ function findCandidates(names: readonly string[], tag: string): string[] {
   );
 }
 
-function planAttempt({ temporary, path }: Rename): Attempt {
+export function planAttempt(temporary: string, path: string): Attempt {
   // Names such as `a` and `A` may be one file, so they share a claim.
-  const digest = createHash("sha256").update(foldName(baseName(path)));
-  const tag = digest.digest("hex").slice(0, tagLength);
+  const tag = hash("sha256", foldName(baseName(path))).slice(0, tagLength);
   const claim = `${dirName(path)}/${claimPrefix}${tag}`;
   return { temporary, path, tag, candidate: temporary + tag, claim };
 }
