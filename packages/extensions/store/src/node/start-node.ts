@@ -43,7 +43,7 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  *
  * Missing options come from the `OCTOPII_*` variables; see `readEnvironment` of `core`. If nothing
  * describes a cluster, it starts a single node that depends only on its `directory`. That option is
- * required if `NODE_ENV` is `production`, and defaults to a temporary directory if it is `test`.
+ * required if `NODE_ENV` is `production` or `test`, except that a test runner gets a temporary one.
  * Otherwise it defaults to `.octopii/NAME` under the working directory, with a warning. Other
  * processes reach a node with `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.

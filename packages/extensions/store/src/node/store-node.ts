@@ -61,7 +61,7 @@ export interface StoreNodeDependencies
   readonly runsTimers?: boolean;
   /**
    * True keeps the indexes, TTLs and job types of newer releases that ran this node before.
-   * `openStore` sets it when a process takes over from them. Default: false, which is a rollback.
+   * `openStore` always sets it, because they may start again. Default: false, which is a rollback.
    */
   readonly keepsNewerReleases?: boolean;
   /**

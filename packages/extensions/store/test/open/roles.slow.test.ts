@@ -165,17 +165,19 @@ it("lets a rollback take the node from a release whose migration fails", async (
   expect(await rollback.queries.owner()).toBe("rollback");
 });
 
-it("keeps a newer release declared until an older server starts without it", async () => {
+it("keeps a newer release declared until a higher one starts", async () => {
   await using first = await serve("first");
   await using next = await serve("next", { release: 2 });
   expect(await readDeclared(next)).toEqual([2]);
   await next.close();
   expect(await readDeclared(first)).toEqual([1, 2]);
-  const advice = expect.stringContaining("to finish a rollback");
+  const advice = expect.stringContaining("with a higher release");
   expect(logger.warn).toHaveBeenCalledWith(expect.objectContaining({ newer: ["1-2"] }), advice);
-  await using rollback = await serve("rollback");
   await first.close();
-  expect(await readDeclared(rollback)).toEqual([1]);
+  await using rebooted = await serve("rebooted");
+  expect(await readDeclared(rebooted)).toEqual([1, 2]);
+  await using rollback = await serve("rollback", { release: 3 });
+  expect(await readDeclared(rollback)).toEqual([3]);
 });
 
 it("keeps a newer release declared in a server that was paused while it ran", async () => {

@@ -63,6 +63,12 @@ it("keeps a test's data out of the project, unless it names a directory", async 
   expect(readdirSync(root)).toEqual(["named"]);
 });
 
+it("needs a directory if NODE_ENV is test outside a test runner", async () => {
+  vi.stubEnv("NODE_ENV", "test");
+  vi.stubEnv("VITEST", undefined);
+  await expect(startNode(counter)).rejects.toThrow("no known test runner");
+});
+
 it("hides the development directory from git", async ({ skip }) => {
   skip(findProgram("git") === null, "git is not installed.");
   await collectWarnings();
