@@ -1,10 +1,21 @@
-// The first start converts a directory of format 1, and then the backup that it continues.
+// The first start raises the format of a directory, and converts the backup that it continues.
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { createNode, keyValueStore, restoreBackup } from "../../../packages/core/src/index.js";
+import {
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  restoreBackup,
+} from "../../../packages/core/src/index.js";
 import { replayBackup } from "../../../packages/extensions/backup/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { decodeText, fixturesDirectory, readFiles, unpackMessages } from "../fixture.js";
+import {
+  decodeText,
+  encodeText,
+  fixturesDirectory,
+  readFiles,
+  unpackMessages,
+} from "../fixture.js";
 import { handWrittenTable, listRecordedRows, startTable, typedTable } from "../formats/nodes.js";
 import {
   copyDisk,
@@ -41,48 +52,76 @@ function stopAfter(process: SimulatedProcess, count: number, onStop: () => void)
 }
 
 it.each([
-  ["typed-node", typedTable, undefined],
-  ["hand-written-node-with-directory", handWrittenTable, "/backup"],
-] as const)("loses nothing of %s in a crash at any file operation", async (name, table, backup) => {
-  const recorded = readFiles(join(fixturesDirectory, "7c840acd", name));
-  const files = new Map([...recorded, ...(backup ? unpackMessages(recorded) : [])]);
-  const rows = listRecordedRows(table, files);
-  const formats = new Set<unknown>();
-  for (let count = 0, isDone = false; !isDone; count++)
-    await simulate(async (world) => {
-      const first = spawn(world, 1, files).restart();
-      isDone = await new Promise<boolean>((resolve, reject) => {
-        startTable(
-          table,
-          stopAfter(first, count, () => resolve(false)),
-          backup,
-        )
-          .then((node) => table.list(node))
-          .then(() => sleep(world, 500))
-          .then(() => resolve(true), reject);
-      });
-      first.crash();
-      const disk = copyDisk(first);
-      formats.add(JSON.parse(decodeText(disk.get("n1/node.json"))).format);
-      let process = first.restart();
-      const node = await startTable(table, process);
-      expect(await table.list(node)).toEqual(rows);
-      if (backup === undefined) return;
+  ["7c840acd/typed-node", 1, typedTable, undefined],
+  ["7c840acd/hand-written-node-with-directory", 1, handWrittenTable, "/backup"],
+  ["8f3eeb45/hand-written-node-with-directory", 2, handWrittenTable, "/backup"],
+  ["7c2178c4/typed-node", 2, typedTable, undefined],
+] as const)(
+  "keeps %s through a crash at any file operation",
+  async (name, format, table, backup) => {
+    const recorded = readFiles(join(fixturesDirectory, name));
+    const files = new Map([...recorded, ...(backup ? unpackMessages(recorded) : [])]);
+    const rows = listRecordedRows(table, files);
+    const formats = new Set<unknown>();
+    for (let count = 0, isDone = false; !isDone; count++)
+      await simulate(async (world) => {
+        const first = spawn(world, 1, files).restart();
+        isDone = await new Promise<boolean>((resolve, reject) => {
+          startTable(
+            table,
+            stopAfter(first, count, () => resolve(false)),
+            backup,
+          )
+            .then(async (node) => {
+              await table.list(node);
+              do await sleep(world, 500);
+              while (node.status().clusterVersion === 1);
+            })
+            .then(() => resolve(true), reject);
+        });
+        first.crash();
+        const disk = copyDisk(first);
+        formats.add(JSON.parse(decodeText(disk.get("n1/node.json"))).format);
+        let process = first.restart();
+        const node = await startTable(table, process);
+        expect(await table.list(node)).toEqual(rows);
+        if (backup === undefined) return;
 
-      if (isDone) expect(disk.has("backup/head")).toBe(true);
-      process.crash();
-      process.disk.restore(
-        new Map([...process.disk.durableImage()].filter(([path]) => path.startsWith("/backup/"))),
-      );
-      process = process.restart();
-      const createStateMachine = table.create;
-      await replayBackup({ destination: backup }, "/replayed", { createStateMachine }, process);
-      await restoreBackup("/replayed", getNodeOptions(1, 1), getSystem(process));
-      expect(await table.list(await startTable(table, process))).toEqual(rows);
+        if (isDone) expect(disk.has("backup/head")).toBe(true);
+        process.crash();
+        process.disk.restore(
+          new Map([...process.disk.durableImage()].filter(([path]) => path.startsWith("/backup/"))),
+        );
+        process = process.restart();
+        const createStateMachine = table.create;
+        await replayBackup({ destination: backup }, "/replayed", { createStateMachine }, process);
+        await restoreBackup("/replayed", getNodeOptions(1, 1), getSystem(process));
+        expect(await table.list(await startTable(table, process))).toEqual(rows);
+      });
+    expect([...formats]).toEqual([format, 3]);
+  },
+);
+
+it("rejects a peer of format 1, and serves once that is converted too", () =>
+  simulate(async (world) => {
+    const files = readFiles(join(fixturesDirectory, "7c840acd/core-directories"));
+    const start = async (id: number, process: SimulatedProcess, more = {}) => {
+      const dependencies = { ...getDependencies(process), stateMachine: keyValueStore(), ...more };
+      const node = createNode(getNodeOptions(id, 2), dependencies);
+      await node.start();
+      return keyValueClient(node);
+    };
+    const client = await start(1, spawn(world, 1, files));
+    // Like the old build, this node announces no version above 1.
+    const old = spawn(world, 2, files);
+    await start(2, old, { maxClusterVersion: 1 });
+    await expect(client.put("refused", encodeText("a"))).rejects.toMatchObject({
+      outcome: "failed",
     });
-  // The old build refuses every format but its own.
-  expect([...formats].slice(0, 2)).toEqual([1, 2]);
-});
+    await start(2, old.restart());
+    await client.put("new", encodeText("a"));
+    expect(await client.keys()).toEqual(["log", "new", "snapshot"]);
+  }));
 
 it("keeps the initial members of a directory that recorded only their number", () =>
   simulate(async (world) => {

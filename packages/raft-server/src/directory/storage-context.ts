@@ -72,6 +72,11 @@ export interface DirectoryOwner {
   }): void;
   /** Decides whether a directory of format 1 can be converted. Default: it can. */
   readonly oldData?: OldDataCheck | undefined;
+  /**
+   * The `clusterVersion` that a conversion records. The builds of format 1 apply some entries
+   * differently, and announce no version, so a higher one than 1 rejects them as peers. Default: 1.
+   */
+  readonly convertedVersion?: number;
 }
 
 /** Each method throws if the state machine cannot read the data. */
