@@ -22,7 +22,6 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
 
 const linkToTutorials = (...names: string[]) => linkTo(...names.map((name) => `tutorial/${name}`));
 const linkToGuides = (...names: string[]) => linkTo(...names.map((name) => `guides/${name}`));
-const linkToStore = (...names: string[]) => linkTo(...names.map((name) => `store/${name}`));
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install") },
@@ -41,43 +40,8 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     ],
   },
   {
-    text: "Optional extensions",
-    items: [
-      {
-        text: "Learn the store",
-        collapsed: true,
-        items: linkToStore("first-store", "http-api", "test-under-faults"),
-      },
-      {
-        text: "Build on the store",
-        collapsed: true,
-        items: linkToStore(
-          "modeling-data",
-          "recipes",
-          "live-queries",
-          "consistency",
-          "frameworks",
-          "nestjs",
-          "testing",
-        ),
-      },
-      {
-        text: "Coordinate work",
-        collapsed: true,
-        items: linkToStore("jobs", "cron", "locks", "topics", "rate-limits"),
-      },
-      {
-        text: "Move to the store",
-        collapsed: true,
-        items: linkToStore("import-data"),
-      },
-      {
-        text: "Run the store",
-        collapsed: true,
-        items: linkToStore("schema-changes", "large-data", "erase-user", "tracing"),
-      },
-      ...linkToStore("known-limits"),
-    ],
+    text: "The store",
+    items: linkTo(...listFolder("store", "tutorial", "data", "jobs", "live-queries")),
   },
   {
     text: "Run in production",
@@ -102,7 +66,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Reference",
     collapsed: true,
-    items: linkTo(...listFolder("reference", "errors", "store")),
+    items: linkTo(...listFolder("reference", "errors")),
   },
   { text: "API", collapsed: true, items: linkTo(...listFolder("api", "index")) },
   {

@@ -46,7 +46,7 @@ has an \`outcome\`, such as a \`Rejection\`, describes another call. A command, 
 transfer or append then rejects with an \`AbortError\` whose \`cause\` is that reason.
 The store and its
 modules also use the codes of [core](#core), and their handlers reject with codes of their own.
-A browser receives [the errors of live queries](live.md#errors).
+A browser receives [the errors of live queries](../store/live-queries.md#errors).
 
 An error's \`outcome\` says whether a retry is safe. After \`failed\`, the call had no effect. After
 \`unknown\`, it may have had one, so retry it only if it is idempotent.

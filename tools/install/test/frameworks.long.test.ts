@@ -13,6 +13,7 @@ import { repositoryRoot } from "../../shared/root.js";
 import { createToolEnvironment, describeFailure, run } from "../../shared/run.js";
 import { readJson } from "../../shared/workspace.js";
 import { selectPackages, vendorPackages } from "../vendor-packages.js";
+import { nestFiles } from "./nestjs-project.js";
 import { editFile } from "./nextjs-probe.js";
 
 const timeout = 600_000;
@@ -59,10 +60,10 @@ function writeFiles(project: string, files: Record<string, string | object>): vo
     );
 }
 
-/** Writes the files of a guide, and installs our packages and the third-party `others`. */
-async function install(project: string, guide: string, dependencies: string[], others: string) {
-  for (const { name, code } of readGuide(guide)) {
-    if (name === undefined) continue;
+/** Writes the guide's files that match `files`, and installs our packages and the `others`. */
+async function install(project: string, files: RegExp, dependencies: string[], others: string) {
+  for (const { name, code } of readGuide("frameworks.md")) {
+    if (name === undefined || !files.test(name)) continue;
     mkdirSync(dirname(join(project, name)), { recursive: true });
     writeFileSync(join(project, name), code);
   }
@@ -125,7 +126,8 @@ describe("NestJS", { timeout }, () => {
       (name) => `it("loads ${name}", () => void require("@octopii/${name}"));`,
     );
     writeFileSync(join(project, "src/load.spec.ts"), loads.join("\n"));
-    await install(project, "nestjs.md", [...names, "cli"], "class-validator class-transformer");
+    writeFiles(project, nestFiles);
+    await install(project, /^src\//, [...names, "cli"], "class-validator class-transformer");
   }, timeout);
 
   it.for([20, 22])("passes the guide's Jest tests on Node.js %i", async (major, { skip }) => {
@@ -167,7 +169,7 @@ it("serves Fastify's routes, and stops with a live query open", { timeout }, asy
   const project = join(root, "fastify");
   await install(
     project,
-    "frameworks.md",
+    /^(lib\/store|server)\.ts$/,
     ["store", "http"],
     "fastify@5 typescript@5 @types/node@20",
   );
