@@ -42,6 +42,7 @@ export { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "./node/recov
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
 export type { TraceEvent } from "./trace.js";
 export type {
+  Commit,
   Entry,
   EntryKind,
   GroupId,

@@ -35,6 +35,9 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
+/** An entry that the leader of its term has committed. See `RaftNode.lastCommit`. */
+export type Commit = Pick<Entry, "index" | "term">;
+
 /** Approximate memory overhead per entry, so that small entries count towards byte limits. */
 export const entryMemoryBytes = 256;
 

@@ -3,7 +3,7 @@ import type { Message } from "../../src/index.js";
 import { change, TestCluster } from "./cluster.js";
 import { createLeader, createReplicatingLeader, propose } from "./leader.js";
 import { accepted, only } from "./messages.js";
-import { bytes, group, type TestReplica } from "./replica.js";
+import { bytes, group, TestReplica } from "./replica.js";
 
 const route = { from: 2, to: 1, term: 1 };
 
@@ -31,6 +31,41 @@ const summarizeCommits = (messages: readonly Message[]): number[][] =>
   only("AppendEntries", messages).flatMap(({ to, entries, leaderCommit }) =>
     to === 2 ? [[entries.length, leaderCommit]] : [],
   );
+
+describe("a commit that is reported outside Raft's messages", () => {
+  const createFollower = (currentTerm = 2) =>
+    new TestReplica(2, { log: [1, 1, 2, 2], hardState: { currentTerm } });
+
+  it("commits up to the entry, and sends nothing", () => {
+    const replica = createFollower();
+    expect(replica.step({ reportedCommit: { index: 3, term: 2 } })).toEqual([]);
+    expect(replica.status.commitIndex).toBe(3);
+  });
+
+  it.each([
+    ["the log ends before the entry", 2, { index: 5, term: 2 }],
+    ["the log has another entry there", 3, { index: 3, term: 3 }],
+    ["the node is in a later term", 3, { index: 3, term: 2 }],
+  ])("is ignored if %s", (_, currentTerm, reportedCommit) => {
+    const replica = createFollower(currentTerm);
+    replica.step({ reportedCommit });
+    expect(replica.status.commitIndex).toBe(0);
+  });
+
+  it("is ignored by a recovering node", () => {
+    const replica = createFollower();
+    replica.step({ setRecovering: true, reportedCommit: { index: 3, term: 2 } });
+    expect(replica.status.commitIndex).toBe(0);
+  });
+
+  it("comes only from a leader, and names an entry of its term", () => {
+    expect(commitCommand().replica.core.lastCommit).toEqual({ index: 2, term: 1 });
+    expect(createLeader().core.lastCommit).toBeNull();
+    const follower = createFollower();
+    follower.step({ reportedCommit: { index: 3, term: 2 } });
+    expect(follower.core.lastCommit).toBeNull();
+  });
+});
 
 describe("commit index broadcast", () => {
   it("waits for the next step and piggybacks on its entries", () => {

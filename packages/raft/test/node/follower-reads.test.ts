@@ -1,6 +1,7 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { catchError, FakePeer, Group } from "./group.js";
+import type { Commit } from "../../src/index.js";
+import { catchError, FakePeer, Group, set } from "./group.js";
 
 describe("a read that waits for a follower's state machine", () => {
   it("also waits for a restore that follows the current batch", async () => {
@@ -34,6 +35,42 @@ describe("a read that waits for a follower's state machine", () => {
     await expect(group.waitFor(group.member(3).node.readIndex(), 250)).rejects.toMatchObject({
       code: "OCTOPII_RAFT_NOT_MEMBER",
     });
+  });
+});
+
+describe("waitForCommit", () => {
+  it("applies an entry whose commit no message has announced", async () => {
+    const group = new Group({});
+    const leader = new FakePeer(2, group.hub);
+    const { node, machine } = await group.start(1);
+    const entries = [
+      { index: 1, term: 5, kind: "noop", data: new Uint8Array() },
+      { index: 2, term: 5, kind: "command", data: set("a") },
+    ] as const;
+    const position = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0 };
+    leader.send({ type: "AppendEntries", group: 0, from: 2, to: 1, term: 5, ...position, entries });
+    await group.advance(10);
+    expect(machine.get("a")).toBeNull();
+    const commit = { index: 2, term: 5 };
+    expect(await group.waitFor(node.waitForCommit(commit))).toBe(commit.index);
+    expect(machine.get("a")).toBe("a");
+    // The core has not been told of that apply yet.
+    expect(await node.waitForCommit(commit)).toBe(commit.index);
+  });
+
+  it("waits for an entry that has not arrived, and refuses a value of another shape", async () => {
+    const group = await Group.open();
+    const leader = await group.elect();
+    const { node, machine } = group.member(3);
+    group.hub.isolate(3);
+    await group.waitFor(leader.node.propose(set("a")));
+    const commit = leader.node.lastCommit as Commit;
+    const late = group.waitFor(node.waitForCommit(commit, { timeoutMs: 20 }));
+    await expect(late).rejects.toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT" });
+    await expect(node.waitForCommit(node.lastCommit as Commit)).rejects.toThrow(TypeError);
+    group.hub.heal();
+    await group.waitFor(node.waitForCommit(commit));
+    expect(machine.get("a")).toBe("a");
   });
 });
 

@@ -39,6 +39,7 @@ export class PendingCalls<Result> {
   readonly #dependencies: PendingCallsDependencies;
   /** Pending `waitForLeader` calls. */
   #leaderWaits: Waiter<NodeId>[] = [];
+  #appliedIndex: Index = 0;
   /** Whether this node has been a member at any time since startup. */
   #wasMember = false;
   /** See `RaftNode.setRemoved`. */
@@ -147,7 +148,14 @@ export class PendingCalls<Result> {
 
   /** Holds reads back if a restore is about to start, since they would see a partial state. */
   #releaseReads(index: Index): void {
+    this.#appliedIndex = index;
     if (this.#core.restoringIndex <= index) this.reads.appliedTo(index);
+  }
+
+  /** Like the core's, which learns of an apply only in its next step. */
+  get readableIndex(): Index {
+    const { restoringIndex, readableIndex } = this.#core;
+    return restoringIndex > this.#appliedIndex ? 0 : Math.max(readableIndex, this.#appliedIndex);
   }
 
   observe(event: TraceEvent): void {
