@@ -1,10 +1,45 @@
-import type { PeerIdentity, Transport } from "@octopii/interfaces";
+import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
 import { defineService, serverStream, unary } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { asClient, asNode } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { keyValueClient } from "../../src/index.js";
 import { type Cluster, faults, kibibyte, start, startLoaded } from "../support/bulk-cluster.js";
+
+describe("frequent reads between members with QUIC and TCP", () => {
+  /** Reads one key at a time, and returns how long each read took. */
+  async function read({ leader, run, world }: Cluster, durationMs: number): Promise<number[]> {
+    const times: number[] = [];
+    for (const end = world.now() + durationMs; world.now() < end; ) {
+      const startedAt = world.now();
+      await run(keyValueClient(leader).get("missing"));
+      times.push(world.now() - startedAt);
+    }
+    return times;
+  }
+
+  it("send most of their rounds on TCP", async () => {
+    const cluster = await startLoaded();
+    const count = (connections: readonly Connection[]) =>
+      connections.reduce((sum, one) => sum + one.stats().bytesSent + one.stats().bytesReceived, 0);
+    const overTcp = cluster.dialed.map(({ connection }) => connection);
+    const before = { tcp: count(overTcp), quic: count(cluster.overQuic) };
+    await read(cluster, 500);
+    expect(count(overTcp) - before.tcp).toBeGreaterThan(
+      2 * (count(cluster.overQuic) - before.quic),
+    );
+  });
+
+  it.each(Object.entries(faults))("wait for a heartbeat at most if TCP %s", async (_, block) => {
+    const cluster = await startLoaded();
+    const { term } = cluster.leader.status();
+    block(cluster);
+    const times = await read(cluster, 1_500);
+    expect(Math.max(...times)).toBeLessThan(120);
+    expect(times.filter((ms) => ms > 20).length).toBeLessThanOrEqual(2);
+    expect(cluster.leader.status().term).toBe(term);
+  });
+});
 
 describe("appends between members with QUIC and TCP", () => {
   it("use TCP under load, and leave no connection in a quiet cluster", async () => {
