@@ -17,6 +17,8 @@ export interface Method<Request, Response> {
   readonly name: string;
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
+  /** See {@link MethodOptions.gather}. */
+  readonly gather?: boolean;
 }
 
 /** A streaming method's name and the codecs of its messages. See {@link defineStream}. */
@@ -45,10 +47,20 @@ export function checkMethodName(name: string): void {
   }
 }
 
-/** The codecs of {@link defineMethod}. */
+/** The codecs of a method. */
 export interface MethodCodecs<Request, Response> {
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
+}
+
+/** The options of {@link defineMethod}. */
+export interface MethodOptions<Request, Response> extends MethodCodecs<Request, Response> {
+  /**
+   * While other calls are pending on the connection, sends the requests of one event loop turn in
+   * one write, at the end of that turn. That saves a system call for each request that starts in a
+   * callback of its own. Default: false, so a request is written in a microtask.
+   */
+  readonly gather?: boolean;
 }
 
 /**
@@ -58,10 +70,11 @@ export interface MethodCodecs<Request, Response> {
  */
 export function defineMethod<Request, Response>(
   name: string,
-  codecs: MethodCodecs<Request, Response>,
+  codecs: MethodOptions<Request, Response>,
 ): Method<Request, Response> {
-  checkDefinition("defineMethod()", name, codecs);
-  return Object.freeze({ name, request: codecs.request, response: codecs.response });
+  checkDefinition("defineMethod()", name, codecs, { gather: boolean });
+  const { request, response, gather } = codecs;
+  return Object.freeze({ name, request, response, ...(gather && { gather }) });
 }
 
 /** The options of {@link defineStream}. */

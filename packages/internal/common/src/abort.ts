@@ -6,6 +6,9 @@ export interface AbortListener {
   onAbort(reason: unknown): void;
 }
 
+/** A `LightSignal` keeps its own listeners. */
+type Signal = AbortSignal & { readonly abortListeners?: AbortListener[] };
+
 const listenersBySignal = new WeakMap<AbortSignal, Set<AbortListener>>();
 
 function dispatch(event: Event): void {
@@ -22,7 +25,9 @@ function dispatch(event: Event): void {
  * but `addEventListener` takes linear time and Node.js warns about more than ten listeners.
  * `AbortSignal.any` is no alternative because it leaks memory in Node.js 20.
  */
-export function addAbortListener(signal: AbortSignal, listener: AbortListener): void {
+export function addAbortListener(signal: Signal, listener: AbortListener): void {
+  const own = signal.abortListeners;
+  if (own !== undefined) return void own.push(listener);
   let listeners = listenersBySignal.get(signal);
   if (listeners === undefined) {
     listeners = new Set();
@@ -33,7 +38,13 @@ export function addAbortListener(signal: AbortSignal, listener: AbortListener): 
 }
 
 /** Removes a listener, if it is registered. Removing the last one leaves nothing on the signal. */
-export function removeAbortListener(signal: AbortSignal, listener: AbortListener): void {
+export function removeAbortListener(signal: Signal, listener: AbortListener): void {
+  const own = signal.abortListeners;
+  if (own !== undefined) {
+    if (own.at(-1) === listener) own.pop();
+    else if (own.includes(listener)) own.splice(own.indexOf(listener), 1);
+    return;
+  }
   const listeners = listenersBySignal.get(signal);
   if (!listeners?.delete(listener) || listeners.size > 0) return;
   listenersBySignal.delete(signal);
