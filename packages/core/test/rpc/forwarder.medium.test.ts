@@ -26,6 +26,36 @@ describe("a follower's proposal", () => {
     }
   });
 
+  it.each([1, 2, 3, 4])(
+    "is visible there through lost packets and elections, seed %i",
+    async (seed) => {
+      const cluster = await startCluster(counter, { seed });
+      const { world, run } = cluster;
+      world.network.configure({ lossPerMillion: 20_000 });
+      const sums: number[] = [];
+      const write = async (id: number): Promise<void> => {
+        const client = counterClient(await cluster.node(id).openSession());
+        while (sums.length < 300) {
+          const sum = await client.add(1);
+          sums.push(sum);
+          const seen = await cluster.node(id).query(bytes(""), { consistency: "stale" });
+          expect(Number(text(seen))).toBeGreaterThanOrEqual(sum);
+        }
+      };
+      const writing = Promise.all([1, 1, 2, 2, 3, 3].map(write));
+      const firstTerm = cluster.leader().status().term;
+      for (const count of [50, 150]) {
+        while (sums.length < count) await world.runFor(1);
+        const fault = world.network.isolate(`n${(await cluster.agreeOnLeader()).id}`);
+        await world.runFor(800);
+        fault.heal();
+      }
+      await run(writing);
+      expect(cluster.leader().status().term).toBeGreaterThan(firstTerm);
+      expect(sums.toSorted((a, b) => a - b)).toEqual(sums.map((_, at) => at + 1));
+    },
+  );
+
   it("has an unknown outcome if the follower cannot apply it in time", async () => {
     const { world, leader, follower } = await startCluster(keyValueStore, { seed: 6 });
     const { id } = follower();
