@@ -27,21 +27,3 @@ it("keeps a stream's data intact when another stream's data is transferred", asy
   expect(second).toEqual(new Uint8Array(600).fill(2));
   await pair.close();
 });
-
-it("lets the caller reuse a buffer as soon as write() returns", async () => {
-  const pair = await connectPair(await createCluster());
-  const received: number[] = [];
-  pair.acceptor.onStream = (stream) => {
-    stream.onReadable = () => {
-      for (let chunk = stream.read(); chunk !== null; chunk = stream.read())
-        received.push(...chunk);
-    };
-  };
-  const stream = pair.dialer.openStream("reuse");
-  const buffer = Buffer.alloc(2);
-  for (const fill of [1, 2]) stream.write(buffer.fill(fill));
-  buffer.fill(0);
-  await until(() => received.length === 4);
-  expect(received).toEqual([1, 1, 2, 2]);
-  await pair.close();
-});

@@ -53,6 +53,25 @@ function send(connection: Connection, content: string): Stream {
 
 /** Tests a transport with the byte-like values of Node.js. */
 export function testByteValues(createNode: CreateNode): void {
+  it.each([2, 20_000, 65_536, 100_000])(
+    "lets the caller reuse a buffer of %i bytes",
+    async (size) => {
+      const { dialer, acceptor } = await connect(createNode);
+      const count = 100;
+      const content = pattern(count * size);
+      function* refill(): Iterable<Uint8Array> {
+        const buffer = Buffer.alloc(size);
+        for (let at = 0; at < content.length; at += size) {
+          buffer.set(content.subarray(at, at + size));
+          yield buffer;
+        }
+      }
+      const received = nextStream(acceptor).then(readAll);
+      await writeAll(dialer.openStream("reuse"), refill());
+      expect(Buffer.compare(await received, content)).toBe(0);
+    },
+  );
+
   it("sends every kind of Uint8Array, and returns plain ones of any size", async () => {
     const { dialer, acceptor } = await connect(createNode);
     const large = () => Buffer.from(pattern(100_000));
