@@ -1,19 +1,20 @@
-import type { Timer } from "@octopii/interfaces";
-import { systemScheduler } from "@octopii/system";
-
 type Messages = AsyncIterableIterator<unknown>;
 type Caller = (request: unknown, options: unknown) => Promise<unknown> | Messages;
+
+const maxDelayMs = 2 ** 31 - 1;
 
 /**
  * Keeps the process alive while a client's calls run.
  *
  * The sockets and timers of the client are unreferenced, so that an idle one lets a script exit.
  * Without another handle, the script would also exit in the middle of an awaited call. This class
- * therefore has one ordinary timer for as long as any call, started stream or close is running.
+ * therefore references a timer for as long as any call, started stream or close is running. It
+ * keeps that timer between calls, because creating one would slow down every sequential call.
  */
 export class ProcessHold {
   #running = 0;
-  #timer: Timer | null = null;
+  #timer: NodeJS.Timeout | null = null;
+  #isClosing = false;
 
   /** Returns a client whose calls and streams hold the process. */
   wrapClient<Client extends object>(client: Client): Client {
@@ -21,14 +22,20 @@ export class ProcessHold {
       (call: Caller): Caller =>
       (request, options) => {
         const result = call(request, options);
-        return "then" in result ? this.during(result) : this.#wrapStream(result);
+        return "then" in result ? this.#during(result) : this.#wrapStream(result);
       };
     const entries = Object.entries(client as Record<string, Caller>);
     return Object.fromEntries(entries.map(([key, call]) => [key, wrap(call)])) as Client;
   }
 
+  /** Holds the process until the client has closed, and then frees the timer. */
+  close(closing: Promise<void>): Promise<void> {
+    this.#isClosing = true;
+    return this.#during(closing);
+  }
+
   /** Holds the process until `work` has settled. */
-  during<T>(work: Promise<T>): Promise<T> {
+  #during<T>(work: Promise<T>): Promise<T> {
     this.#acquire();
     return work.then(this.#releaseAndReturn, this.#releaseAndThrow);
   }
@@ -67,13 +74,16 @@ export class ProcessHold {
 
   #acquire(): void {
     this.#running += 1;
-    this.#timer ??= systemScheduler.setTimer(Number.POSITIVE_INFINITY, () => undefined);
+    this.#timer ??= setInterval(() => undefined, maxDelayMs);
+    this.#timer.ref();
   }
 
   #release(): void {
     this.#running -= 1;
-    if (this.#running > 0) return;
-    this.#timer?.cancel();
+    if (this.#running > 0 || this.#timer === null) return;
+    this.#timer.unref();
+    if (!this.#isClosing) return;
+    clearInterval(this.#timer);
     this.#timer = null;
   }
 
