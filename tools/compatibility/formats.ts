@@ -27,7 +27,7 @@ import { typedMachine } from "./formats/typed-machine.js";
 import { wal, walDeletedTopics } from "./formats/wal.js";
 
 /** What a release stores, and every later one must read. Each key names a fixture's folder. */
-export const storedFormats: Readonly<Record<string, Format>> = {
+const storedFormats: Readonly<Record<string, Format>> = {
   certificates,
   "continuous-backup": continuousBackup,
   "core-directories": coreDirectories,

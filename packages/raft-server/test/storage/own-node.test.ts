@@ -1,10 +1,7 @@
 import { emptyConfiguration, openRaftNode, type RaftNode } from "@octopii/raft";
+import { createMemoryLogStorage, createMemoryNetwork } from "@octopii/raft/conformance";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import {
-  createMemoryLogStorage,
-  createMemoryNetwork,
-} from "../../../raft/src/conformance/index.js";
 import { FileSnapshotStorage } from "../../src/index.js";
 
 /** Runs nodes of `openRaftNode()` with snapshot files on one simulated disk. */
