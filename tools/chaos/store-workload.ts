@@ -237,13 +237,13 @@ Cron: ${application.runs} runs`;
 
   async #watch(client: number, kv: KeyValue): Promise<void> {
     const { signal } = this.#watching;
-    let afterRevision = 0;
+    let after = "0";
     while (!signal.aborted) {
       try {
-        for await (const { key, revision, entry } of kv.watch({ prefix, afterRevision, signal })) {
+        for await (const { key, position, entry } of kv.watch({ prefix, after, signal })) {
           if (entry === undefined) this.#history.fail(`watch completeness: ${key} was deleted`);
           else this.watches.delivered(client, entry);
-          afterRevision = revision;
+          after = position;
         }
       } catch (error) {
         this.#history.record({ kind: "watch", client, error: describeError(error) });

@@ -2,8 +2,8 @@ import type { Scheduler } from "../../../packages/interfaces/src/index.js";
 import { getErrorCode } from "../../../packages/internal/common/src/index.js";
 import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 
-/** A watcher reopens its feed after this many changes, to test resuming. It must be even. */
-const changesPerWatch = 40;
+/** A watcher reopens its feed after this many changes, to test resuming within a revision. */
+const changesPerWatch = 21;
 const retryMs = 100;
 
 /**
@@ -12,9 +12,11 @@ const retryMs = 100;
 interface Journal {
   watch(
     table: "journal",
-    options: { afterRevision: number; progress: true; prefix?: string },
+    options: { after: string; progress: true; prefix?: string },
   ): AsyncIterable<{
-    readonly revision: number;
+    readonly position: string;
+    readonly revision?: number;
+    readonly modRevision?: number;
     readonly key?: string | undefined;
     readonly value?: number | undefined;
   }>;
@@ -26,6 +28,8 @@ interface Watcher {
   position: number;
   /** The last revision whose changes have all arrived. */
   revision: number;
+  /** The position of the last change or progress, from which the watch resumes. */
+  after: string;
   lastError: string;
 }
 
@@ -43,6 +47,7 @@ export class FeedChecker {
       prefix,
       position: 0,
       revision: 0,
+      after: "0",
       lastError: "no error",
     }));
     this.#watchers.set(store, watchers);
@@ -75,11 +80,12 @@ export class FeedChecker {
 
   /** @returns whether the feed should be reopened. */
   async #read(store: Journal, watcher: Watcher): Promise<boolean> {
-    // An error may have come between the two changes of a revision.
-    watcher.position -= watcher.position % 2;
-    const { prefix, revision: afterRevision } = watcher;
-    const options = { afterRevision, progress: true as const, ...(prefix && { prefix }) };
-    for await (const { revision, key, value = 0 } of store.watch("journal", options)) {
+    const { prefix, after } = watcher;
+    const options = { after, progress: true as const, ...(prefix && { prefix }) };
+    for await (const event of store.watch("journal", options)) {
+      const { key, value = 0 } = event;
+      const revision = event.modRevision ?? (event.revision as number);
+      watcher.after = event.position;
       const isInOrder = revision > watcher.revision;
       if (key === undefined && isInOrder && watcher.position % 2 === 0) {
         watcher.revision = revision;

@@ -122,10 +122,10 @@ const tables = {
   orders: table<Order & { readonly id: string }, number>(),
   /** The offset of the message that each completion has appended, by the order's number. */
   completions: table<number, number>(),
-  /** The numbers of the orders that were merged into an earlier job. */
+  /** The numbers of the orders whose input a merge has dropped. */
   merged: table<true, number>(),
-  /** The id of the last job of each type and deduplication key. */
-  lastJobs: table<string>(),
+  /** The position of the last order of each type and deduplication key. */
+  lastJobs: table<number>(),
   counters: table<number>(),
   /** The ids of the jobs whose `onDeadLetter` command has committed. */
   deadLetters: table<true>(),
@@ -137,23 +137,28 @@ function placeOrder({ db, enqueue, jobs }: CommandContext<typeof tables>, order:
   const { name, delayMs, priority, deduplicateUntil } = order;
   const limits = groupLimits[order.group ?? ""];
   const group = limits ? { id: order.group as string, ...limits } : order.group;
-  const lastId = deduplicateUntil && db.lastJobs.get(`${name} ${deduplicateUntil}`);
-  const mustMerge = lastId !== undefined && acceptsDuplicate(jobs, lastId, order);
+  const lastPosition = db.lastJobs.get(`${name} ${deduplicateUntil}`) ?? -1;
+  const last = db.orders.get(lastPosition);
+  const mustMerge = last !== undefined && acceptsDuplicate(jobs, last.id, order);
   const position = db.counters.get("orders") ?? 0;
   const id = enqueue(name, order, {
     group,
     delayMs,
     priority,
-    deduplicateUntil,
-    deduplicationKey: deduplicateUntil,
+    ...(deduplicateUntil && { deduplicateUntil, deduplicationKey: deduplicateUntil }),
   });
-  if ((id === lastId) !== mustMerge)
+  if ((id === last?.id) !== mustMerge)
     db.violations.set(
       "job deduplication",
       `job ${order.number} was ${mustMerge ? "not " : ""}merged`,
     );
+  if (mustMerge && deduplicateUntil === "started") {
+    const { number, firstMs, ending } = order;
+    db.orders.update(lastPosition, { number, firstMs, ending });
+    return void db.merged.set(last.number, true);
+  }
   if (mustMerge) return void db.merged.set(order.number, true);
-  if (deduplicateUntil) db.lastJobs.set(`${name} ${deduplicateUntil}`, id);
+  if (deduplicateUntil) db.lastJobs.set(`${name} ${deduplicateUntil}`, position);
   // The jobs of one command share a row of their queue.
   if (position % 8 === 0) for (let i = 0; i < 3; i++) enqueue("empty", null, { delayMs });
   if (position % 4 === 1) enqueue("doomed", position);

@@ -130,7 +130,7 @@ describe("octopii data", () => {
     expect(denied).toMatchObject(failure(2, "Permission denied"));
     expect(await data("delete", "users", "ada", "--if-value", ada)).toMatchObject({ code: 0 });
     const watched = await data("watch", "users", "--after-revision", `${revision}`, "--count", "2");
-    expect(watched.stdout).toMatch(/^\d+ set ada {"email":"a@x"}\n\d+ delete ada\n$/);
+    expect(watched.stdout).toMatch(/^\S+ set ada {"email":"a@x"}\n\S+ delete ada\n$/);
   });
 
   it("merges fields into a row, unless the row changes meanwhile", async () => {

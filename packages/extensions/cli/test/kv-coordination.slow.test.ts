@@ -53,7 +53,9 @@ it("watches a prefix, and sees a key with a TTL expire", async () => {
   await kv("put other 2");
   const revision = await getRevision("put w/session 42 --ttl 2");
   const { code, stdout } = await watching;
-  expect(stdout).toMatch(new RegExp(`^${revision} put "w/session" "42"\n\\d+ del "w/session"\n$`));
+  expect(stdout).toMatch(
+    new RegExp(`^${revision}\\.\\S+ put "w/session" "42"\n\\S+ del "w/session"\n$`),
+  );
   expect(code).toBe(0);
   const resumed = await kv(`watch w/ --after-revision ${revision} --count 1 --json`);
   expect(JSON.parse(resumed.stdout)).toMatchObject({ key: "w/session", value: null });
@@ -90,7 +92,8 @@ it("revokes the lease of a put whose condition is not met", async () => {
 it("resumes a watch within a revision", async () => {
   const success = ["m/a", "m/b"].map((put) => ({ put, value: "1" }));
   const { revision } = await node.client.commands.kvTransaction({ success });
-  const { stdout } = await kv(`watch m/ --after-revision ${revision} --after-key m/a --count 1`);
-  expect(stdout).toBe(`${revision} put "m/b" "1"\n`);
-  expect(await kv("watch m/ --after-key m/a")).toMatchObject({ code: 2 });
+  const first = await kv(`watch m/ --after-revision ${revision - 1} --count 1 --json`);
+  const { stdout } = await kv(`watch m/ --after ${JSON.parse(first.stdout).position} --count 1`);
+  expect(stdout).toMatch(new RegExp(`^${revision}\\.\\S+ put "m/b" "1"\n$`));
+  expect(await kv("watch m/ --after m/a")).toMatchObject({ code: 2 });
 });

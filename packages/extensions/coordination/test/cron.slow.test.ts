@@ -222,6 +222,8 @@ it.each([
   ["15,45 2 * * *", "Australia/Lord_Howe", "2027-10-02T14:00Z", "15:30 15:45"],
   ["@daily", "America/Havana", "2027-03-14T03:00Z", "05:00"],
   ["0 * * * *", "America/New_York", "2027-11-07T04:30Z", "05:00 06:00 07:00 08:00"],
+  ["0 ? * * *", "America/New_York", "2027-11-07T04:30Z", "05:00 06:00 07:00 08:00"],
+  ["0 0 ? * * *", "Europe/Paris", "2027-10-30T23:30Z", "00:00 01:00 02:00 03:00"],
 ])("runs %s in %s from %s at %s UTC", (expression, timeZone, from, expected) => {
   const schedule = new Schedule(expression, timeZone);
   const end = Date.parse(from) + 4 * 3_600_000;

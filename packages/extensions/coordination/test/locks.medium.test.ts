@@ -38,7 +38,7 @@ it("grants a lock in request order, and changes only the next waiter's row", asy
   expect(order).toEqual([0, 1, 2, 3]);
   expect(world.now() - releasedAt).toBeLessThan(1_000);
   const revisions = [await next, await run(changes.next()), await run(changes.next())];
-  expect(new Set(revisions.map(({ value }) => value.revision)).size).toBe(2);
+  expect(new Set(revisions.map(({ value }) => value.modRevision)).size).toBe(2);
   expect(first.assertHeld).toThrow(notHeld);
 });
 

@@ -1,4 +1,5 @@
-import { StoreError } from "@octopii/store";
+import { defineStore, StoreError, table } from "@octopii/store";
+import { testStore } from "@octopii/store/testing";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { toEventStream } from "../src/index.js";
 
@@ -71,6 +72,30 @@ describe("toEventStream", () => {
     }
     await reader?.cancel();
     expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it.each([
+    [undefined, 60_000],
+    [{ maxDurationMs: 20_000 }, 20_000],
+  ])("ends with the options %o after %i ms, even if nothing reads", async (options, ms) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const query = createQuery([1, 2]);
+    const reader = toEventStream(query, options).body?.getReader();
+    await reader?.read();
+    await vi.advanceTimersByTimeAsync(ms - 1);
+    expect(query.return).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(query.return).toHaveBeenCalled();
+    expect(Buffer.from((await reader?.read())?.value).toString()).toBe("retry: 500\n\n");
+    expect([(await reader?.read())?.done, vi.getTimerCount()]).toEqual([true, 0]);
+  });
+
+  it("refuses a watch, which a reconnect would not resume, unless it gets a duration", async () => {
+    await using t = await testStore(defineStore({ name: "app", tables: { rows: table() } }));
+    expect(() => toEventStream(t.watch("rows"))).toThrow("maxDurationMs: Infinity");
+    expect(toEventStream(t.watch("rows"), { maxDurationMs: Infinity }).ok).toBe(true);
+    expect(() => toEventStream(createQuery([]), { maxDurationMs: 0 })).toThrow("positive");
   });
 
   it("ends a query whose result is not JSON", async () => {

@@ -14,13 +14,16 @@ it.each([
   process.removeAllListeners("SIGTERM");
   if (otherListeners > 0) process.once("SIGTERM", () => undefined);
   const server = createServer();
-  const open = await server.handler(post([["value", "0"]]));
+  const request = post([["value", "0"]]);
+  request.headers.set("connection", "keep-alive");
+  const open = await server.handler(request);
   const text = open.text();
   await advance();
   process.emit("SIGTERM", "SIGTERM");
   expect(await text).toContain("first");
   expect(open.headers.get("connection")).toBe("close");
-  expect(await (await server.handler(post([["value", "0"]]))).text()).toBe("");
+  const overHttp2 = await server.handler(post([["value", "0"]]));
+  expect([await overHttp2.text(), overHttp2.headers.has("connection")]).toEqual(["", false]);
   expect([server.countSubscriptions(), kill.mock.calls]).toEqual([0, kills]);
   kill.mockRestore();
 });

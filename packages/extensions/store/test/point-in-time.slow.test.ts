@@ -45,7 +45,7 @@ it.each([1, 2, 3])(
       fault.heal();
     }
     const watch = (await elect()).watch("rows", { afterRevision: 0 });
-    while (changes.length < 12 * 9) changes.push((await run(watch.next())).value.revision);
+    while (changes.length < 12 * 9) changes.push((await run(watch.next())).value.modRevision);
     destination.before = () => undefined;
     await world.runFor(35_000);
     for (let attempt = 0; attempt < 6; attempt++) {

@@ -1,4 +1,4 @@
-// The contract between @octopii/store and @octopii/live, which do not import each other.
+// The contract between @octopii/store and the packages that serve its iterators to browsers.
 
 /** The key of the {@link LiveQueryHandle} on the iterator that `live.NAME(input)` returns. */
 export const liveQueryHandleKey: symbol = Symbol.for("octopii.liveQueryHandle");
@@ -39,3 +39,9 @@ export interface LiveBudget {
 export type LiveOutcome =
   | { readonly index: number; readonly encoded: Uint8Array; readonly decode: () => unknown }
   | { readonly index: number; readonly error: unknown };
+
+/**
+ * Marks an iterator that yields each change once, such as a watch. Unlike a live query, it cannot
+ * start over without a gap or a duplicate, so `toEventStream` must not end it by default.
+ */
+export const changeLogKey: symbol = Symbol.for("octopii.changeLog");

@@ -1,11 +1,11 @@
 import type { Change } from "@octopii/store";
+import type { LoggedChange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
-import { usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
 import { writeAndDrain } from "../terminal/output.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
-import { parseKey, showKey, showValue } from "./json.js";
+import { showKey, showValue } from "./json.js";
 import { parsePrefix } from "./read.js";
 import { showTime } from "./row-table.js";
 
@@ -13,26 +13,24 @@ import { showTime } from "./row-table.js";
 export interface WatchOptions {
   readonly prefix?: string;
   readonly afterRevision?: number;
-  readonly afterKey?: string;
+  readonly after?: string;
   readonly count?: number;
 }
 
 /** Adds the options that resume and end a watch. */
 export const addWatchOptions = (command: Command): Command =>
   command
-    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
-    .option("--after-key <key>", "resume within that revision, after this key")
+    .option("--after-revision <revision>", "start after this revision", integerParser(0))
+    .option("--after <position>", "resume after the change that was printed with this position")
     .option("--count <count>", "exit after this many changes", integerParser(1));
 
 /** Prints changes until `count` is reached, the reader closes the pipe, or a signal arrives. */
 export async function watchTable(
   table: string,
-  { prefix, afterRevision, afterKey, count }: WatchOptions,
+  { prefix, afterRevision, after, count }: WatchOptions,
   call: AdminCall,
 ): Promise<void> {
   const { client, json, io } = call;
-  if (afterKey !== undefined && afterRevision === undefined)
-    throw usageError("--after-key requires --after-revision");
   const store = await describeStore(call);
   validateTables([table], store);
   const start = afterRevision ?? store.revision;
@@ -42,10 +40,10 @@ export async function watchTable(
     const changes = client.watch(table, {
       ...(prefix !== undefined && { prefix: parsePrefix(prefix) }),
       afterRevision: start,
-      afterKey: afterKey === undefined ? undefined : parseKey(afterKey),
+      after,
       signal,
     });
-    if (!json) io.stderr.write(`Watching after revision ${start}.\n`);
+    if (!json) io.stderr.write(`Watching after ${after ?? `revision ${start}`}.\n`);
     let printed = 0;
     for await (const change of changes) {
       const line = formatChange(change, json);
@@ -59,14 +57,18 @@ export async function watchTable(
 }
 
 /** Returns the line of `watch` or `history` for a change. Only the latter knows its time. */
-export function formatChange(
-  { revision, time, key, value }: Change & { readonly time?: number },
-  json: boolean,
-): string {
-  const moment = time === undefined ? { revision } : { revision, time };
+export function formatChange(change: Change | LoggedChange, json: boolean): string {
+  const { key, value } = change;
+  const [moment, label] =
+    "position" in change
+      ? [{ position: change.position, modRevision: change.modRevision }, change.position]
+      : [
+          { revision: change.revision, time: change.time },
+          `${change.revision} ${showTime(change.time)}`,
+        ];
   if (json)
     return showValue({ ...moment, key, ...(value === undefined ? { deleted: true } : { value }) });
   const what =
     value === undefined ? `delete ${showKey(key)}` : `set ${showKey(key)} ${showValue(value)}`;
-  return `${revision} ${time === undefined ? "" : `${showTime(time)} `}${what}`;
+  return `${label} ${what}`;
 }

@@ -10,7 +10,8 @@ const dayMs = 24 * 60 * 60 * 1000;
 function hasFixedHours(expression: string): boolean {
   const fields = expression.trim().toLowerCase().split(/\s+/);
   if (fields.length === 1) return fields[0] !== "@hourly" && fields[0]?.startsWith("@") === true;
-  return fields[fields.length === 5 ? 1 : 2]?.startsWith("*") === false;
+  // croner reads `?` as `*`.
+  return /^[^*?]/.test(fields[fields.length === 5 ? 1 : 2] ?? "");
 }
 
 /**

@@ -1,6 +1,7 @@
 import {
   anything,
   aSignal,
+  changeLogKey,
   checkArgument,
   checkOptions,
   integer,
@@ -97,7 +98,8 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
     seek: toOperation(id, "commands", "seek", seek),
     page: toOperation(id, "queries", "page", page),
     getOffsets: toOperation(id, "queries", "getOffsets", getOffsets),
-    follow: (store, start = {}) => follow<Value>(id, store, start),
+    follow: (store, start = {}) =>
+      Object.assign(follow<Value>(id, store, start), { [changeLogKey]: true }),
   };
 }
 

@@ -3,8 +3,13 @@ import type { Key, KeyPrefix } from "./table.js";
 
 /** One row that a command wrote. */
 export interface Change<Value = unknown, K extends Key = Key> {
-  /** The revision of the command. Its changes arrive together, in key order. */
-  readonly revision: number;
+  /** Pass it as `after` to resume after this change. It is safe in a URL, and encodes the key. */
+  readonly position: string;
+  /**
+   * The revision of the command. Its changes arrive together, in key order. Others of them may
+   * follow, so resume from `position`, not from this number.
+   */
+  readonly modRevision: number;
   readonly key: K;
   /** Undefined if the row was deleted, or has expired. */
   readonly value: Value | undefined;
@@ -12,6 +17,8 @@ export interface Change<Value = unknown, K extends Key = Key> {
 
 /** Reports that a watch has yielded all of its changes up to `revision`. It has no key. */
 export interface WatchProgress {
+  /** Pass it as `after` to resume here. */
+  readonly position: string;
   readonly revision: number;
   readonly key?: undefined;
   readonly value?: undefined;
@@ -21,13 +28,13 @@ export interface WatchProgress {
 export interface WatchOptions<K extends Key = Key, Progress extends boolean = false> {
   /** Default: the whole table. A prefix that is present but undefined is an error. */
   readonly prefix?: KeyPrefix<K>;
-  /** Starts after this revision. Default: the revision that the serving node has applied. */
-  readonly afterRevision?: number | undefined;
   /**
-   * Resumes in the middle of a command's changes: also yields the changes of `afterRevision` itself
-   * that follow this key. Pass the key of the last change that was processed.
+   * Starts after all changes of this revision, such as the one that a query has read. Present but
+   * undefined, it is an error. Default: the revision that the serving node has applied.
    */
-  readonly afterKey?: K | undefined;
+  readonly afterRevision?: number;
+  /** Resumes after the `position` of a change. If it is defined, `afterRevision` is not used. */
+  readonly after?: string | undefined;
   /**
    * Also yields a {@link WatchProgress} about once a second while only other rows change, so that a
    * saved position stays within the history. Default: false.

@@ -54,7 +54,12 @@ describe("an operator's edit", () => {
     const revision = await run(admin.edit([addUser(1), addUser(2)]));
     expect(await run(admin.query("findUser", "2@a"))).toBe(2);
     const { value: change } = await run(admin.watch("users", { afterRevision }).next());
-    expect(change).toEqual({ revision, key: 1, value: addUser(1).value });
+    expect(change).toEqual({
+      position: expect.any(String),
+      modRevision: revision,
+      key: 1,
+      value: addUser(1).value,
+    });
     const logged = {
       caller: "ada",
       role: "admin",

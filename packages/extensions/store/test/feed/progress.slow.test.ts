@@ -41,7 +41,7 @@ describe.each(["node", "client"])("watches on a %s", (kind) => {
     const { world, run, store, write, evictHistory } = await start(2_000);
     await write("quiet/1");
     const items = store.watch("notes", { prefix: "quiet/", afterRevision: 0, progress: true });
-    const seen: { revision: number; key?: string | undefined }[] = [];
+    const seen: { position: string; key?: string | undefined }[] = [];
     void (async () => {
       for await (const item of items) seen.push(item);
     })();
@@ -49,9 +49,12 @@ describe.each(["node", "client"])("watches on a %s", (kind) => {
     await evictHistory();
     await world.runFor(5_000);
     await items.return?.();
-    expect(seen).toEqual([expect.objectContaining({ key: "quiet/1" }), { revision: 11 }]);
+    expect(seen).toEqual([
+      expect.objectContaining({ key: "quiet/1" }),
+      { position: "11", revision: 11 },
+    ]);
     await write("quiet/2");
-    const resumed = store.watch("notes", { prefix: "quiet/", afterRevision: 11 });
+    const resumed = store.watch("notes", { prefix: "quiet/", after: "11" });
     const [change] = await run(take(resumed, 1));
     expect(change).toMatchObject({ key: "quiet/2" });
     expectTypeOf(change).exclude<undefined>().toHaveProperty("key").toEqualTypeOf<string>();
@@ -81,7 +84,7 @@ describe.each(["node", "client"])("watches on a %s", (kind) => {
   it("reports no progress beyond the changes of a slow consumer", async () => {
     const { world, run, store, write } = await start();
     const items = store.watch("notes", { progress: true });
-    expect((await run(items.next())).value).toEqual({ revision: 0 });
+    expect((await run(items.next())).value).toEqual({ position: "0", revision: 0 });
     const keys: string[] = [];
     // Some revisions are larger than a page, and heartbeats arrive between them.
     for (const count of [1, 1, 1, 1, 1, 80, 1, 80, 1]) {
@@ -93,7 +96,7 @@ describe.each(["node", "client"])("watches on a %s", (kind) => {
     await run(store.commands.fill(1));
     const received = await run(take(items, keys.length + 1));
     expect(received.map(({ key }) => key)).toEqual([...keys, undefined]);
-    expect(received.at(-1)).toEqual({ revision: 10 });
+    expect(received.at(-1)).toEqual({ position: "10", revision: 10 });
   });
 });
 

@@ -108,7 +108,9 @@ describe("recovery from a lost quorum", () => {
         code: "OCTOPII_STORE_REVISION_UNAVAILABLE",
         details: { oldestRevision: first - 1 },
       });
-    expect(await next(first - 1)).toEqual([{ revision: first, key: "last", value: first }]);
+    expect(await next(first - 1)).toEqual([
+      { position: expect.any(String), modRevision: first, key: "last", value: first },
+    ]);
   });
 
   it("is not confused with an election, a restart, a repair or a join", async () => {

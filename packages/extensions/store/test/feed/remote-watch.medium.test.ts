@@ -22,7 +22,8 @@ describe("a remote watch", () => {
         await world.runFor(50);
       }
       const expected = Array.from({ length: 20 }, (_, i) => ({
-        revision: i + 4,
+        position: expect.any(String),
+        modRevision: i + 4,
         key: "n",
         value: i + 1,
       }));

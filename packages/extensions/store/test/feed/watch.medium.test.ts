@@ -25,9 +25,9 @@ describe("watch", () => {
       take(follower().watch("notes", { prefix: "a/", afterRevision: 0 }), 3),
     );
     expect(changes).toEqual([
-      { revision: 1, key: "a/1", value: "x" },
-      { revision: 1, key: "a/2", value: "new" },
-      { revision: 3, key: "a/1", value: undefined },
+      { position: expect.any(String), modRevision: 1, key: "a/1", value: "x" },
+      { position: expect.any(String), modRevision: 1, key: "a/2", value: "new" },
+      { position: expect.any(String), modRevision: 3, key: "a/1", value: undefined },
     ]);
     expectTypeOf(changes[0]?.value).toEqualTypeOf<string | undefined>();
   });
@@ -65,7 +65,7 @@ describe("watch", () => {
     const keys = Array.from({ length: 400 }, (_, i) => `k${1000 + i}`);
     await run(leader().commands.write(keys.map((key) => [key, "x".repeat(100)])));
     const head = await run(take(leader().watch("notes", { afterRevision: 0 }), 7));
-    const rest = follower().watch("notes", { afterRevision: 1, afterKey: head.at(-1)?.key });
+    const rest = follower().watch("notes", { after: head.at(-1)?.position });
     expect([...head, ...(await run(take(rest, 393)))].map(({ key }) => key)).toEqual(keys);
   });
 
@@ -88,7 +88,7 @@ describe("watch", () => {
     expect((await run(live)).map(({ key }) => key)).toEqual(
       Array.from({ length: 20 }, (_, i) => `k${i}`),
     );
-    expect(await run(ahead)).toMatchObject([{ revision: 19 }, { revision: 20 }]);
+    expect(await run(ahead)).toMatchObject([{ modRevision: 19 }, { modRevision: 20 }]);
     await world.runFor(10);
     expect(restores).toBe(1);
   });
@@ -106,7 +106,7 @@ describe("watch", () => {
     expect(oldestRevision).toBeGreaterThan(90);
     const resume = (afterRevision: number) =>
       run(take(leader().watch("filler", { afterRevision }), 1));
-    expect(await resume(oldestRevision)).toMatchObject([{ revision: oldestRevision + 1 }]);
+    expect(await resume(oldestRevision)).toMatchObject([{ modRevision: oldestRevision + 1 }]);
     await expect(resume(oldestRevision - 1)).rejects.toMatchObject(unavailable);
     await expect(resume(101)).rejects.toMatchObject(unavailable);
   });
@@ -166,6 +166,7 @@ describe("watch", () => {
     });
     expect(() => watch("$history" as never)).toThrow(/table/);
     expect(() => watch("notes", { afterRevision: -1 })).toThrow(/afterRevision/);
-    expect(() => watch("notes", { afterKey: "a" })).toThrow(/afterRevision/);
+    expect(() => watch("notes", { afterRevision: undefined as never })).toThrow(/position/);
+    expect(() => watch("notes", { after: "undefined" })).toThrow(/position/);
   });
 });

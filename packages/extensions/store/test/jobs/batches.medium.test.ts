@@ -12,8 +12,9 @@ async function start(options: { maxEntryBytes?: number } = {}) {
       add: ({ enqueue }, [count, delayMs]: [number, number?]) =>
         Array.from({ length: count }, (_, index) => enqueue("work", index, { delayMs })),
       addAndRead({ enqueue, jobs }) {
-        const id = enqueue("work", 0, { deduplicationKey: "k" });
-        const isSame = enqueue("work", 1, { deduplicationKey: "k" }) === id;
+        const id = enqueue("work", 0, { deduplicationKey: "k", deduplicateUntil: "finished" });
+        const isSame =
+          enqueue("work", 1, { deduplicationKey: "k", deduplicateUntil: "finished" }) === id;
         const other = enqueue("work", 2);
         return [isSame, jobs.get(other)?.state, jobs.cancel(enqueue("work", 3))];
       },

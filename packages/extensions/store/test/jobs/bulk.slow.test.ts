@@ -59,7 +59,7 @@ describe("a bulk change", () => {
     await addMany(200, (at) => ({
       ...(at % 2 === 0 && { group: `g${at % 6}` }),
       ...(at % 5 === 0 && { delayMs: hourMs }),
-      ...(at % 7 === 0 && { deduplicationKey: `k${at}` }),
+      ...(at % 7 === 0 && { deduplicationKey: `k${at}`, deduplicateUntil: "finished" }),
     }));
     await world.runFor(500);
     expect(Object.keys(await getCounts())).toEqual(unfinished);
@@ -70,7 +70,11 @@ describe("a bulk change", () => {
     await world.runFor(3_000);
     expect(await getCounts()).toEqual({ cancelled: 200, delayed: 1 });
     expect(await run(jobs.get(newer))).toMatchObject({ state: "delayed" });
-    await run(jobs.wait(await add("again", { group: "g0", deduplicationKey: "k0" })));
+    await run(
+      jobs.wait(
+        await add("again", { group: "g0", deduplicationKey: "k0", deduplicateUntil: "finished" }),
+      ),
+    );
     expect(await run(jobs.deleteAll("work", ["cancelled", "completed"]))).toBe(201);
     expect((await run(jobs.page({ group: "g0" }))).jobs).toEqual([]);
   });

@@ -35,7 +35,8 @@ async function start(dependencies: StoreNodeDependencies = {}, leaseMs = 5_000) 
 
 test("cancelling an active job frees its deduplication key at once", async () => {
   const { run, world, jobs, definition, started } = await start();
-  const enqueue = (ms: number) => run(jobs.enqueue("work", ms, { deduplicationKey: "key" }));
+  const enqueue = (ms: number) =>
+    run(jobs.enqueue("work", ms, { deduplicationKey: "key", deduplicateUntil: "finished" }));
   jobs.startWorker(definition);
   const first = await enqueue(1_000);
   await world.runUntil(() => started.length === 1);

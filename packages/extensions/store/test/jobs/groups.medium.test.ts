@@ -47,10 +47,15 @@ describe("groups", () => {
     const { world, add, handler, starts } = await startShop();
     handler.run = hang;
     const daily = { id: "g", concurrency: 2, rateLimit: { max: 1, durationMs: 86_400_000 } };
-    for (let i = 0; i < 14; i++) await add("a", { group: daily, deduplicationKey: `${i}` });
+    for (let i = 0; i < 14; i++)
+      await add("a", { group: daily, deduplicationKey: `${i}`, deduplicateUntil: "finished" });
     await world.runFor(500);
     expect(starts).toHaveLength(1);
-    await add("a", { group: { id: "g", concurrency: 12 }, deduplicationKey: "13" });
+    await add("a", {
+      group: { id: "g", concurrency: 12 },
+      deduplicationKey: "13",
+      deduplicateUntil: "finished",
+    });
     await world.runFor(1_000);
     expect(starts).toHaveLength(12);
   });
@@ -107,7 +112,19 @@ describe("a deduplication key", () => {
     await run(jobs.wait(await add("other", { group })));
     expect(await get(second)).toMatchObject({ state: "blocked" });
     await run(jobs.wait(second));
-    expect(inputs()).toEqual(["first", "other", "second"]);
+    expect(inputs()).toEqual(["first", "other", "third"]);
+  });
+
+  it("is refused without a mode, from a caller and in a command", async () => {
+    const { run, jobs, client } = await startShop();
+    const options = { deduplicationKey: "k" } as never;
+    const refusal = {
+      code: "OCTOPII_INVALID_INPUT",
+      outcome: "failed",
+      message: expect.stringMatching(/"finished".*"started"/),
+    };
+    await expect(run(jobs.enqueue("work", "a", options))).rejects.toMatchObject(refusal);
+    await expect(run(client.commands.order(["a", options]))).rejects.toMatchObject(refusal);
   });
 
   it("runs retried dead letters one after the other", async () => {
@@ -115,12 +132,12 @@ describe("a deduplication key", () => {
     handler.run = () => Promise.reject(new Error("Down"));
     const ids: string[] = [];
     for (const input of "abc") {
-      ids.push(await add(input, { deduplicationKey: "k" }));
+      ids.push(await add(input, { deduplicationKey: "k", deduplicateUntil: "finished" }));
       await world.runFor(200);
     }
     handler.run = () => sleep(1_000);
     for (const id of ids) expect(await run(jobs.retry(id))).toBe(true);
-    expect(await add("d", { deduplicationKey: "k" })).toBe(ids[2]);
+    expect(await add("d", { deduplicationKey: "k", deduplicateUntil: "finished" })).toBe(ids[2]);
     await world.runFor(500);
     expect(starts).toHaveLength(4);
     await world.runFor(3_000);

@@ -38,8 +38,10 @@ describe("a job", () => {
     const addedAt = world.now();
     await add("late", { delayMs: 3_000, priority: -9 });
     await add("low", { priority: 5 });
-    const id = await add("first", { deduplicationKey: "k" });
-    expect(await add("duplicate", { deduplicationKey: "k" })).toBe(id);
+    const id = await add("first", { deduplicationKey: "k", deduplicateUntil: "finished" });
+    expect(await add("duplicate", { deduplicationKey: "k", deduplicateUntil: "finished" })).toBe(
+      id,
+    );
     await add("second");
     await add("urgent", { priority: -1 });
     await world.runFor(1_000);
@@ -53,7 +55,9 @@ describe("a job", () => {
     await world.runFor(3_000);
     expect(inputs()).toEqual(["urgent", "first", "second", "low", "late"]);
     expect(starts.at(-1)?.at).toBeGreaterThanOrEqual(addedAt + 3_000);
-    expect(await add("again", { deduplicationKey: "k" })).not.toBe(id);
+    expect(await add("again", { deduplicationKey: "k", deduplicateUntil: "finished" })).not.toBe(
+      id,
+    );
   });
 
   it("is listed with all other selected jobs, or the list fails", async () => {

@@ -71,7 +71,7 @@ describe("a row with a TTL", () => {
     const row = { padding: new Uint8Array(2 * 1024 * 1024) } as Person;
     await run(leader().commands.put([1, 2, 3].map((key) => [key, row, 1_000])));
     const changes = leader().watch("people", { afterRevision: 1 });
-    const next = async () => (await run(changes.next())).value?.revision;
+    const next = async () => (await run(changes.next())).value?.modRevision;
     expect([await next(), await next(), await next()]).toEqual([2, 2, 3]);
   });
 

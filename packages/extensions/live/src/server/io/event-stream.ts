@@ -10,8 +10,6 @@ const headers = {
   // `no-transform` disables compression middleware, and the next header the buffering of nginx.
   "cache-control": "no-store, no-transform",
   "x-accel-buffering": "no",
-  // A connection that outlived its stream would delay the shutdown of the server.
-  connection: "close",
 };
 
 /** A response with server-sent events. It ends at a shutdown, a disconnect or its time limit. */
@@ -25,6 +23,9 @@ export class EventStream {
   constructor(request: Request, maxDurationMs: number) {
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
     this.response = new Response(readable, { headers });
+    // An HTTP/1.1 connection that outlived its stream would delay the shutdown of the server.
+    // HTTP/2 forbids this header, so a request that has it is known to use HTTP/1.1.
+    if (request.headers.has("connection")) this.response.headers.set("connection", "close");
     this.#writer = writable.getWriter();
     const end = (): void => this.end();
     this.#writer.closed.catch(end);

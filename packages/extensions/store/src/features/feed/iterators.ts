@@ -2,6 +2,7 @@ import {
   anything,
   aSignal,
   boolean,
+  changeLogKey,
   checkArgument,
   checkOptions,
   integer,
@@ -9,15 +10,17 @@ import {
   liveQueryHandleKey,
   onAbort,
   type Rules,
+  rule,
   text,
 } from "@octopii/common";
-import { decodeKey, encodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.js";
+import { decodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.js";
 import { decodeValue, encodeInput } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { Key } from "../../definition/table.js";
 import type { Change, WatchOptions, WatchProgress } from "../../definition/watch.js";
 import type { FeedClient } from "./feed-client.js";
+import type { Position } from "./history.js";
 import { type FeedRequest, maxLiveInputBytes } from "./messages.js";
 
 type AnyOptions = WatchOptions<Key, boolean>;
@@ -25,10 +28,14 @@ type AnyOptions = WatchOptions<Key, boolean>;
 const optionRules: Rules<AnyOptions> = {
   prefix: anything,
   afterRevision: integer(0),
-  afterKey: anything,
+  after: text("the position of a change", /^\d{1,16}(\.[\w-]{2,2600})?$/),
   progress: boolean,
   signal: aSignal,
 };
+const aStart = rule(
+  "a revision. To resume a watch, pass the last change's position as options.after",
+  (revision) => revision !== undefined,
+);
 const aTableName = text("the name of a table", /^[a-zA-Z][\w.-]{0,63}$/);
 
 /** Implements `Store.watch`. It holds no resources until the first call of `next()`. */
@@ -40,29 +47,46 @@ export function watch(
   checkArgument("watch()", "table", table, aTableName);
   checkOptions("watch()", options, optionRules);
   validateBounds(table, options, ["prefix"]);
-  const { prefix, afterRevision, afterKey } = options;
-  if (afterKey !== undefined)
-    checkArgument("watch()", "options.afterRevision", afterRevision, integer(0));
-  const rowKey = afterKey === undefined ? undefined : encodeKey(table, afterKey);
+  const { prefix, afterRevision, after } = options;
+  // An unset variable would start the watch at the current revision, and so skip changes.
+  if (after === undefined && "afterRevision" in options)
+    checkArgument("watch()", "options.afterRevision", afterRevision, aStart);
+  const start = after ?? afterRevision?.toString();
   const request: FeedRequest = {
     table,
     prefix: getPrefixRange(table, prefix as Key | undefined)[0],
-    after: afterRevision === undefined ? undefined : { revision: afterRevision, rowKey },
+    after: start === undefined ? undefined : decodePosition(table, start),
   };
-  return createIterator<Change | WatchProgress>(client, options.signal, async function* (signal) {
-    for await (const page of client.read(request, options.progress ?? false, signal)) {
-      signal.throwIfAborted();
-      if (typeof page === "number") {
-        yield { revision: page };
-        continue;
-      }
-      for (const [revision, rowKey, encoded] of page) {
+  const changes = createIterator<Change | WatchProgress>(
+    client,
+    options.signal,
+    async function* (signal) {
+      for await (const page of client.read(request, options.progress ?? false, signal)) {
         signal.throwIfAborted();
-        const value = encoded === null ? undefined : decodeValue(encoded);
-        yield { revision, key: decodeKey(rowKey), value };
+        if (typeof page === "number") {
+          yield { position: String(page), revision: page };
+          continue;
+        }
+        for (const [revision, rowKey, encoded] of page) {
+          signal.throwIfAborted();
+          const value = encoded === null ? undefined : decodeValue(encoded);
+          const position = encodePosition(table, revision, rowKey);
+          yield { position, modRevision: revision, key: decodeKey(rowKey), value };
+        }
       }
-    }
-  });
+    },
+  );
+  return Object.assign(changes, { [changeLogKey]: true });
+}
+
+/** One revision can change several rows, so the position of a change also has its key. */
+const encodePosition = (table: string, revision: number, rowKey: string): string =>
+  `${revision}.${Buffer.from(rowKey.slice(table.length + 1), "latin1").toString("base64url")}`;
+
+function decodePosition(table: string, position: string): Position {
+  const [revision, key] = position.split(".");
+  const rowKey = key && `${table}\0${Buffer.from(key, "base64url").toString("latin1")}`;
+  return { revision: Number(revision), rowKey };
 }
 
 /** Implements the functions of `Store.live`. They hold no resources until the first `next()`. */

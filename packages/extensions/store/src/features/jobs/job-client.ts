@@ -2,12 +2,13 @@ import { anObject, anything, aSignal, aString, checkArgument, checkOptions } fro
 import { decodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { isStoreError, StoreError } from "../../definition/errors.js";
-import type { JobFailure, JobState, WorkerOptions } from "../../definition/jobs.js";
+import type { EnqueueOptions, JobFailure, JobState, WorkerOptions } from "../../definition/jobs.js";
 import type { LiveOptions } from "../../definition/live.js";
 import type { CallOptions, CommandOptions, JobClient } from "../../definition/store.js";
 import type { CallerRelease } from "../../schema/release.js";
 import { type BulkRequest, type BulkResponse, checkBulkRequest } from "./bulk-change.js";
 import { type JobConnection, JobWorker } from "./job-worker.js";
+import { expectDeduplicationMode } from "./shared.js";
 
 /** The result of the query `$jobs.ending` for a finished job. */
 interface Finished {
@@ -50,8 +51,15 @@ export class JobService {
     const { command, query } = this.#connection;
     const bind = (call: typeof command, method: string) => call.bind(null, `$jobs.${method}`);
     const client: Record<keyof JobClient, unknown> = {
-      enqueue: (name: string, input: unknown, options?: object, callOptions?: CommandOptions) =>
-        command("$jobs.enqueue", [name, input, options], callOptions),
+      enqueue: async (
+        name: string,
+        input: unknown,
+        options?: EnqueueOptions,
+        callOptions?: CommandOptions,
+      ) => {
+        expectDeduplicationMode(options);
+        return command("$jobs.enqueue", [name, input, options], callOptions);
+      },
       get: bind(query, "get"),
       list: bind(query, "list"),
       page: bind(query, "page"),

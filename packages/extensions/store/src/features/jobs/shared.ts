@@ -1,8 +1,8 @@
 import { getErrorCode, getMessageWithCause, objectOrEmpty } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
-import { isStoreError } from "../../definition/errors.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
 import { maxRetryDelayMs } from "../../definition/job-settings.js";
-import type { JobFailure } from "../../definition/jobs.js";
+import type { EnqueueOptions, JobFailure } from "../../definition/jobs.js";
 
 // What jobs share with timers, whose dead letters are failed jobs.
 
@@ -81,3 +81,13 @@ export const addStack = (
   stack: string | undefined,
   maxBytes: number,
 ): JobFailure => (stack && Buffer.byteLength(stack) <= maxBytes ? { ...failure, stack } : failure);
+
+/**
+ * Neither mode is safe as a default: one would lose an edit, and the other repeat a double click.
+ * @throws {StoreError} `INVALID_INPUT` if the options have a deduplication key, but no mode.
+ */
+export function expectDeduplicationMode(options: EnqueueOptions | undefined): void {
+  if (options?.deduplicationKey === undefined || options.deduplicateUntil !== undefined) return;
+  const message = `enqueue() got a deduplicationKey without deduplicateUntil. Pass "finished" to drop the new job until the earlier one has finished, as for a double click. Pass "started" if the newest input must be processed, as for an edit: it replaces that of a waiting job, or runs after one that has started.`;
+  throw new StoreError("OCTOPII_INVALID_INPUT", message);
+}
