@@ -16,6 +16,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     summary: "puts, gets and transactions, against etcd, Redis and PostgreSQL",
     run: async (progress) => (await import("./cluster/speed.js")).benchCluster(progress),
   },
+  calls: {
+    summary: "typed calls on the leader, a follower and a client, against hashicorp/raft",
+    run: async (progress) => (await import("./calls/calls.js")).benchCalls(progress),
+  },
   libraries: {
     summary: "typed and hand-written state machines, against hashicorp/raft and dragonboat",
     run: async (progress) => (await import("./libraries/libraries.js")).benchLibraries(progress),

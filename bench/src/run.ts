@@ -26,7 +26,7 @@ export interface Run {
 /** Describes the conditions of a run that is about to start. Takes one second. */
 export async function describeRun(): Promise<Omit<Run, "rows">> {
   const settings = Object.entries(process.env).filter(([name]) =>
-    /^OCTOPII_BENCH_(?!DIRECTORY$|ETCD$|PROFILES$)/.test(name),
+    /^OCTOPII_BENCH_(?!BASELINE$|DIRECTORY$|ETCD$|PROFILES$)/.test(name),
   );
   return {
     date: new Date().toISOString().slice(0, 10),

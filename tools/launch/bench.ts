@@ -10,7 +10,7 @@ import { repositoryRoot } from "../shared/root.js";
 const timeoutMinutes = 12;
 const getTimeoutMinutes = (name: string): number =>
   timeoutMinutes + (benchmarks[name]?.extraMinutes ?? 0);
-const variables = "ROUNDS ROUND_MS ROWS JOBS WORKLOADS CONTENDERS DIRECTORY PROFILES ETCD"
+const variables = "ROUNDS ROUND_MS ROWS JOBS WORKLOADS CONTENDERS DIRECTORY PROFILES ETCD BASELINE"
   .split(" ")
   .map((name) => `OCTOPII_BENCH_${name}`);
 const summaries = Object.entries(benchmarks).map(

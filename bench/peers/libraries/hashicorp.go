@@ -65,19 +65,23 @@ func (l tlsLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, "tcp", string(address), l.config)
 }
 
-func listenWithTLS(o options) tlsLayer {
+func loadTLSConfig(o options) *tls.Config {
 	certificate, err := tls.LoadX509KeyPair(o.crtFile, o.keyFile)
 	check(err)
 	authority, err := os.ReadFile(o.caFile)
 	check(err)
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM(authority)
-	config := &tls.Config{
+	return &tls.Config{
 		Certificates: []tls.Certificate{certificate},
 		RootCAs:      authorities,
 		ClientCAs:    authorities,
 		ClientAuth:   tls.RequireAndVerifyClientCert,
 	}
+}
+
+func listenWithTLS(o options) tlsLayer {
+	config := loadTLSConfig(o)
 	listener, err := tls.Listen("tcp", o.addresses[o.id-1], config)
 	check(err)
 	return tlsLayer{listener, config}

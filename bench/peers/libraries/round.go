@@ -11,7 +11,11 @@ import (
 )
 
 // The counterparts of Round, RoundResult and runRound in bench/src/cluster/load.ts.
-type round struct{ Keys, InFlight, DurationMs int }
+type round struct {
+	Keys, InFlight, DurationMs int
+	// The replica that a client sends its commands to.
+	Server string
+}
 
 type result struct {
 	Successes int     `json:"successes"`

@@ -6,7 +6,12 @@ import { buildGoProgram } from "../peers/go-peer.js";
 import { planCluster } from "../store/cluster.js";
 import type { MapProbes } from "./map-node.js";
 
-export type MapMember = ProbedMember<MapProbes>;
+/** Only the peers in Go have `callAddress`, and only their client reads `server`. */
+type Probes = Omit<MapProbes, "run"> & {
+  callAddress(): string;
+  run(round: Parameters<MapProbes["run"]>[0] & { server?: string }): ReturnType<MapProbes["run"]>;
+};
+export type MapMember = ProbedMember<Probes>;
 
 /** One of Octopii's two APIs or a peer, and the size of its map. */
 export interface System {
@@ -35,6 +40,13 @@ function buildPeer(name: string): string | null {
 
 const findAddress = async (): Promise<string> => `${loopback.ip}:${await findFreePort()}`;
 
+/** Returns a client of the peer whose members were created in `directory`. It has not started. */
+export async function createPeerClient(directory: string): Promise<MapMember> {
+  const address = await findAddress();
+  const command = [buildGoProgram("libraries", "library-peer"), "client", directory, address];
+  return new ProbedMember<Probes>(address, command, join(directory, "client.log"));
+}
+
 /** Returns three members that have not started, or null for a peer that is missing. */
 export async function createMembers(
   { name }: System,
@@ -43,9 +55,7 @@ export async function createMembers(
   if (name === "typed" || name === "hand-written") {
     const nodes = await planCluster(directory, 3);
     return Promise.all(
-      nodes.map((options) =>
-        createProbedNode<MapProbes>("../libraries/map-node.ts", options, name),
-      ),
+      nodes.map((options) => createProbedNode<Probes>("../libraries/map-node.ts", options, name)),
     );
   }
   const program = buildPeer(name);
@@ -57,7 +67,7 @@ export async function createMembers(
     ids.map(async (id) => {
       const address = await findAddress();
       const command = [program, name, directory, address, id, ...raftAddresses];
-      return new ProbedMember<MapProbes>(address, command, join(directory, `node-${id}.log`));
+      return new ProbedMember<Probes>(address, command, join(directory, `node-${id}.log`));
     }),
   );
 }

@@ -1,0 +1,112 @@
+import { resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { readCpuMs } from "../cluster/cluster.js";
+import { isSelected, readSettings } from "../cluster/settings.js";
+import { getTitle } from "../libraries/systems.js";
+import type { Progress } from "../load/load-cluster.js";
+import { createRow, expectNone, median, type Row } from "../row.js";
+import { withDirectory } from "../store/cluster.js";
+import { type Contender, createHashicorp, createOctopii, type Load } from "./contenders.js";
+import { rowCount } from "./machines.js";
+
+/** V8 needs this many rounds to optimize the code that runs once for each batch. */
+const warmUpRounds = 8;
+const { rounds, roundMs } = readSettings({ rounds: 15, roundMs: 300 });
+const checkout = resolve(import.meta.dirname, "../../..");
+const { OCTOPII_BENCH_BASELINE: baseline, INIT_CWD: base = "." } = process.env;
+
+const loads: Record<string, Load> = {
+  "follower/put-one-at-a-time": { machine: "typed", work: "put", from: "follower", inFlight: 1 },
+  "follower/put": { machine: "typed", work: "put", from: "follower", inFlight: 64 },
+  "client/put": { machine: "typed", work: "put", from: "client", inFlight: 64 },
+  "leader/put": { machine: "typed", work: "put", from: "leader", inFlight: 64 },
+  "client/get": { machine: "typed", work: "get", from: "client", inFlight: 64 },
+  "client/page-of-20": { machine: "typed", work: "page", from: "client", inFlight: 64 },
+  "client/put-64KiB": { machine: "typed", work: "putLarge", from: "client", inFlight: 64 },
+  "leader/hand-written-put": { machine: "hand-written", work: "put", from: "leader", inFlight: 64 },
+};
+/** The load that hashicorp/raft has too. */
+const peerLoad = "client/put";
+
+/** Measures calls as an application's request handlers make them, through each interface. */
+export async function benchCalls(progress: Progress): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const machine of ["typed", "hand-written"] as const) {
+    const names = Object.keys(loads).filter(
+      (name) => loads[name]?.machine === machine && isSelected(`calls/${name}`),
+    );
+    if (names.length > 0)
+      rows.push(...(await withDirectory((parent) => compare(machine, names, parent, progress))));
+  }
+  return rows;
+}
+
+async function compare(
+  machine: Load["machine"],
+  names: readonly string[],
+  parent: string,
+  progress: Progress,
+): Promise<Row[]> {
+  const builds = [await createOctopii("this build", checkout, machine, parent)];
+  // Two clusters of one build differ too. The control shows by how much.
+  if (baseline !== undefined)
+    builds.push(
+      await createOctopii("baseline", resolve(base, baseline), machine, parent),
+      await createOctopii("control", checkout, machine, parent),
+    );
+  const needsPeer = baseline === undefined && names.includes(peerLoad);
+  const peer = needsPeer ? await createHashicorp(parent) : null;
+  const all = peer === null ? builds : [...builds, peer];
+  try {
+    for (const contender of all) {
+      progress(`calls: starting ${contender.title}`);
+      await contender.start();
+    }
+    const rows: Row[] = [];
+    for (const name of names) {
+      const contenders = name === peerLoad ? all : builds;
+      const [samples = [], ...others] = await measure(contenders, name, progress);
+      const figure = { name: `calls/${name}`, unit: "calls/s", better: "more", samples } as const;
+      const peers = others.map((rates, at) => ({
+        name: (contenders[at + 1] as Contender).title,
+        samples: rates,
+      }));
+      if (needsPeer && peer === null && name === peerLoad)
+        peers.push({ name: getTitle({ name: "hashicorp", keys: rowCount }), samples: [] });
+      if (peers.length === 0) rows.push(createRow(figure));
+      for (const other of peers) rows.push(createRow({ ...figure, peer: other }));
+    }
+    return rows;
+  } finally {
+    await Promise.all(all.flatMap(({ processes }) => processes.map((one) => one.stop("SIGTERM"))));
+  }
+}
+
+/** Returns the rate of each contender in each round. Their order rotates. */
+async function measure(
+  contenders: readonly Contender[],
+  name: string,
+  progress: Progress,
+): Promise<number[][]> {
+  const run = async ({ processes, title, run }: Contender, durationMs: number) => {
+    const beforeMs = readCpuMs(processes);
+    const { successes, failures, perSecond } = await run(loads[name] as Load, durationMs);
+    expectNone(failures, `calls of ${title} failed in ${name}`);
+    // The followers finish a little later.
+    await sleep(30);
+    return { perSecond, cpuMicroseconds: ((readCpuMs(processes) - beforeMs) * 1_000) / successes };
+  };
+  for (const contender of contenders) await run(contender, warmUpRounds * roundMs);
+  const results = contenders.map((): Awaited<ReturnType<typeof run>>[] => []);
+  for (let round = 0; round < rounds; round++)
+    for (let turn = 0; turn < contenders.length; turn++) {
+      const at = (round + turn) % contenders.length;
+      results[at]?.push(await run(contenders[at] as Contender, roundMs));
+    }
+  const costs = results.map((list, at) => {
+    const microseconds = Math.round(median(list.map((result) => result.cpuMicroseconds)));
+    return `${contenders[at]?.title} ${microseconds} µs`;
+  });
+  progress(`calls: ${name}, CPU time of all processes per call: ${costs.join(", ")}`);
+  return results.map((list) => list.map(({ perSecond }) => perSecond));
+}

@@ -1,0 +1,93 @@
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { createAuthority, issueClientCertificate } from "@octopii/certificates";
+import { findFreePort, loopback, type Member } from "../cluster/cluster.js";
+import { getScriptCommand } from "../cluster/contenders.js";
+import type { RoundResult } from "../cluster/load.js";
+import { getProfileFlags } from "../cluster/octopii-cluster.js";
+import { createProbedNode, findLeader, ProbedMember } from "../cluster/probed-member.js";
+import { createMembers, createPeerClient, getTitle } from "../libraries/systems.js";
+import { planCluster } from "../store/cluster.js";
+import type { CallsProbes } from "./calls-process.js";
+import { rowCount, type WorkName } from "./machines.js";
+
+export interface Load {
+  readonly machine: "typed" | "hand-written";
+  readonly work: WorkName;
+  readonly from: "leader" | "follower" | "client";
+  readonly inFlight: number;
+}
+
+/** Three members and a client, each in its own process. */
+export interface Contender {
+  readonly title: string;
+  readonly processes: readonly Member[];
+  start(): Promise<void>;
+  run(load: Load, durationMs: number): Promise<RoundResult>;
+}
+
+const script = "../calls/calls-process.ts";
+
+/** @param checkout - The directory of a built checkout. */
+export async function createOctopii(
+  title: string,
+  checkout: string,
+  machine: Load["machine"],
+  parent: string,
+): Promise<Contender> {
+  const name = `${machine}-${title.replaceAll(" ", "-")}`;
+  const directory = join(parent, name);
+  mkdirSync(directory);
+  const authority = await createAuthority({ cluster: "bench" });
+  const nodes = await planCluster(directory, 3, authority);
+  const members = await Promise.all(
+    nodes.map((options) => createProbedNode<CallsProbes>(script, options, machine, checkout)),
+  );
+  const issued = await issueClientCertificate(authority, { cluster: "bench", name: "client" });
+  const options = JSON.stringify({
+    addresses: nodes[0]?.members?.map(({ address }) => address),
+    credentials: { ...issued, authorities: authority.certificate },
+  });
+  const port = String(await findFreePort());
+  const flags = getProfileFlags(`${name}-client`);
+  const command = [...getScriptCommand(script, options, flags), port, machine, checkout];
+  const log = join(directory, "client.log");
+  const client = new ProbedMember<CallsProbes>(`${loopback.ip}:${port}`, command, log);
+  const processes = [...members, client];
+  return {
+    title,
+    processes,
+    async start() {
+      for (const one of processes) one.start();
+      await (await findLeader(processes)).call("fill");
+    },
+    async run({ work, from, inFlight }, durationMs) {
+      const leader = await findLeader(members);
+      const follower = members.find((member) => member !== leader) ?? leader;
+      return { leader, follower, client }[from].call("run", { work, inFlight, durationMs });
+    },
+  };
+}
+
+/** Returns hashicorp/raft, which has only a client's puts, or null if Go is missing. */
+export async function createHashicorp(parent: string): Promise<Contender | null> {
+  const system = { name: "hashicorp", keys: rowCount } as const;
+  const directory = join(parent, system.name);
+  mkdirSync(directory);
+  const members = await createMembers(system, directory);
+  if (members === null) return null;
+  const client = await createPeerClient(directory);
+  const processes = [...members, client];
+  return {
+    title: getTitle(system),
+    processes,
+    async start() {
+      for (const one of processes) one.start();
+      await (await findLeader(processes)).call("fill", system);
+    },
+    async run({ inFlight }, durationMs) {
+      const server = await (await findLeader(members)).call("callAddress");
+      return client.call("run", { keys: rowCount, inFlight, durationMs, server });
+    },
+  };
+}
