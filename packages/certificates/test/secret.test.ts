@@ -1,7 +1,10 @@
 import { X509Certificate } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { inspect } from "node:util";
 import { systemClock } from "@octopii/system";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import {
   checkValidity,
   createAuthority,
@@ -24,6 +27,17 @@ it("is one line that needs no quotes, and survives an editor's BOM and CRLF", as
   expect(text).toMatch(/^[\w.-]+$/);
   const edited = await loadSecret({ secret: `\uFEFF${text}\r\n` });
   expect(edited.getAuthority()).toEqual(secret.getAuthority());
+});
+
+it("is read from an env file with other lines, but not from UTF-16", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "octopii-secret-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const secretFile = join(directory, "secret.env");
+  const lines = `\uFEFF# shop\r\n  \r\nexport OCTOPII_SECRET="${text}"\r\nOCTOPII_ID=1\r\n`;
+  writeFileSync(secretFile, lines);
+  expect((await loadSecret({ secretFile })).getAuthority()).toEqual(secret.getAuthority());
+  writeFileSync(secretFile, lines, "utf16le");
+  await expect(loadSecret({ secretFile })).rejects.toThrow("UTF-16");
 });
 
 it("issues credentials with a key of their own", async () => {

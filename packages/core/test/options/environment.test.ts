@@ -77,8 +77,8 @@ describe("readEnvironment", () => {
         { ...base, ...read({ OCTOPII_JOIN: text }).options },
         { stateMachine: keyValueStore() },
       );
-    expect(create("false")).not.toThrow();
-    for (const text of ["0", "no", "False"]) expect(create(text)).toThrow(/must be/);
+    for (const text of ["false", "False"]) expect(create(text)).not.toThrow();
+    for (const text of ["0", "no"]) expect(create(text)).toThrow(/must be/);
   });
 
   it.each([
@@ -110,4 +110,19 @@ describe("readEnvironment", () => {
     expect(options).toEqual({});
     expect(warnings).toEqual([[{ variable: "OCTOPII_TICK" }, expect.any(String)]]);
   });
+});
+
+it.each(["\ufeffOCTOPII_BACKUP", "  \n# backup\nOCTOPII_BACKUP", "octopii_backup"])(
+  "reads a variable that an env file names %j",
+  (name) => {
+    const { backup } = readEnvironment({ variables: { [name]: "./backups" } });
+    expect(backup).toEqual({ destination: "./backups" });
+  },
+);
+
+it.each([
+  ['"s3://backups"', "is in quotes"],
+  ["./backupsOCTOPII_ID=1", "contains another assignment"],
+])("refuses the value %s of a misread env file", (OCTOPII_BACKUP, cause) => {
+  expect(() => readEnvironment({ variables: { OCTOPII_BACKUP } })).toThrow(cause);
 });

@@ -129,6 +129,9 @@ describe("readNodeConfig", () => {
   it.each([
     ["", "invalid JSON (the file is empty)"],
     ['{\n  "id" 1\n}', "invalid JSON at line 2, column 8"],
+    ["\ufeff[]", "the file must contain a JSON object"],
+    ["{\0}\0", "invalid JSON (the file may be in UTF-16: save it as UTF-8)"],
+    ["// shop\n{}", "invalid JSON (JSON has no comments: remove them)"],
     ["[]", "the file must contain a JSON object"],
     ["null", "the file must contain a JSON object"],
   ])("rejects %j", async (text, problem) => {
