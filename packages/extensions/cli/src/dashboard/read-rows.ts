@@ -60,14 +60,28 @@ async function parseTerms(
 }
 
 function parseKeyLike(text: string, sample: Row | undefined): unknown {
-  if (text.startsWith("[")) return parseKey(text);
   const key = sample?.key;
-  return Array.isArray(key) ? [parseLike(text, key[0])] : parseLike(text, key);
+  if (!Array.isArray(key)) return parseLike(text, key);
+  return /^\s*\[/.test(text) && isJson(text) ? parseKey(text.trim()) : [parseLike(text, key[0])];
 }
 
 function parseLike(text: string, sample: unknown): unknown {
-  if (/^["{]|^null$/.test(text)) return parseValue(text);
-  if (typeof sample === "string") return text;
-  if (sample instanceof Date) return parseValue(JSON.stringify({ $date: text }));
-  return text === "true" || text === "false" ? text === "true" : parseKey(text);
+  const trimmed = text.trim();
+  if (typeof sample === "string")
+    return /^["{]|^null$/.test(text) && isJson(text) ? parseValue(text) : text;
+  if (/^["[{]|^null$/.test(trimmed)) return isJson(trimmed) ? parseValue(trimmed) : text;
+  if (sample instanceof Date) return parseValue(JSON.stringify({ $date: trimmed }));
+  if (typeof sample === "bigint" && /^-?\d+$/.test(trimmed)) return BigInt(trimmed);
+  if (typeof sample === "number" && /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(trimmed))
+    return Number(trimmed);
+  return /^(true|false)$/i.test(trimmed) ? trimmed.toLowerCase() === "true" : parseKey(trimmed);
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
 }

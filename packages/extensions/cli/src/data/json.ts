@@ -112,6 +112,11 @@ export function fromJson(json: unknown): unknown {
   throw inputError(`${name} must be ${expected}, but it is ${shown}.`);
 }
 
+const shellAdvice = `, which a shell keeps only inside single quotes: '"ada"'`;
+
+/** Adapts an error message of {@link parseValue} to text from a file or a form. */
+export const removeShellAdvice = (message: string): string => message.replace(shellAdvice, "");
+
 /**
  * Parses JSON text with tags.
  * @param subject - Starts the error message, such as "The value".
@@ -127,7 +132,7 @@ export function parseValue(text: string, subject = "The value", hasTags = true):
     const reason = escapeText(describeCause(cause)).replace(/\.$/, "");
     const hint =
       cause instanceof SyntaxError
-        ? ` Put text and field names in double quotes, which a shell keeps only inside single quotes: '"ada"'.`
+        ? ` Put text and field names in double quotes${shellAdvice}.`
         : "";
     throw inputError(`${subject} is not valid JSON: ${reason}.${hint}`, { cause });
   }

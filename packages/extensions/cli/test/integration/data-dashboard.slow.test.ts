@@ -186,6 +186,23 @@ describe("the server of octopii dashboard", () => {
     expect(await admin.get(table, "8")).toMatchObject({ value: 3, expiresAt: expect.any(Number) });
   });
 
+  it("finds a number in any spelling, and text that starts like JSON", async () => {
+    const keys = [500, "[draft"];
+    const find = async (table: string, term: string) =>
+      text(await post(url, "rows", { table, terms: [term], operator: "equal" }));
+    await admin.edit(keys.map((key, at) => ({ table: at ? "drafts" : "prices", key, value: 1 })));
+    for (const term of ["500.0", "500 ", "5e2"])
+      expect(await find("prices", term)).toContain('"key":"500"');
+    expect(await find("drafts", "[draft")).toContain('"value":1');
+  });
+
+  it("refuses a blank key, and gives no advice about a shell", async () => {
+    const add = async (key: string, json: string) =>
+      text(await post(url, "edit", { table: "drafts", key, text: json }));
+    expect(await add(" ", "1")).toContain("Enter a key");
+    expect(await add("a", "{a}")).toMatch(/in double quotes\.$/);
+  });
+
   it("has no counterpart on the monitoring port", async () => {
     const handler = createHttpHandler(node);
     onTestFinished(() => handler.close());
@@ -330,6 +347,57 @@ describe("the data pages in Chromium", () => {
     await page.locator("button:enabled", { hasText: /^Retry all failed/ }).waitFor();
     const retried = { counts, attempts: { failed: attempts.failed + counts.failed } };
     await expect.poll(getStatus, { timeout: 60_000 }).toMatchObject(retried);
+  });
+
+  it("retries only the job that was clicked, and leaves a page that has become empty", async () => {
+    const countFailed = async () => (await admin.jobs.status())[0]?.counts.failed ?? 0;
+    const enqueue = () => node.jobs.enqueue("webhook", { url: "dead" });
+    await admin.jobs.resume("webhook");
+    const wanted = Math.max(53, await countFailed());
+    await Promise.all(Array.from({ length: wanted - (await countFailed()) }, enqueue));
+    await expect.poll(countFailed, { timeout: 60_000 }).toBe(wanted);
+    await admin.jobs.pause("webhook");
+    const page = await open(url);
+    await page.goto(`${url}#page=jobs&state=failed`);
+    const id = String(await page.locator("#jobs .link").first().textContent());
+    expect(await admin.jobs.get(id)).toMatchObject({ state: "failed" });
+    // Click the button that replaces the first one, in the frame in which it has moved.
+    await page.evaluate(`new MutationObserver((_, observer) => {
+      if (document.querySelector("#jobs .link").textContent === "${id}") return;
+      observer.disconnect();
+      requestAnimationFrame(() => document.querySelector("#jobs .actions button").click());
+    }).observe(document.querySelector("#jobs"), { childList: true })`);
+    const retry = page.locator("#jobs .actions button").first();
+    await retry.click();
+    await page.getByText(id).waitFor({ state: "detached" });
+    await retry.click({ trial: true });
+    await retry.dispatchEvent("click", { detail: 2 });
+    await click(page, "Next");
+    await expect.poll(() => page.locator("#jobs tr").count()).toBe(wanted - 51);
+    expect(await countFailed()).toBe(wanted - 1);
+    for (const last of await page.locator("#jobs .link").allTextContents())
+      await admin.jobs.retry(last);
+    await expect.poll(() => page.locator("#jobs tr").count()).toBe(50);
+  });
+
+  it("shows keys that differ only in spaces or accents differently", async () => {
+    const keys = ["a b", "a  b", "a\u00a0b", "a b ", "\u00e9", "e\u0301"];
+    await admin.edit(keys.map((key) => ({ table: "labels", key, value: 1 })));
+    const page = await open(url);
+    await page.goto(`${url}#page=tables&table=labels`);
+    await click(page, '"a \\u0020b"');
+    expect(await page.locator("dialog h2").textContent()).toBe('labels · "a \\u0020b"');
+    const shown = await page.locator("#rows button").allInnerTexts();
+    expect(new Set(shown.map((one) => one.normalize("NFKC"))).size).toBe(keys.length);
+    await page.route("**/api/edit", (route) => route.fetch().then(() => route.abort()), {
+      times: 1,
+    });
+    await page.getByLabel("Value").fill("2");
+    await click(page, "Save");
+    await waitFor(page, "dialog", "may have been applied");
+    await click(page, "Save");
+    await page.locator("dialog").waitFor({ state: "detached" });
+    expect(await admin.get("labels", "a  b")).toMatchObject({ value: 2 });
   });
 
   it("gives nothing to a page on another port, even if it has the token", async () => {

@@ -67,5 +67,8 @@ export async function saveScreenshots(page: Page, name: string): Promise<void> {
   await page.setViewportSize({ width: 390, height: 780 });
   await page.screenshot({ path: join(cache, "screenshots", `${name}-phone.png`), fullPage: true });
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
+  const hidden = `[...document.querySelectorAll("td.state, td.actions button")]
+    .filter((one) => one.getBoundingClientRect().right > 390).length`;
+  expect(await page.evaluate(hidden)).toBe(0);
   await page.setViewportSize(viewport);
 }

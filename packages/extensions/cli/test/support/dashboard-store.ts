@@ -18,6 +18,9 @@ const base = defineStore({
   tables: {
     users: table<User>().unique("email", ["email"]).index("plan", ["plan", "joined"]),
     sessions: table<unknown>({ ttlMs: 60_000_000 }),
+    prices: table<number, number>(),
+    drafts: table<number>(),
+    labels: table<number>(),
     notes: table<unknown, [string, number]>(),
   },
   commands: {

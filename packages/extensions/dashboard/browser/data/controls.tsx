@@ -1,4 +1,4 @@
-import type { ComponentChildren } from "preact";
+import type { ComponentChildren, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { getMessage } from "../shared/format.js";
 import { type Route, toHref } from "./route.js";
@@ -36,6 +36,30 @@ export function NavLink(props: {
   );
 }
 
+/** About how long a person needs to notice that the target of a click has changed. */
+const settleMs = 500;
+
+/**
+ * Whether a button has stayed in place for `settleMs`. Lists follow the store, so the button of
+ * another row can move under the pointer just before a click. A dialog shows only one item.
+ */
+function useIsSettled(button: RefObject<HTMLButtonElement | null>): boolean {
+  const [isSettled, setIsSettled] = useState(false);
+  const last = useRef<{ top: number; timer: ReturnType<typeof setTimeout> } | undefined>(undefined);
+  useLayoutEffect(() => {
+    if (button.current?.closest("dialog") !== null) return setIsSettled(true);
+    const top = button.current.getBoundingClientRect().top + scrollY;
+    if (last.current !== undefined && Math.abs(last.current.top - top) < 2) return;
+    clearTimeout(last.current?.timer);
+    last.current = { top, timer: setTimeout(() => setIsSettled(true), settleMs) };
+    setIsSettled(false);
+  });
+  return isSettled;
+}
+
+/** The first click of a double click may have moved another row under the pointer. */
+const isRepeated = (event: MouseEvent): boolean => event.detail > 1;
+
 /** A button that runs a write. With `isDestructive`, it takes a second click to confirm. */
 export function Action(props: {
   readonly label: string;
@@ -45,11 +69,13 @@ export function Action(props: {
   readonly isPrimary?: boolean;
 }) {
   const [state, setState] = useState<"idle" | "confirming" | "running">("idle");
+  const button = useRef<HTMLButtonElement>(null);
+  // The first click of a confirmation has already chosen the row.
+  const isReady = useIsSettled(button) || state === "confirming";
   const click = (event: MouseEvent): void => {
     event.stopPropagation();
+    if (isRepeated(event) || !isReady) return;
     if (props.isDestructive && state === "idle") return setState("confirming");
-    // The second half of a double click is not a confirmation.
-    if (event.detail > 1 && props.isDestructive) return;
     setState("running");
     props.onError(undefined);
     void props
@@ -61,7 +87,9 @@ export function Action(props: {
     <button
       type="button"
       class={props.isDestructive ? "bad" : props.isPrimary ? "primary" : ""}
+      ref={button}
       disabled={state === "running"}
+      aria-disabled={!isReady}
       onClick={click}
       onBlur={() => state === "confirming" && setState("idle")}
     >
@@ -101,7 +129,10 @@ export function OpenableRow(props: {
   readonly children: ComponentChildren;
 }) {
   return (
-    <tr class={`opens ${props.class ?? ""}`} onClick={props.onOpen}>
+    <tr
+      class={`opens ${props.class ?? ""}`}
+      onClick={(event) => isRepeated(event) || props.onOpen()}
+    >
       <td>
         <button type="button" class="link">
           {reveal(props.label)}
@@ -126,7 +157,15 @@ export function usePaging(id = ""): Paging {
   return { cursor: cursors.at(-1), cursors, setCursors: (next) => setState({ id, cursors: next }) };
 }
 
-export function Pager({ cursors, setCursors, next }: Paging & { next: string | undefined }) {
+/** Returns to the previous page when the last one has become empty. */
+export function Pager(
+  props: Paging & { items: readonly unknown[] | undefined; next: string | undefined },
+) {
+  const { cursors, setCursors, items, next } = props;
+  useLayoutEffect(() => {
+    if (items?.length === 0 && next === undefined && cursors.length > 0)
+      setCursors(cursors.slice(0, -1));
+  });
   if (cursors.length === 0 && next === undefined) return null;
   return (
     <div class="toolbar">

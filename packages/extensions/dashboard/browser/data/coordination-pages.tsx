@@ -25,7 +25,7 @@ export function CronPage({ store }: PageProps) {
           const href = toHref({ page: "jobs", type: key });
           return (
             <tr key={key}>
-              <td>{key}</td>
+              <td>{reveal(key)}</td>
               <td>{store.commands.includes(key) ? "command" : <a href={href}>job</a>}</td>
               <td>
                 <Value value={schedule} />
@@ -39,7 +39,7 @@ export function CronPage({ store }: PageProps) {
         })}
       </Grid>
       <Empty items={data?.rows}>Nothing is scheduled.</Empty>
-      <Pager {...paging} next={data?.cursor} />
+      <Pager {...paging} items={data?.rows} next={data?.cursor} />
     </section>
   );
 }
@@ -67,7 +67,7 @@ export function LocksPage() {
         ))}
       </Grid>
       <Empty items={data?.claims}>No lock is held.</Empty>
-      <Pager {...paging} next={data?.cursor} />
+      <Pager {...paging} items={data?.claims} next={data?.cursor} />
     </section>
   );
 }

@@ -3,7 +3,7 @@ import { Chart } from "../shared/chart.js";
 import { formatCompact, formatCount, formatDuration } from "../shared/format.js";
 import { Bar } from "../shared/grid.js";
 import { usePoll } from "../shared/use-poll.js";
-import { call, type Output } from "./api.js";
+import { type Output, read } from "./api.js";
 import { Empty, Failure, OpenableRow } from "./controls.js";
 import { getId, getQuantileMs, subtract, sumByHandler, type Totals } from "./handler-totals.js";
 
@@ -27,7 +27,7 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 function useHistory() {
   const last = useRef<History | null>(null);
   return usePoll("handlers", async (signal) => {
-    const stats = await call("handlers", null, signal);
+    const stats = await read("handlers", null, signal);
     const time = Date.now();
     const before = last.current;
     const intervals = before?.intervals.slice(1 - maxIntervals) ?? [];

@@ -2,7 +2,7 @@ import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { formatCompact, formatCount, formatDuration } from "../shared/format.js";
 import { Grid } from "../shared/grid.js";
-import { call, type Output, useRead } from "./api.js";
+import { type Output, useRead, write } from "./api.js";
 import {
   Action,
   Drawer,
@@ -51,6 +51,7 @@ export function JobsPage(props: PageProps) {
       )}
       {route.job !== undefined && (
         <JobDetails
+          key={route.job}
           id={route.job}
           mayEdit={store.mayEdit}
           onClose={() => navigate({ ...route, job: undefined })}
@@ -109,7 +110,7 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
           {data?.jobs.map((job) => (
             <OpenableRow
               key={job.id}
-              label={`…${job.id.slice(-8)}`}
+              label={job.id}
               onOpen={() => navigate({ ...selection, job: job.id })}
             >
               <td class="number">{job.attempts}</td>
@@ -126,7 +127,7 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
         </Grid>
       )}
       <Empty items={data?.jobs}>No {state} jobs.</Empty>
-      <Pager {...paging} next={data?.cursor} />
+      <Pager {...paging} items={data?.jobs} next={data?.cursor} />
     </section>
   );
 }
@@ -156,14 +157,14 @@ function TypeHeader(props: { route: Route; type: JobType; mayEdit: boolean; onEr
         <Action
           label="Retry all failed"
           isDestructive
-          run={() => call("retryJobs", { name })}
+          run={() => write("retryJobs", { name })}
           onError={props.onError}
         />
       )}
       {props.mayEdit && !name.startsWith("timer:") && (
         <Action
           label={capitalize(action)}
-          run={() => call("controlJob", { action, target: name })}
+          run={() => write("controlJob", { action, target: name })}
           onError={props.onError}
         />
       )}
@@ -179,7 +180,7 @@ function renderActions({ id, state }: Job, onError: OnError) {
       key={action}
       label={capitalize(action)}
       isDestructive={action !== "retry"}
-      run={() => call("controlJob", { action, target: id })}
+      run={() => write("controlJob", { action, target: id })}
       onError={onError}
     />
   ));

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { ShownRow } from "../../src/index.js";
-import { call } from "./api.js";
+import { write } from "./api.js";
 import { Action, Drawer, Failure } from "./controls.js";
 import { formatJson, Time } from "./value.js";
 
@@ -17,7 +17,7 @@ export function RowEditor(props: {
   const [text, setText] = useState(() => formatJson(row === undefined ? {} : row.value));
   const [error, setError] = useState<string>();
   const previous = row && { value: row.value };
-  const write = (text?: string) => call("edit", { table, key, text, previous }).then(onClose);
+  const submit = (text?: string) => write("edit", { table, key, text, previous }).then(onClose);
   return (
     <Drawer
       title={row === undefined ? `New row in ${table}` : `${table} · ${key}`}
@@ -50,8 +50,8 @@ export function RowEditor(props: {
       <Failure error={error} />
       {mayEdit && (
         <div class="toolbar">
-          <Action label="Save" isPrimary run={() => write(text)} onError={setError} />
-          {row && <Action label="Delete" isDestructive run={() => write()} onError={setError} />}
+          <Action label="Save" isPrimary run={() => submit(text)} onError={setError} />
+          {row && <Action label="Delete" isDestructive run={() => submit()} onError={setError} />}
         </div>
       )}
     </Drawer>

@@ -2,7 +2,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { RowQuery, ShownRow } from "../../src/index.js";
 import { formatBytes, formatCompact, formatCount } from "../shared/format.js";
 import { usePoll } from "../shared/use-poll.js";
-import { call, type Output, useRows } from "./api.js";
+import { type Output, read, useRows } from "./api.js";
 import { Empty, Failure, NavLink, OpenableRow, Pager, usePaging } from "./controls.js";
 import { Lookup, type Table } from "./lookup.js";
 import type { PageProps } from "./route.js";
@@ -58,7 +58,7 @@ function useSizes(names: readonly string[]) {
   const setSize = (table: string, size: Output<"measure">) =>
     setSizes((old) => new Map(old).set(table, size));
   const measure = async (signal: AbortSignal) => {
-    for (const table of names) setSize(table, await call("measure", { table }, signal));
+    for (const table of names) setSize(table, await read("measure", { table }, signal));
     return true;
   };
   usePoll(JSON.stringify(names), measure, (isDone) => (isDone ? listIntervalMs : retryDelayMs));
@@ -66,7 +66,7 @@ function useSizes(names: readonly string[]) {
 }
 
 function useSize(table: string, index: string | undefined): Output<"measure"> | undefined {
-  const measure = (signal: AbortSignal) => call("measure", { table, index }, signal);
+  const measure = (signal: AbortSignal) => read("measure", { table, index }, signal);
   return usePoll(JSON.stringify([table, index]), measure, getIntervalMs).data;
 }
 
@@ -109,7 +109,7 @@ function TableView(props: {
       {error === undefined && (
         <Empty items={data?.rows}>{query.terms.length > 0 ? "No row matches." : "No rows."}</Empty>
       )}
-      <Pager {...paging} next={data?.cursor} />
+      <Pager {...paging} items={data?.rows} next={data?.cursor} />
       {opened && (
         <RowEditor
           table={table.name}

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { formatCompact } from "../shared/format.js";
 import { Grid } from "../shared/grid.js";
-import { call, type Output, useRead } from "./api.js";
+import { type Output, useRead, write } from "./api.js";
 import { Action, Empty, Failure, NavLink, Pager, usePaging } from "./controls.js";
 import type { PageProps } from "./route.js";
 import { reveal, Time, Value } from "./value.js";
@@ -51,7 +51,7 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
       <Action
         label={labels[action]}
         isDestructive={action === "cancel"}
-        run={() => call("controlTimer", { action, target })}
+        run={() => write("controlTimer", { action, target })}
         onError={setFailure}
       />
     );
@@ -83,7 +83,7 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
         ))}
       </Grid>
       <Empty items={data?.timers}>No timer is pending.</Empty>
-      <Pager {...paging} next={data?.cursor} />
+      <Pager {...paging} items={data?.timers} next={data?.cursor} />
     </section>
   );
 }

@@ -3,16 +3,23 @@ import { formatDuration, formatTime } from "../shared/format.js";
 const maxCellChars = 200;
 const maxIndentedChars = 100_000;
 
-/** Escapes control and invisible characters, with which a value could imitate another. */
-export const reveal = (text: string): string =>
-  text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) =>
-    character
-      .split("")
-      .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`)
-      .join(""),
-  );
+const toEscape = (text: string): string =>
+  text.replace(/[\s\S]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
-export const revealLines = (text: string): string => text.split("\n").map(reveal).join("\n");
+/**
+ * Escapes the characters with which a text could imitate another: invisible ones, unusual spaces,
+ * and accents that also have a composed form. Keeps line feeds and indentation.
+ */
+export const revealLines = (text: string): string =>
+  text
+    .replace(/(?![ \n])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\p{Default_Ignorable_Code_Point}]/gu, toEscape)
+    .replace(/(\P{M})(\p{M}+)/gu, (all, base: string, marks: string) =>
+      all === all.normalize() ? all : base + toEscape(marks),
+    );
+
+/** Also escapes line feeds, and the spaces that a browser would collapse or hide. */
+export const reveal = (text: string): string =>
+  revealLines(text).replace(/\n|^ | $|(?<= ) /g, toEscape);
 
 /** Indents only a small value. With indentation, a nested megabyte can grow to a gigabyte. */
 export function formatJson(value: unknown): string {

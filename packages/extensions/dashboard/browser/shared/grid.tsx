@@ -1,14 +1,22 @@
 import type { ComponentChildren } from "preact";
 
-/** A table that scrolls sideways. A heading that starts with `#` is that of a column of numbers. */
+/**
+ * A table that scrolls sideways, and whose rows wrap on a narrow screen. A heading that starts with
+ * `#` is that of a column of numbers.
+ */
 export function Grid(props: {
   readonly id: string;
   readonly headings: readonly string[];
   readonly children: ComponentChildren;
 }) {
+  // The style sheet repeats the headings in the cells of a wrapped row.
+  const labels = props.headings.map((heading, at) => [
+    `--label${at + 1}`,
+    JSON.stringify(heading.replace(/^#/, "")),
+  ]);
   return (
     <div class="scroll">
-      <table>
+      <table class="grid" style={Object.fromEntries(labels)}>
         <thead>
           <tr>
             {props.headings.map((heading) => (
