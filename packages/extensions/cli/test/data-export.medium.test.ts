@@ -143,14 +143,12 @@ describe("an export as CSV", () => {
     const expected = [
       "_key,email,key,joined,age,tags,expiresAt",
       'ada,"a,""b""\n","",1970-01-01T00:00:00.000Z,,,',
-      'bob,=1,,,,"[{""$bigint"":""1""}]",2096-10-02T07:06:40.000Z\n',
+      `bob,'=1,,,,"[{""$bigint"":""1""}]",2096-10-02T07:06:40.000Z\n`,
     ].join("\n");
     const file = join(directory, "users.csv");
     const { stderr } = await data("export", file, "users");
     expect(readFileSync(file, "utf8")).toBe(expected);
-    expect(stderr).toMatch(
-      /version 1 of the store app.*"email".*formula.*"joined".*"age".*"tags"/s,
-    );
+    expect(stderr).toMatch(/version 1 of the store app.*"joined".*"age".*"tags"/s);
     const piped = await octopii("data", "export", "-", "users", "--format", "csv", ...app.reader);
     expect(piped.stdout).toBe(expected);
   });

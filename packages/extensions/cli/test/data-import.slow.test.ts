@@ -53,13 +53,12 @@ it("counts the rows that it adds, replaces and skips, also in a dry run", async 
   expect([await read("things", "other"), await read("things", "renewed")]).toEqual([2, 1]);
 });
 
-it("keeps and reports the stored rows that differ from those of a plain file", async () => {
+it("writes nothing of a plain file that conflicts with a stored row", async () => {
   await client.edit([thing("kept", 1)]);
-  expect(await run([thing("kept", 2), thing("missing", 2)])).toMatchObject({
-    code: 0,
-    stdout: "Added 1 row, replaced 0 and skipped 1 (1 existing).\n",
-    stderr: expect.stringMatching(/another value or expiry for 1 row .* Pass --replace/),
-  });
+  const lines = [thing("missing", 2), thing("kept", 2)];
+  expect(await run(lines)).toMatchObject(failure("Pass --replace"));
+  expect(await read("things", "missing")).toBeUndefined();
+  expect((await run(lines, "--if-absent")).stdout).toMatch(/^Added 1 row.*1 existing/);
   expect(await read("things", "kept")).toBe(1);
 });
 
@@ -159,6 +158,22 @@ it.each([
   expect(result.code).not.toBe(0);
   expect(result.stderr + result.stdout).toContain('No row has the field "pasword"');
   expect(await read("things", "first")).toBeUndefined();
+});
+
+it("takes the spelling of fields from the stored rows, and asks for their types", async () => {
+  await client.edit([thing("typed", { isAdmin: true, since: new Date(0) })]);
+  const flags = ["--table", "things", "--key", "id"];
+  const csv = ["Id;ISADMIN", "csv;0"];
+  expect(await run(csv, ...flags)).toMatchObject(failure("--types isAdmin=boolean if"));
+  await run(csv, ...flags, "--types", "isAdmin=boolean");
+  expect(await read("things", "csv")).toEqual({ id: "csv", isAdmin: false });
+  const json = [{ id: "json", since: "2030-01-31", zip: "10115" }];
+  expect(await run(json, ...flags)).toMatchObject(failure("--types since=date if"));
+});
+
+it("leaves the types of a CSV file to the table's schema", async () => {
+  await run(["id,email", "digits,12"], "--table", "users", "--key", "id");
+  expect(await read("users", "digits")).toEqual({ id: "digits", email: "12" });
 });
 
 it("imports CSV from a pipe, and removes its copy", async () => {

@@ -42,6 +42,41 @@ describe("the records of an import", () => {
     ]);
   });
 
+  const plain = "id,name\nu1,Zoë\nu2,\n";
+
+  it.for([
+    ["semicolons", plain.replaceAll(",", ";")],
+    ["tabs", plain.replaceAll(",", "\t")],
+    ["a space after each comma", plain.replaceAll(",", ", ")],
+    ["spaces and quotes", '"id", "name"\n"u1", "Zoë"\n"u2", \n'],
+    ["a title", `Customers,\n,\n${plain}`],
+    ["a line that names the separator", `sep=;\n${plain.replaceAll(",", ";")}`],
+    ["empty rows", `${plain.replace("u2", "  \n,\nu2")},\n`],
+    ["a column without a name", plain.replaceAll("\n", ",\n")],
+    ["a repeated header", plain.replace("u2", "id,name\nu2")],
+    ["headings", plain.replace("id,name", "ID ,Name ")],
+  ])("are read from CSV with %s", async ([, input]) => {
+    expect(await read(`${input}`)).toEqual([
+      { id: "u1", name: "Zoë" },
+      { id: "u2", name: null },
+    ]);
+  });
+
+  it.for([
+    ["id,a\n1,01/02/2030", "a=date", "2: .*Write it like 2030-01-31"],
+    ["id;a\n1;12,5", "a=number", "2: .*Write it like -1234.5"],
+    ["id;a\n1;1.234", "a=number", "2: .*Write 1234 or 1.2340"],
+    ["id,a,b\nTotal,,3", "", "2: The line looks like a total"],
+    ["id,\n1,x", "", "2: Column 2 .* no name"],
+    ["a,b\nid,c\n1,2", "", "1: The header must name"],
+    [Buffer.from(`\ufeff${plain}`, "utf16le"), "", "1: .*UTF-16"],
+  ] as const)(
+    "are refused with the cause if they are ambiguous (%#)",
+    async ([input, types, cause]) => {
+      expect(await read(input, types)).toEqual([problem(cause)]);
+    },
+  );
+
   it("tell null from empty text after quoted fields", async () => {
     expect(await read('id,a,b,c\r\n"""1"",",,"",\r\n"\r\n","",,""\r\n')).toEqual([
       { id: '"1",', a: null, b: "", c: null },
@@ -122,7 +157,7 @@ describe("the records of an import", () => {
       { id: "4", a: "x" },
       problem("9: The CSV is malformed"),
     ]);
-    expect(await read("1,x\n")).toEqual([problem("1: The first line must name the columns")]);
+    expect(await read("1,x\n")).toEqual([problem("1: The header must name the columns")]);
     expect(await read("id,id\n")).toEqual([problem("1: Two columns")]);
     expect(await read('[{"id":x},{"id":1}')).toEqual([
       problem("1: .*not valid JSON"),

@@ -24,7 +24,7 @@ export function decodeText(bytes: Uint8Array, subject: string): string {
   try {
     return decoder.decode(bytes);
   } catch (cause) {
-    const message = `${subject} is not valid UTF-8. Convert the file.`;
+    const message = `${subject} is not valid UTF-8. The file may be in UTF-16 or a Windows code page. Save it as UTF-8.`;
     throw inputError(message, { cause });
   }
 }

@@ -25,11 +25,11 @@ beforeAll(async () => {
   checkBuild();
   const shop = defineStore({
     name: "shop",
-    tables: { names: table<string>(), formulas: table<string>() },
+    tables: { names: table<string>(), dates: table<Date>() },
     commands: {
       fill: ({ db }) => {
         db.names.set("a", "tea");
-        db.formulas.set("a", "=1+1");
+        db.dates.set("a", new Date(0));
       },
     },
   });
@@ -56,10 +56,10 @@ describe.skipIf(process.platform === "win32")("with stderr joined to stdout (nee
     const csv = "data --directory data export --format csv -";
     expect(await shell(`${csv} names > output 2>&1`)).toBe(0);
     expect(read()).toBe("key,value\na,tea\n");
-    expect(await shell(`${csv} formulas > output 2>&1`)).toBe(1);
+    expect(await shell(`${csv} dates > output 2>&1`)).toBe(1);
     expect(read()).toMatch(/Column "value".*\noctopii: The output is unusable/);
-    expect(await shell(`${csv} formulas > /dev/null 2>&1`)).toBe(0);
-    expect(await shell(`${csv} formulas > /dev/null 2> output`)).toBe(0);
+    expect(await shell(`${csv} dates > /dev/null 2>&1`)).toBe(0);
+    expect(await shell(`${csv} dates > /dev/null 2> output`)).toBe(0);
     expect(read()).toMatch(/Column "value".*Exported 1 row/s);
   });
 
