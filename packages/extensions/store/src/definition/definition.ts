@@ -5,7 +5,7 @@ import type { JobDefinition } from "./jobs.js";
 
 export type { Access };
 
-/** A command or a query: a function, or a function with a schema for its input. */
+/** A command or a query: a function, or a function with a synchronous schema for its input. */
 export type Handler<Context> =
   | ((context: Context, input: never) => unknown)
   | {
