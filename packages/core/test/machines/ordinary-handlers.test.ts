@@ -105,6 +105,11 @@ const refusedCommands: Record<string, [Handler, string, Handler]> = {
     "a body in braces",
     ({ online }) => void online.add(1),
   ],
+  "call a method of the prototype, as a hardened library does": [
+    ({ online }) => void Set.prototype.add.call(online, -1),
+    "Use its methods",
+    ({ online }) => void online.add(-1),
+  ],
   "follow a user who has no followers yet": [
     ({ followers }) => (followers.ada ??= new Set()).add("bob"),
     "cloneState()",

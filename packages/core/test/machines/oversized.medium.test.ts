@@ -4,8 +4,9 @@ import {
   members,
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createClient, defineStateMachine, Rejection } from "../../src/index.js";
+import { DeltaEncoder } from "../../src/machines/typed/delta-encoder.js";
 
 const megabyte = "x".repeat(1_000_000);
 const repeat = (length: number, item: unknown) => Object.freeze(Array(length).fill(item));
@@ -61,6 +62,22 @@ describe("an oversized change", () => {
     expect(visits).toBeGreaterThan(0);
     expect(visits).toBeLessThan(20);
     expect(await client.get()).toBeNull();
+  });
+
+  it.each([
+    ["dates", new Date(1_700_000_000_123), 1_400],
+    ["early dates", new Date(0), 1_700],
+    ["byte arrays", new Uint8Array(1), 2_100],
+    ["NaN", Number.NaN, 1_400],
+    ["integers", 300, 2_500],
+    ["negative integers", -40, 3_000],
+  ])("counts the bytes of %s, so that it never reaches the encoder", async (_kind, cell, size) => {
+    const client = define(() => repeat(size, repeat(size, cell))).testClient();
+    const encode = vi.spyOn(DeltaEncoder.prototype, "encode");
+    onTestFinished(() => encode.mockRestore());
+    await expect(client.store()).rejects.toThrow("exceeds maxEntryBytes");
+    // The only entry is that of the failure, which has no schema and no delta.
+    expect(encode.mock.calls.map(([body]) => (body as unknown[]).length)).toEqual([1]);
   });
 
   const createTree = (levels: number): unknown =>

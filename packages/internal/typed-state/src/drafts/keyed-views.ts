@@ -105,20 +105,24 @@ for (const name of Object.getOwnPropertyNames(Set.prototype)) {
   });
 }
 
-/** The methods are frozen, so that `rows[name][field] = value` cannot change a shared function. */
+/**
+ * The methods are frozen, so that `rows[name][field] = value` cannot change a shared function. Each
+ * command defines them on its views, which V8 does faster for a getter than for a value.
+ */
 function listProperties(members: object): [string | symbol, PropertyDescriptor][] {
   return [commonMembers, members].flatMap((source) =>
     Reflect.ownKeys(source).map((name): [string | symbol, PropertyDescriptor] => {
       const property = Reflect.getOwnPropertyDescriptor(source, name) as { get?: () => unknown };
       if (property.get !== undefined) return [name, { get: property.get }];
-      return [name, { value: Object.freeze(Reflect.get(source, name)) }];
+      const method: unknown = Object.freeze(Reflect.get(source, name));
+      return [name, { get: () => method }];
     }),
   );
 }
 const mapProperties = listProperties(Object.defineProperties(mapMembers, upsertMethods));
 const setProperties = listProperties(setMembers);
 
-/** The view accepts named properties, so its owner must call {@link findNamedProperty} later. */
+/** The view cannot refuse every write, so its owner must call {@link findLostWrite} later. */
 export function createKeyedView(draft: TableDraft): object {
   const isMap = draft.kind === kinds.map;
   const native = isMap ? new Map().set(uncloneable, null) : new Set().add(uncloneable);
@@ -134,6 +138,15 @@ export function createKeyedView(draft: TableDraft): object {
 export function findNamedProperty(native: object): string | undefined {
   for (const name in native) if (Object.hasOwn(native, name)) return name;
   return undefined;
+}
+
+/** Describes a write to the view of a Map or a Set that bypassed its draft, or returns null. */
+export function findLostWrite(view: object): string | null {
+  const name = findNamedProperty(view);
+  if (name !== undefined) return `the property "${name}"`;
+  const { prototype } = getDraft(view).kind === kinds.map ? Map : Set;
+  const isIntact = Reflect.get(prototype, "size", view) === 1;
+  return isIntact ? null : "a change by a call such as Map.prototype.set.call()";
 }
 
 export const findKeyedDraft: (value: object) => TableDraft | undefined = KeyedView.findDraft;

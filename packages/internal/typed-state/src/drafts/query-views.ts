@@ -7,7 +7,7 @@ import { copyDate, StoredDate } from "../state/stored-date.js";
 import { getKind, type Kind, kinds, Tree } from "../state/stored-value.js";
 import type { DraftOwner } from "./draft.js";
 import { KeptView } from "./kept-view.js";
-import { createKeyedView, findNamedProperty } from "./keyed-views.js";
+import { createKeyedView, findLostWrite, findNamedProperty } from "./keyed-views.js";
 import { ListDraft } from "./list-draft.js";
 import { checkLoans, Loan, openLoan } from "./loan.js";
 import { createArrayView, createObjectView } from "./proxy-views.js";
@@ -92,7 +92,7 @@ class KeyedLoan extends Loan {
   }
 
   protected isIntact(view: object): boolean {
-    return findNamedProperty(view) === undefined;
+    return findLostWrite(view) === null;
   }
 }
 

@@ -3,6 +3,7 @@
 // the stored value itself, so only writes and the reads of children need a trap.
 import { refuseChange, refuseFreezing } from "../state/refuse-change.js";
 import { KeptView } from "./kept-view.js";
+import { openLoan } from "./loan.js";
 
 type Key = string | symbol | number;
 type Row = Record<Key, unknown>;
@@ -10,8 +11,12 @@ type Method = (this: unknown[], ...call: unknown[]) => unknown;
 /** Returns what a query sees of a stored object, which is the child `key` of `parent`. */
 type OpenChild = (stored: object, parent: object, key: unknown) => unknown;
 
-/** Reading this property of a view returns its stored value. */
+/**
+ * Testing a view for this key leaves its stored value in `tested`. Reading a property would need a
+ * `get` trap, and a row without children is read several times as fast without one.
+ */
 const storedKey = Symbol("stored");
+let tested: object | undefined;
 /** Reading this property of an array's view returns a native array with the same items. */
 const itemsKey = Symbol("items");
 
@@ -43,7 +48,12 @@ addArrayMethod("reduce", (call, view) => {
   return call;
 });
 
-const refusals: ProxyHandler<object> = {
+const commonTraps: ProxyHandler<object> = {
+  has(stored, key) {
+    if (key !== storedKey) return key in stored;
+    tested = stored;
+    return true;
+  },
   set: refuseChange,
   deleteProperty: refuseChange,
   defineProperty: refuseChange,
@@ -58,7 +68,10 @@ const isChildObject = (child: unknown): child is object =>
 export function createRowViews(openChild: OpenChild): (stored: object) => object {
   function get(stored: Row, key: Key): unknown {
     const value = stored[key];
-    if (!isChildObject(value)) return key === storedKey ? stored : value;
+    if (!isChildObject(value)) return value;
+    // Only a stored value has a view, so a second read need not test for an inherited property.
+    const view = KeptView.find(value);
+    if (view !== undefined) return openLoan(view);
     return Object.hasOwn(stored, key) ? openChild(value, stored, key) : value;
   }
 
@@ -71,8 +84,7 @@ export function createRowViews(openChild: OpenChild): (stored: object) => object
     const isDigit = digit >= 0 && digit <= 9;
     const value = isDigit ? items[digit] : stored[key];
     if (typeof value === "function") return arrayMethods.get(key) ?? value;
-    if (!isChildObject(value) || !(isDigit || Object.hasOwn(stored, key)))
-      return key === storedKey ? stored : value;
+    if (!isChildObject(value) || !(isDigit || Object.hasOwn(stored, key))) return value;
     return openChild(value, stored, isDigit ? digit : Number(key));
   }
 
@@ -85,22 +97,20 @@ export function createRowViews(openChild: OpenChild): (stored: object) => object
     },
   });
 
-  const flatTraps: ProxyHandler<Row> = { get, ...refusals };
-  const nestedTraps = addDescriptors(flatTraps);
-  const arrayTraps = addDescriptors({ get: getOfArray, ...refusals });
+  const nestedTraps = addDescriptors({ get, ...commonTraps });
+  const arrayTraps = addDescriptors({ get: getOfArray, ...commonTraps });
 
   return (stored) => {
     const row = stored as Row;
     if (Array.isArray(stored)) return new Proxy(row, arrayTraps);
-    // A spread reads each descriptor, which is faster without a trap.
     for (const key in row) if (isChildObject(row[key])) return new Proxy(row, nestedTraps);
-    return new Proxy(row, flatTraps);
+    return new Proxy(row, commonTraps);
   };
 }
 
 /** Returns the stored value behind the view of a row, or undefined for any other value. */
 export function findStoredRow(value: object): object | undefined {
-  const stored: unknown = value[storedKey as never];
-  // An object that inherits from a view, or wraps it to hide a field, passes that read on.
-  return isChildObject(stored) && KeptView.find(stored) === value ? stored : undefined;
+  const stored = storedKey in value ? tested : undefined;
+  // An object that inherits from a view, or wraps it to hide a field, passes that test on.
+  return stored !== undefined && KeptView.find(stored) === value ? stored : undefined;
 }
