@@ -158,6 +158,8 @@ export function listBatchProblems(batch: Partial<StateBatch> | undefined): strin
 
 /** The state machine of `createEmbeddedNode`. */
 export interface EmbeddedStateMachine extends StateMachine {
+  /** False if `apply` never modifies a command, which then need not be copied. */
+  readonly copyCommands?: boolean;
   /** Lets the node repair a damaged or diverged state. Requires `snapshot` and `restore`. */
   readonly integrity?: StateIntegrity;
   /** If a command of format 1 is too old to be applied, returns the last commit that reads it. */

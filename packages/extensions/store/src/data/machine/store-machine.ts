@@ -87,6 +87,7 @@ export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
 /** The state machine of every store. It writes rows as bytes and runs no application code. */
 export class StoreMachine implements EmbeddedStateMachine {
   readonly name: string;
+  readonly copyCommands = false;
   /** The engine with corruption checks. Bypassing it for a write would invalidate its checksum. */
   readonly rows: CheckedRows;
   readonly integrity: StateIntegrity;
