@@ -25,6 +25,7 @@ function createCommon(random: Random, depth = 0): unknown {
     () => Array.from({ length }, () => createCommon(random, depth + 1)),
     () => createNumber(random),
     () => createText(random),
+    () => random.pick([Buffer, Uint8Array]).from(Buffer.from(createText(random))),
     () => new Date(random.pick([1, -1]) * random.uint32() * random.pick([1, 999, 1_000])),
     () => random.pick([true, false, null, undefined, -0, NaN, Infinity, -Infinity, 5e-324]),
   ])();
@@ -55,10 +56,27 @@ it.each<[string, unknown]>([
   expect(codec.decode(new DeltaEncoder(codec).encode(delta))).toStrictEqual(delta);
 });
 
+it("leaves earlier results and their prefixes alone, also when its buffer is full", () => {
+  const encoder = new DeltaEncoder(codec);
+  const deltas = Array.from({ length: 40 }, (_, at) => [at % 7 ? at : 1n, "x".repeat(at * 7_000)]);
+  const results = deltas.map((delta) => encoder.encode(delta, 5).fill(0xff, 0, 5));
+  expect(results.map((bytes) => codec.decode(bytes.subarray(5)))).toStrictEqual(
+    deltas.map((delta) => codec.decode(codec.encode(delta))),
+  );
+});
+
 it("keeps each kind of item that reaches the end of its buffer", () => {
   const encoder = new DeltaEncoder(codec);
   for (let length = 256 * 1024 - 80; length < 256 * 1024; length++)
-    for (const last of [new Date(1), 0.5, 2 ** 20, "x".repeat(48), "€".repeat(16), [null]]) {
+    for (const last of [
+      new Date(1),
+      0.5,
+      2 ** 20,
+      "x".repeat(48),
+      "€".repeat(16),
+      [null],
+      Uint8Array.of(1),
+    ]) {
       const delta = ["x".repeat(length), last];
       expect(codec.decode(encoder.encode(delta))).toStrictEqual(delta);
     }

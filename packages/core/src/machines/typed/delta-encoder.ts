@@ -5,12 +5,16 @@ import type { Codec } from "@octopii/rpc";
 const heads = {
   unsigned: 0x00,
   negative: 0x20,
+  bytes: 0x40,
   text: 0x60,
   array: 0x80,
+  tag: 0xc0,
   date: 0xc1,
   simple: 0xe0,
   float64: 0xfb,
 } as const;
+/** RFC 8746 §2. */
+const uint8ArrayTag = 64;
 /** CBOR numbers these from 20 on (RFC 8949 §3.3). */
 const simpleValues: readonly unknown[] = [false, true, null, undefined];
 /** The longest item without content is a float of 9 bytes, after a date's tag. */
@@ -24,23 +28,43 @@ const maxShortLength = 48;
 
 /**
  * Encodes a delta as CBOR in one pass. The codec takes two, because it first copies and checks its
- * input, but most deltas have only nested arrays, primitives and dates. A delta with any other
+ * input, but most deltas have only nested arrays, primitives, dates and bytes. A delta with any other
  * value, or a very large or deep one, goes to the codec as a whole.
  */
 export class DeltaEncoder {
   readonly #codec: Codec<unknown>;
-  readonly #buffer = Buffer.alloc(bufferBytes);
+  /** The results are consecutive views of it. A full buffer is replaced, and never reused. */
+  #buffer = Buffer.alloc(0);
+  /** Where the next result starts. It changes last, because a watchdog may terminate `encode`. */
+  #start = 0;
   #end = 0;
+  #isFull = false;
 
   constructor(codec: Codec<unknown>) {
     this.#codec = codec;
   }
 
-  /** The next call overwrites the result. */
-  encode(delta: unknown): Uint8Array {
-    this.#end = 0;
-    if (!this.#write(delta, 0)) return this.#codec.encode(delta);
-    return new Uint8Array(this.#buffer.buffer, 0, this.#end);
+  /** @param prefixBytes - The result starts with this much room, for the caller to overwrite. */
+  encode(delta: unknown, prefixBytes = 0): Uint8Array {
+    this.#end = this.#start + prefixBytes;
+    this.#isFull = false;
+    if (!this.#write(delta, 0)) {
+      const isUsed = this.#start > 0 || this.#buffer.length === 0;
+      if (!this.#isFull || !isUsed) return this.#encodeWithCodec(delta, prefixBytes);
+      this.#buffer = Buffer.alloc(bufferBytes);
+      this.#start = 0;
+      return this.encode(delta, prefixBytes);
+    }
+    const result = new Uint8Array(this.#buffer.buffer, this.#start, this.#end - this.#start);
+    this.#start = this.#end;
+    return result;
+  }
+
+  #encodeWithCodec(delta: unknown, prefixBytes: number): Uint8Array {
+    const encoded = this.#codec.encode(delta);
+    const result = new Uint8Array(prefixBytes + encoded.length);
+    result.set(encoded, prefixBytes);
+    return result;
   }
 
   /** Returns false if the value needs the codec. */
@@ -52,7 +76,8 @@ export class DeltaEncoder {
       if (depth === maxDepth) return false;
       this.#writeHead(heads.array, value.length);
       for (const item of value) if (!this.#write(item, depth + 1)) return false;
-    } else if (value instanceof NativeDate) {
+    } else if (value instanceof Uint8Array) return this.#writeBytes(value);
+    else if (value instanceof NativeDate) {
       const seconds = value.getTime() / 1_000;
       // The seconds of an invalid or very distant date would be decoded as another date.
       if (Math.round(seconds * 1_000) !== value.getTime()) return false;
@@ -89,6 +114,16 @@ export class DeltaEncoder {
     return true;
   }
 
+  /** As in the codec, a tag tells a `Uint8Array` from a Buffer. */
+  #writeBytes(bytes: Uint8Array): boolean {
+    if (!this.#hasRoom(bytes.length)) return false;
+    if (!Buffer.isBuffer(bytes)) this.#writeHead(heads.tag, uint8ArrayTag);
+    this.#writeHead(heads.bytes, bytes.length);
+    this.#buffer.set(bytes, this.#end);
+    this.#end += bytes.length;
+    return true;
+  }
+
   /** Writes no integer of 64 bits, because cbor-x would decode it as a bigint. */
   #writeNumber(value: number): void {
     if (value >>> 0 === value) this.#writeHead(heads.unsigned, value);
@@ -108,6 +143,7 @@ export class DeltaEncoder {
   }
 
   #hasRoom(contentBytes: number): boolean {
-    return this.#end + maxHeadBytes + contentBytes <= bufferBytes;
+    this.#isFull = this.#end + maxHeadBytes + contentBytes > this.#buffer.length;
+    return !this.#isFull;
   }
 }
