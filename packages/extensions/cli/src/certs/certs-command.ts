@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import {
   type CertificateInfo,
@@ -337,8 +337,8 @@ function readAuthority(options: IssueOptions): IssuedCertificate {
     );
   }
   return {
-    certificate: readFileSync(paths.certificate, "utf8"),
-    privateKey: readFileSync(paths.privateKey, "utf8"),
+    certificate: readText(paths.certificate),
+    privateKey: readText(paths.privateKey),
   };
 }
 

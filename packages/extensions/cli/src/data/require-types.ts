@@ -48,15 +48,18 @@ export async function requireTypes(
     return;
   // For each field, the number of texts that look like each type.
   const counts = new Map<string, Map<FieldType, number>>();
+  // JSON that has other types in a field could have written its text as one of them too.
+  const mixed = new Set<string>();
   for await (const fields of readRecords(input, header))
     for (const [name, text] of Object.entries(fields)) {
+      if (text !== null && typeof text !== "string") mixed.add(name);
       if (typeof text !== "string" || !isChecked(name)) continue;
       const type = stored.get(name) ?? (header === undefined ? "string" : findAppearance(text));
       const count = counts.get(name) ?? new Map<FieldType, number>();
       counts.set(name, count.set(type, (count.get(type) ?? 0) + 1));
     }
   const needed = [...counts]
-    .filter(([, count]) => count.size > 1 || !count.has("string"))
+    .filter(([name, count]) => !mixed.has(name) && (count.size > 1 || !count.has("string")))
     .map(([name, count]) => [name, [...count].sort((a, b) => b[1] - a[1])[0]?.[0]]);
   if (needed.length === 0) return;
   const list = escapeText([...types, ...needed].map((pair) => pair.join("=")).join());
@@ -89,17 +92,21 @@ async function* readRecords(
   header: CsvHeader | undefined,
 ): AsyncGenerator<Record<string, unknown>> {
   if (header === undefined) {
-    for await (const { row } of readLines(input, 0))
+    for await (const { row } of readLines(input, 0)) {
+      input.signal?.throwIfAborted();
       if (!(row instanceof Error)) yield row.value as Record<string, unknown>;
+    }
     return;
   }
   try {
-    for await (const record of readCsvRecords(input, header))
+    for await (const record of readCsvRecords(input, header)) {
+      input.signal?.throwIfAborted();
       try {
         yield readCsvFields(record, header);
       } catch {
         // The next record may be readable.
       }
+    }
   } catch (error) {
     if (!(error instanceof SplitError)) throw error;
   }

@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import { renameSync, rmSync } from "@octopii/system";
+import { inputError } from "../errors.js";
 import { giveOpenFileToDirectoryOwner, isRoot } from "./ownership.js";
 
 /**
@@ -103,7 +104,10 @@ function tryMakeDirectory(path: string, onCreated?: (path: string) => void): boo
 /** Returns the text of a file, or null if the file does not exist. */
 export function readIfExists(path: string): string | null {
   try {
-    return readFileSync(path, "utf8");
+    const text = new TextDecoder().decode(readFileSync(path));
+    if (/\0[^\0]\0/.test(text))
+      throw inputError(`${path} is binary or UTF-16. Save it as UTF-8 text.`);
+    return text;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
     throw error;
