@@ -103,6 +103,12 @@ it("accepts a removed field, deleted rows, and a field that is undefined by desi
   });
 });
 
+it("adds a new field beside a retired one, if the migration converts another", async () => {
+  const convert: Migration = (state) => void Object.assign(state, { total: 100 });
+  const migrated = await migrate({ total: 1, retired: 2 }, { total: 0, added: 3 }, convert);
+  expect(migrated).toEqual({ total: 100, retired: 2, added: 3 });
+});
+
 // biome-ignore lint/suspicious/noExplicitAny: a migration reads rows of any shape
 type Row = any;
 const rebuild = (convert: (row: Row) => unknown) => (rows: Row) =>
