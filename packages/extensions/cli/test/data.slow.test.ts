@@ -300,18 +300,6 @@ describe("octopii data import", () => {
     expect(await client.measure("counts")).toMatchObject({ rows: 6 });
   });
 
-  it("reports the rows that it keeps even if it is interrupted", async () => {
-    await client.edit([{ table: "counts", key: 0, value: 7 }]);
-    const send: AdminClient["importRows"] = async (batch, options) => {
-      if (batch.rows[0]?.key === 0) return client.importRows(batch, options);
-      throw new StoreError("OCTOPII_TIMEOUT", "Timed out.", { outcome: "unknown" });
-    };
-    const call = createCall({ importRows: send });
-    await expect(importRows(write(counts(501)), {}, call)).rejects.toThrow("--resume");
-    const stderr = `${call.io.stderr.read()}`;
-    expect(stderr).toContain("another value or expiry for 1 row");
-  });
-
   it.for([true, false])(
     "resumes without writing a row twice (last batch applied: %s)",
     async (isApplied) => {

@@ -190,7 +190,9 @@ describe("an operator's reads", () => {
       const { name, revision, tables } = await reader.describe();
       const sizes = [await reader.measure("users"), await reader.measure("users", "byAge")];
       const rows = [await reader.get("sessions", ["a", 1]), await reader.get("users", 26)];
-      return { name, revision, users: tables.at(-1), pages, sizes, rows };
+      // A backup has no code, and so no schema.
+      const users = { ...tables.at(-1), hasSchema: undefined };
+      return { name, revision, users, pages, sizes, rows };
     }
     const backup = await takeBackup();
     const expected = await run(readAll(admin));
