@@ -471,3 +471,15 @@ it("yields no result of a member that lags behind an acknowledged write", async 
   await world.runUntil(() => values.length > 0);
   expect(values).toEqual([1]);
 });
+
+it("returns a new live query's first result without waiting for the next poll", async () => {
+  const { client, run, world } = await start();
+  const startedAt = world.now();
+  for (let i = 0; i < 10; i++) {
+    const results = counter.live(client, "read");
+    expect(await run(results.next())).toEqual({ done: false, value: 0 });
+    await run(Promise.resolve(results.return?.()));
+  }
+  // Polls for changes are 50 ms apart.
+  expect(world.now() - startedAt).toBeLessThan(150);
+});
