@@ -1,6 +1,8 @@
+import { hash } from "node:crypto";
 import type { FileSystem } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { ExclusiveRenamer, planAttempt } from "../src/receiver/exclusive-rename.js";
+import { foldName } from "../src/name.js";
+import { ExclusiveRenamer } from "../src/receiver/exclusive-rename.js";
 import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
 
 const job = { root: "/in", signal: new AbortController().signal, onWork: () => undefined };
@@ -24,9 +26,7 @@ async function setUp(seed = 1) {
     const dependencies = { fileSystem: delayed, clock, scheduler, random };
     const renamer = new ExclusiveRenamer(dependencies as never);
     return async () => {
-      const attempt = planAttempt(temporary, "/in/f");
-      await delayed.rename(temporary, attempt.candidate);
-      const [error] = await renamer.renameAll([attempt], job);
+      const [error] = await renamer.renameAll([{ temporary, path: "/in/f" }], job);
       return (error as { code: string } | undefined)?.code ?? "saved";
     };
   };
@@ -93,4 +93,38 @@ it.each(["file", "directory"])("two lanes never both confirm a %s at one path", 
     await harness.wait(Promise.all(lanes.map((lane) => lane.close())));
     expect(await harness.names()).toEqual(["x"]);
   }
+});
+
+it("a stale claim fails no batch that is still being written", async () => {
+  const harness = await LaneHarness.open();
+  const { fileSystem } = harness.b;
+  const createFile = (path: string) =>
+    fileSystem.open(path, { mode: "create" }).then((file) => file.close());
+  const rival = { temporary: `/in/x/.octopii-lane-1-${"0".repeat(32)}-1-0`, path: "/in/x/f" };
+  const claim = `/in/x/.octopii-lane-claim-${hash("sha256", foldName("f")).slice(0, 32)}`;
+  let rivalErrors: unknown[] = [];
+  let creations = 0;
+  // The rival publishes between the creation of the batch's file and its first write.
+  const open: FileSystem["open"] = async (path, options) => {
+    const file = await fileSystem.open(path, options);
+    if (options.mode !== "create" || ++creations > 1) return file;
+    await Promise.all([createFile(claim), createFile(rival.temporary)]);
+    rivalErrors = await new ExclusiveRenamer(harness.b as never).renameAll([rival], job);
+    return file;
+  };
+  const racing = new Proxy(fileSystem, {
+    get: (target, name: "rename") =>
+      (name as string) === "open" ? open : target[name]?.bind(target),
+  });
+  const { clock, scheduler, random } = harness.b;
+  const lane = harness.lane({ fileSystem: racing, clock, scheduler, random } as never);
+  lane.onOffer = (offer) => offer.saveTo("/in/x", { recursive: true, replace: true });
+  const address = "b:8000";
+  await harness.wait(harness.b.transport.listen({ address, onConnection: lane.serve.bind(lane) }));
+  const connection = await harness.wait(harness.a.transport.connect(address));
+  await harness.wait(harness.a.fileSystem.makeDirectory("/out/tree"));
+  for (const name of ["f", "g"]) await harness.put(`/out/tree/${name}`, content(10));
+  await harness.wait(harness.sender.sendDirectory(connection, "/out/tree"));
+  expect(rivalErrors).toEqual([undefined]);
+  expect(fingerprint(harness.cached("/in/x/f"))).toBe(fingerprint(content(10)));
 });

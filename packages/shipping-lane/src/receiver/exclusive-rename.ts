@@ -11,10 +11,13 @@ const claimPrefix = `${temporaryPrefix}claim-`;
 /** Two writers may evict each other. A random pause of up to this length separates them. */
 const maxPauseMs = 20;
 
-/** The names involved in moving a temporary file to its destination in the same directory. */
-export interface Attempt {
+/** A complete temporary file, and its destination in the same directory. */
+export interface Rename {
   readonly temporary: string;
   readonly path: string;
+}
+
+interface Attempt extends Rename {
   readonly tag: string;
   readonly candidate: string;
   readonly claim: string;
@@ -27,7 +30,7 @@ export interface Attempt {
  * but one that a crash leaves behind must be broken after some time. Its owner may only be paused,
  * and would then overwrite a confirmed file. Writers therefore take away each other's file instead:
  *
- * 1. A writer gives its file the name of a candidate, which ends with the destination's digest.
+ * 1. A writer renames its file to a candidate, whose name ends with a digest of the destination's.
  * 2. It creates the destination's claim, an empty file. If that exists already, the writer lists
  *    the directory, and evicts all other candidates by giving them their old names back.
  * 3. It checks that the path is unused, and renames its candidate. An evicted writer starts again.
@@ -45,14 +48,16 @@ export class ExclusiveRenamer {
   }
 
   /**
-   * Publishes candidates. Returns the error of each, or undefined if it was renamed. The code
-   * `EEXIST` means that its path is taken. A failed file gets its temporary name. Never rejects.
+   * Returns the error of each file, or undefined if it was renamed. The code `EEXIST` means that
+   * its path is taken. A file that failed keeps its temporary name. Never rejects.
    */
   async renameAll(
-    attempts: readonly Attempt[],
+    files: readonly Rename[],
     job: Pick<FileJob, "root" | "signal" | "onWork">,
   ): Promise<unknown[]> {
-    const sequences = attempts.map(({ candidate, claim, path }): FileStep[] => [
+    const attempts = files.map(planAttempt);
+    const sequences = attempts.map(({ temporary, candidate, claim, path }): FileStep[] => [
+      ["rename", temporary, candidate],
       ["createEmpty", claim],
       ["expectUnused", path],
       ["rename", candidate, path],
@@ -135,7 +140,7 @@ function findCandidates(names: readonly string[], tag: string): string[] {
   );
 }
 
-export function planAttempt(temporary: string, path: string): Attempt {
+function planAttempt({ temporary, path }: Rename): Attempt {
   // Names such as `a` and `A` may be one file, so they share a claim.
   const tag = hash("sha256", foldName(baseName(path))).slice(0, tagLength);
   const claim = `${dirName(path)}/${claimPrefix}${tag}`;
