@@ -26,19 +26,16 @@ const linkToGuides = (...names: string[]) => linkTo(...names.map((name) => `guid
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install") },
   { text: "Tutorials", items: linkToTutorials("first-state-machine", "deploy") },
-  { text: "Build", items: linkTo(...listFolder("build")) },
+  {
+    text: "Build",
+    items: linkTo(
+      ...listFolder("build", "state-machine", "change-your-code", "hand-written"),
+      "guides/registry",
+      "migrate-from-rust",
+    ),
+  },
   { text: "Parts", items: linkTo(...listFolder("parts")) },
   { text: "Operate", items: linkTo(...listFolder("operate")) },
-  {
-    text: "The framework",
-    items: [
-      {
-        text: "Write an application",
-        items: linkToGuides("custom-state-machine", "state-machine-recipes", "registry"),
-      },
-      ...linkTo("migrate-from-rust"),
-    ],
-  },
   {
     text: "The store",
     items: linkTo(...listFolder("store", "tutorial", "data", "jobs", "live-queries")),
@@ -48,7 +45,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     items: [
       { text: "Operations", collapsed: true, items: linkTo(...listFolder("operations", "index")) },
       ...linkTo("security"),
-      ...linkToGuides("docker", "worker-thread"),
+      ...linkToGuides("docker"),
     ],
   },
   {
@@ -57,7 +54,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
       {
         text: "Guarantees",
         collapsed: true,
-        items: linkTo(...listFolder("guarantees", "index", "core")),
+        items: linkTo(...listFolder("guarantees", "index")),
       },
       ...linkTo("known-limits"),
       ...linkTo("comparison", "scaling", "benchmarks", "compatibility", "bundling"),

@@ -1,4 +1,4 @@
-/** A node on a worker thread, as in `docs/guides/worker-thread.md`. */
+/** A node on a worker thread, as in `docs/build/recipes.md`. */
 import { parentPort, workerData } from "node:worker_threads";
 import { startNode } from "@octopii/store";
 import { loadStore } from "../load/load-store.js";

@@ -21,7 +21,7 @@ import { parseCodeBlocks } from "../code-blocks.js";
 const isLong = Boolean(process.env.OCTOPII_TEST_LONG);
 const rows = isLong ? 1_000_000 : 10_000;
 const patient = { timeoutMs: 120_000 };
-const page = "docs/guides/custom-state-machine.md";
+const page = "docs/build/change-your-code.md";
 const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
 
 const nodeSource = `

@@ -43,7 +43,7 @@ describe("the documentation", { timeout }, () => {
     await expectOutput(example, "4");
   });
 
-  it("calls the service of core's reference", async () => {
+  it("calls a service on a node's port", async () => {
     const options = JSON.stringify({
       id: 1,
       cluster: "development",
@@ -52,7 +52,7 @@ describe("the documentation", { timeout }, () => {
       dev: true,
     });
     const call = 'console.log(await node.service(greeter, 2).greet("Ada"));';
-    const example = loadExample("docs/reference/core.md", "const greeter", {
+    const example = loadExample("docs/build/node-and-client.md", "const greeter", {
       'declare const node: import("@octopii/core").Node;': [
         'import { createNode, keyValueStore } from "@octopii/core";',
         `const node = createNode(${options}, { stateMachine: keyValueStore() });`,

@@ -11,7 +11,7 @@ type OrderEvent = { id: string; item: string };
 const patient = { timeout: 60_000 };
 
 function importRecipe(name: string) {
-  const { directory, file } = loadExample("docs/guides/state-machine-recipes.md", `// ${name}`);
+  const { directory, file } = loadExample("docs/build/recipes.md", `// ${name}`);
   return import(join(directory, file));
 }
 

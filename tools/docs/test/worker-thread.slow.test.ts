@@ -49,7 +49,7 @@ it.for(["store", "core"])(
   async (kind) => {
     const cluster = await createRealCluster();
     const client = { addresses: cluster.addresses, credentials: await cluster.issueClient() };
-    const example = loadExample("docs/guides/worker-thread.md", `// ${kind}-app.ts`, {
+    const example = loadExample("docs/build/recipes.md", `// ${kind}-app.ts`, {
       "const options = ": "const options = JSON.parse(process.argv[2]); // ",
       '{ addresses, certificates: "client-tls" }': JSON.stringify(client),
     });

@@ -53,7 +53,7 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     });
     expect(await callFor(8_000)).toEqual([]);
     expect([idleLeads, lock.signal.aborted]).toEqual([true, false]);
-    expect(logs.join()).toContain("docs/guides/worker-thread.md");
+    expect(logs.join()).toContain("docs/build/recipes.md");
   });
 
   it("keeps the leadership and a lock, and serves every call, if all nodes are busy", async () => {

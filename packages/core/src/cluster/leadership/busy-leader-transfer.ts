@@ -121,7 +121,7 @@ export class BusyLeaderTransfer implements Feature {
         this.postpone(minIntervalMs);
         logger.warn(
           { target },
-          'Event loop is busy; handing the leadership to an idle voter. See the guide "Run the node on a worker thread" (docs/guides/worker-thread.md)',
+          'Event loop is busy; handing the leadership to an idle voter. See "Run the node on a worker thread" (docs/build/recipes.md)',
         );
       },
       // Every step is slow in a busy process. The probes and the transfer have their own timeouts.

@@ -58,6 +58,6 @@ export class OverloadMonitor {
       return `Its handlers take too long.${largest} Make it faster, or send fewer calls.`;
     if (executor.isWaitingForLog)
       return "Its log commits too slowly. Check the disks of the voters and the links between them, or write less.";
-    return `Other work keeps its event loop busy, such as the application's code or the number of calls.${largest} Send fewer calls, or give the node a thread (docs/guides/worker-thread.md) or a process of its own.`;
+    return `Other work keeps its event loop busy, such as the application's code or the number of calls.${largest} Send fewer calls, or give the node a thread (docs/build/recipes.md#run-the-node-on-a-worker-thread) or a process of its own.`;
   }
 }
