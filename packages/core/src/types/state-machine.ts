@@ -97,8 +97,8 @@ export interface StateMachine {
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
    * Resets to the initial state. Called when the node starts, and when the state is rebuilt without
-   * a snapshot. A state in files needs it if it has no `snapshot` and `restore`, or if a new cluster
-   * must not start from what the files hold.
+   * a snapshot. A state in files needs it if it has no `snapshot` and `restore`, or if a new
+   * cluster must not start from what the files hold.
    */
   reset?(): void | Promise<void>;
   /**

@@ -28,8 +28,8 @@ const maxShortLength = 48;
 
 /**
  * Encodes a delta as CBOR in one pass. The codec takes two, because it first copies and checks its
- * input, but most deltas have only nested arrays, primitives, dates and bytes. A delta with any other
- * value, or a very large or deep one, goes to the codec as a whole.
+ * input, but most deltas have only nested arrays, primitives, dates and bytes. A delta with any
+ * other value, or a very large or deep one, goes to the codec as a whole.
  */
 export class DeltaEncoder {
   readonly #codec: Codec<unknown>;
