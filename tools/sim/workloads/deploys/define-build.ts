@@ -3,6 +3,7 @@ import { coordination } from "../../../../packages/extensions/coordination/src/i
 import {
   type CommandContext,
   defineStore,
+  type Index,
   isRejection,
   type JobContext,
   type QueryContext,
@@ -13,7 +14,7 @@ import {
 import { getErrorCode, objectOrEmpty } from "../../../../packages/internal/common/src/index.js";
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
-import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
+import { findLostField, getTtl, type Input, type ModelRow, type Order } from "./model.js";
 import {
   createField,
   createSchema,
@@ -77,15 +78,42 @@ export const getMarker = ({ number }: Build): string => `build${number}marker`;
 const getTable = ({ db }: Context, name: TableName): Table<Fields> | undefined =>
   Reflect.get(db, name);
 
-/** Moves the rows that handlers no longer see out of the model, for the checks to judge. */
+/**
+ * Moves the rows that handlers no longer see out of the model, for the checks to judge. Of the other
+ * rows, it checks the defaults, and adds a generated one to the model, because it must be stored.
+ */
 function recordExpired(context: Context, build: Build): void {
   const { db, now } = context;
   db.counters.set("now", now);
+  const schema = createSchema(getRowShape(build), build.isStrict);
   for (const { key, value: row } of db.model.range()) {
-    if (!(row.table in build.tables) || getTable(context, row.table)?.get(row.key)) continue;
-    db.expired.set(row.write, row);
-    db.model.delete(key);
+    if (!(row.table in build.tables)) continue;
+    const read = getTable(context, row.table)?.get(row.key);
+    if (read === undefined) {
+      db.expired.set(row.write, row);
+      db.model.delete(key);
+      continue;
+    }
+    const { value } = objectOrEmpty(schema["~standard"].validate(read));
+    const lacking = value === undefined ? null : findLostField(value, read);
+    if (lacking !== null) db.violations.set("field", `row ${row.key} lacks the default ${lacking}`);
+    if (read.token === undefined || row.value.token !== undefined) continue;
+    sometimes("deploy: generated default read");
+    db.model.set(key, { ...row, value: { ...row.value, token: read.token } });
   }
+  checkDefaultIndex(context, build);
+}
+
+function checkDefaultIndex(context: Context, { indexes }: Build): void {
+  const items = getTable(context, "items") as Table<Fields> & {
+    by: { tier: Index<Fields, string, [string]> };
+  };
+  if (!("tier" in indexes) || items.by.tier.status().state !== "ready") return;
+  const expected = items.range().filter(({ value }) => value.tier === "<default>").length;
+  const count = items.by.tier.count({ prefix: ["<default>"] });
+  if (count > 0) sometimes("deploy: default found by index");
+  if (count !== expected)
+    context.db.violations.set("index", `the index has ${count} of ${expected} rows with a default`);
 }
 
 /** Changes one field that the code knows, or the order of the lines. */
@@ -148,7 +176,12 @@ function write(context: Context, input: Write, build: Build): void {
   }
   if (needsTtl) db.violations.set("expiry", `${subject} replaced the expiry of ${key}`);
   if (parsed.issues) db.violations.set("update", `${subject} wrote the invalid row ${key}`);
-  if (style === "rebuild" && !isDeepStrictEqual(rows.get(key), parsed.value))
+  // The store has generated a token of its own if the value has none.
+  const written: Fields = { ...rows.get(key), token: (value as Fields).token };
+  if (
+    style === "rebuild" &&
+    !isDeepStrictEqual(written, { ...objectOrEmpty(parsed.value), token: written.token })
+  )
     db.violations.set("field", `${subject} left a field out of ${key}, which still has it`);
   const ttl = getTtl(old, now, ttlMs, build.tables[name] as number, style === "update");
   db.model.set([name, key], { table: name, key, write: number, value, ...ttl });

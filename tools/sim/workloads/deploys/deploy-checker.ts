@@ -64,10 +64,10 @@ export class DeployChecker {
       // While no member declares a table, its default TTL does not apply.
       const mayBeKept = !row.isExplicit && !surely.some(({ tables }) => row.table in tables);
       const latest = mayBeKept ? Infinity : getExpiry(row, possibly);
-      const bounds = this.#updateBounds(row, now, getExpiry(row, surely), latest);
+      const bounds = this.#updateBounds(row, now, getExpiry(row, surely, true), latest);
       const subject = `row ${row.key} of ${row.table}, from write ${row.write},`;
       const value = stored[row.table].get(row.key);
-      const isGone = expired.includes(row) || (value === undefined && row.ttlMs === Infinity);
+      const isGone = expired.includes(row) || (value === undefined && bounds.earliest === Infinity);
       if (isGone && !bounds.mayHaveExpired)
         throw new OracleViolation("expiry", `${subject} is gone after ${now - row.writtenAt} ms`);
       if (isGone || value === undefined) continue;

@@ -5,8 +5,8 @@ import {
 } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
 import type { SeededRandom } from "../../../../packages/testkit/testing/src/index.js";
 
-/** A field's values are strings, unless its kind is `number`. */
-export type FieldKind = "optional" | "default" | "required" | "number";
+/** A field's values are strings, unless its kind is `number`. Each `generated` default is new. */
+export type FieldKind = "optional" | "default" | "generated" | "required" | "number";
 /** How the input schema of a job or a timer treats the field `note`. */
 export type InputKind = "unknown" | "optional" | "required";
 export type TableName = "items" | "notes";
@@ -89,6 +89,23 @@ const edits: Readonly<Record<string, Edit>> = {
   }),
 };
 
+/** Adds or removes a constant default, an index on it, or a default that differs on each call. */
+function editDefaults({ fields, indexes }: Build, random: SeededRandom): Partial<Build> {
+  const tierIndex = { fields: ["tier"], isUnique: false };
+  const withTier = editRecord<FieldKind>(
+    random,
+    fields,
+    ["tier"],
+    ["default", "default", "optional"],
+  );
+  const { token, ...withoutToken } = random.chance(2, 3) ? withTier : fields;
+  const { tier, ...otherIndexes } = indexes;
+  return {
+    fields: random.chance(1, 2) ? { ...withoutToken, token: "generated" } : withoutToken,
+    indexes: random.chance(1, 2) ? { ...otherIndexes, tier: tierIndex } : otherIndexes,
+  };
+}
+
 function drawFirstBuild(random: SeededRandom): Build {
   let build: Build = {
     ...{ number: 0, version: 1, minCallerVersion: 1, permits: 2 },
@@ -117,6 +134,7 @@ function addMigration(build: Build, servesOldCallers: boolean): Build {
 export function generateDeploys(random: SeededRandom, fixedVoters: number): Deploys {
   let running = drawFirstBuild(random);
   const faults = random.fork("faulty migrations");
+  const defaults = random.fork("defaults");
   const builds = [running];
   const stages: Stage<Build>[] = [];
   const steps: Deploys["steps"][number][] = [];
@@ -126,6 +144,7 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
     const names = random.shuffle(kinds).slice(0, random.between(1, 3));
     let next = { ...running, number: builds.length };
     for (const name of names) next = { ...next, ...edits[name]?.(next, random) };
+    if (defaults.chance(1, 2)) next = { ...next, ...editDefaults(next, defaults) };
     const hasMigration = random.chance(1, 4);
     if (hasMigration) next = addMigration(next, random.chance(1, 2));
     const strategy = random.pick(listStrategies(hasMigration));

@@ -45,10 +45,14 @@ export function getTtl(
   return { writtenAt: now, ttlMs: defaultMs, isExplicit: false };
 }
 
-/** Returns when a row expires while the members declare `builds`. */
-export function getExpiry(row: ModelRow, builds: readonly Build[]): number {
+/**
+ * Returns when a row expires while the members declare `builds`.
+ * @param isBackfilled - Whether a row that was written without a TTL has got its table's.
+ */
+export function getExpiry(row: ModelRow, builds: readonly Build[], isBackfilled = false): number {
+  const ownMs = isBackfilled && !row.isExplicit && row.ttlMs === Infinity ? 0 : row.ttlMs;
   const declared = row.isExplicit ? [] : builds.map(({ tables }) => tables[row.table] ?? 0);
-  return row.writtenAt + Math.max(row.ttlMs, ...declared);
+  return row.writtenAt + Math.max(ownMs, ...declared);
 }
 
 /** Whether a build has a handler for an order, with a schema that accepts its input. */

@@ -33,9 +33,11 @@ export const getInputShape = (kind: InputKind): Shape => ({
 
 /** Creates a schema that behaves like zod's `object()` or `strictObject()`. */
 export function createSchema(shape: Shape, isStrict: boolean): StandardSchema<Fields, Fields> {
+  let generated = 0;
+  const generate = (): string => `g${generated++}`;
   const validate = (input: unknown) => {
     const issues: Issue[] = [];
-    const value = parse(shape, input, [], { isStrict, issues }) as Fields;
+    const value = parse(shape, input, [], { isStrict, issues, generate }) as Fields;
     return issues.length > 0 ? { issues } : { value };
   };
   // The hash of a schema covers its own properties.
@@ -47,12 +49,13 @@ function parse(
   shape: Shape[string],
   input: unknown,
   path: Issue["path"],
-  context: { readonly isStrict: boolean; readonly issues: Issue[] },
+  context: { readonly isStrict: boolean; readonly issues: Issue[]; generate(): string },
 ): unknown {
   const fail = (message: string): undefined => void context.issues.push({ message, path });
   if (typeof shape === "string") {
+    if (input === undefined && shape === "generated") return context.generate();
     if (input === undefined && shape !== "required")
-      return shape === "default" ? "default" : undefined;
+      return shape === "default" ? "<default>" : undefined;
     const type = shape === "number" ? "number" : "string";
     return typeof input === type ? input : fail(`Expected ${type}, received ${typeof input}`);
   }
@@ -104,4 +107,4 @@ export function createValue(shape: Shape, number: number): Fields {
 }
 
 export const createField = (kind: FieldKind, number: number): string | number =>
-  kind === "number" ? number : `v${number}`;
+  kind === "number" ? number : `<v${number}>`;

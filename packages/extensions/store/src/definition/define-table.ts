@@ -27,8 +27,6 @@ export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes =
   readonly schema: StandardSchema | undefined;
   readonly ttlMs: number | undefined;
   readonly indexes: readonly IndexDefinition[];
-  /** The fields whose defaults the leader writes to the rows that lack them. */
-  readonly backfill?: readonly string[];
   /**
    * Marks a module's internal state, such as leases. Tools list such a table only on request, and
    * operators cannot edit it.
@@ -106,8 +104,6 @@ export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
 }
 
 const aPathList = arrayOf(text("a field", /^[^.]+(\.[^.]+)*$/));
-const aFieldList = arrayOf(text("a top-level field", /^[^.]+$/));
-const needsSchema = rule("absent, because the table has no schema with defaults", () => false);
 const someFields = rule(
   'an array of one to eight fields, such as ["address.city"]',
   (value) =>
@@ -121,7 +117,8 @@ const aName = text("a letter and up to 63 letters, digits and _.-", /^[a-zA-Z][\
 
 /**
  * Declares a table with the given types of values and keys.
- * @param options - `ttlMs` applies to every write that has no TTL of its own. Default: none.
+ * @param options - `ttlMs` applies to every write that has no TTL of its own. If a deploy
+ *   adds it, the existing rows without an expiry get it too. Default: none.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
  */
 export function table<Value, K extends Key = string>(
@@ -130,22 +127,18 @@ export function table<Value, K extends Key = string>(
 /**
  * Declares a table whose writes a Standard Schema validates. It stores the schema's output, so the
  * schema must accept its own output. For another key type, write `table<Row, Key>(schema)`.
- * @param options - `backfill` lists top-level fields that have a default. Once every member lists a
- *   field, the leader writes its default to the rows that lack it, in the background.
+ * Rows that were written before a field got a default get it too.
  */
 export function table<Value, K extends Key = string>(
   schema: StandardSchema<unknown, Value>,
-  options?: ExpiryOptions & { readonly backfill?: readonly NoInfer<keyof Value & string>[] },
+  options?: ExpiryOptions,
 ): TableBuilder<Value, K>;
 export function table(first?: object, second?: ExpiryOptions): TableDefinition {
   const hasSchema = isStandardSchema(first);
-  const options = (hasSchema ? second : first) as
-    | (ExpiryOptions & Pick<TableDefinition, "backfill">)
-    | undefined;
-  checkOptions("table()", options, { ttlMs: aTtl, backfill: hasSchema ? aFieldList : needsSchema });
-  const { ttlMs, backfill } = options ?? {};
+  const options = (hasSchema ? second : first) as ExpiryOptions | undefined;
+  checkOptions("table()", options, { ttlMs: aTtl });
   const schema = hasSchema ? (first as StandardSchema) : undefined;
-  return withMethods({ kind: "table", schema, ttlMs, indexes: [], ...(backfill && { backfill }) });
+  return withMethods({ kind: "table", schema, ttlMs: options?.ttlMs, indexes: [] });
 }
 
 function withMethods(definition: TableDefinition): TableDefinition {

@@ -1,6 +1,7 @@
 import { getPrefixRange } from "../data/encoding/keys.js";
 import { encodeValue, readValue } from "../data/encoding/values.js";
 import type { Catalog, StoredIndex } from "../data/machine/catalog.js";
+import { mayLackDefaults } from "../data/tables/defaults.js";
 import { getRowExpiry } from "../data/tables/expiries.js";
 import {
   type BuildProgress,
@@ -14,12 +15,11 @@ import {
 } from "../data/tables/index-entries.js";
 import { type RowAccess, updateCatalog } from "../data/tables/row-access.js";
 import { addEntries, writeRow } from "../data/tables/write-row.js";
+import type { Tables } from "../definition/context.js";
 import { isStoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-
-/** Limits one step of a build, so that running or applying it takes only a few milliseconds. */
-const maxStepRows = 500;
-const maxStepReadBytes = 1024 * 1024;
+import { tryFillRow } from "./backfill-rows.js";
+import { maxStepReadBytes, maxStepRows, readStepRows } from "./read-step-rows.js";
 
 /** Lists the indexes that are not ready. */
 export const listUnready = ({ tables }: Catalog): [table: string, index: StoredIndex][] =>
@@ -49,9 +49,10 @@ export function hasIndexWork(access: RowAccess): boolean {
  * A row that cannot be indexed, such as a duplicate in a unique index, is recorded as a problem,
  * and the pass continues. The problems are retried after it. The index is `failed` while one
  * remains, and becomes `ready` once those rows have been changed or deleted.
+ * @param tables - The leader's definitions, whose defaults the indexed rows get.
  * @returns Why the build has to wait for space, or null.
  */
-export function buildIndexes(tx: Transaction): string | null {
+export function buildIndexes(tx: Transaction, tables: Tables = {}): string | null {
   const [dropped] = tx.catalog.dropped;
   if (dropped !== undefined) deleteIndexRows(tx, dropped);
   const budget = { rows: maxStepRows, bytes: maxStepReadBytes };
@@ -61,7 +62,8 @@ export function buildIndexes(tx: Transaction): string | null {
     if (tx.isLarge) break;
     try {
       const isScanned =
-        index.state === "failed" || tx.attemptIfSpace(() => scanRows(tx, table, index, budget));
+        index.state === "failed" ||
+        tx.attemptIfSpace(() => scanRows(tx, table, index, budget, tables));
       const state = isScanned ? retryProblems(tx, table, index) : index.state;
       if (state !== index.state) states.set(index.id, state);
     } catch (error) {
@@ -84,42 +86,31 @@ function deleteIndexRows(tx: Transaction, id: number): void {
   if (keys.length < maxStepRows) updateCatalog(tx, (catalog) => void catalog.dropped.shift());
 }
 
-/** Reads the rows of a range, as far as one step's `budget` allows, and charges them to it. */
-export function readStepRows(
-  tx: Transaction,
-  from: string,
-  end: string,
-  budget: { rows: number; bytes: number } = { rows: maxStepRows, bytes: maxStepReadBytes },
-): { rows: [rowKey: string, stored: Uint8Array][]; isAtEnd: boolean } {
-  const rows: [string, Uint8Array][] = [];
-  let isAtEnd = true;
-  for (const row of tx.reader.range(from, end, false)) {
-    isAtEnd = budget.rows > 0 && budget.bytes > 0;
-    if (!isAtEnd) break;
-    rows.push(row);
-    budget.rows--;
-    budget.bytes -= row[1].length;
-  }
-  return { rows, isAtEnd };
-}
-
 /** Indexes the next rows of a table. Returns whether it has reached the end. */
 function scanRows(
   tx: Transaction,
   table: string,
   index: StoredIndex,
   budget: { rows: number; bytes: number },
+  tables: Tables,
 ): boolean {
+  const schema = tables[table]?.schema;
+  const mayFill = schema !== undefined && mayLackDefaults(tx, table, schema);
   const progressKey = getProgressKey(index.id);
   const [start, end] = getPrefixRange(table);
   const before = readValue<BuildProgress>(tx.reader, progressKey);
   let { scannedRows, from } = before ?? { scannedRows: 0, from: start };
   let { rows, isAtEnd } = readStepRows(tx, from, end, budget);
-  for (const [rowKey, stored] of rows) {
-    if (tx.isLarge) {
+  for (const [rowKey, old] of rows) {
+    // An entry must match the stored row, or other code would not remove it with the row. So an
+    // indexed default is written, not only added to the entry.
+    const isFull =
+      tx.isLarge || (mayFill && tryFillRow(tx, { table, rowKey, schema }, old, true) === "full");
+    if (isFull || tx.isLarge) {
       isAtEnd = false;
       break;
     }
+    const stored = mayFill ? tx.reader.get(rowKey) : old;
     if (!indexRow(tx, table, index, rowKey, stored)) {
       const pointer = toPointer(table, rowKey);
       tx.write(getProblemKey(index.id, pointer), Buffer.from(pointer, "latin1"));

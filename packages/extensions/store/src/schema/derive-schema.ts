@@ -1,9 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
-import { type Catalog, findIndex, isSameIndex } from "../data/machine/catalog.js";
-import { addTable } from "../data/tables/row-access.js";
+import { getPrefixRange } from "../data/encoding/keys.js";
+import { type Catalog, findIndex, isSameIndex, type StoredTable } from "../data/machine/catalog.js";
+import { hashRowSchema, isOpaque } from "../data/tables/hash-schema.js";
+import { addTable, type RowAccess } from "../data/tables/row-access.js";
 import type { Tables } from "../definition/context.js";
 import type { IndexDefinition } from "../definition/define-table.js";
+import type { StoreDefinition } from "../definition/definition.js";
 import type { Manifests } from "./manifest.js";
 
 /** An index that some member declares. */
@@ -21,11 +24,10 @@ export interface DerivedTable {
   readonly indexes: DerivedIndex[];
   /** The longest default TTL, or Infinity if a member declares the table without one. */
   ttlMs: number;
-  /**
-   * The fields to backfill with their defaults. A field counts only once every member with this
-   * table lists it, because other code could write rows without it after the backfill has passed.
-   */
-  backfill: readonly string[];
+  /** The shortest default TTL, or Infinity if no member declares one. */
+  minTtlMs: number;
+  /** The hashes of the schemas of the members that can use the data. */
+  readonly schemas: Set<string | undefined>;
 }
 
 /** Each table that a member declares. */
@@ -44,11 +46,12 @@ export function deriveSchema(manifests: Manifests, version: number): DerivedSche
   const schema = new Map<string, DerivedTable>();
   const declared = [...manifests].flatMap(([id, all]) => all.map((one) => [id, one] as const));
   for (const [id, manifest] of declared)
-    for (const [name, { indexes, ttlMs, backfill = [] }] of manifest.tables) {
-      const table = schema.get(name) ?? { indexes: [], ttlMs, backfill };
+    for (const [name, { indexes, ttlMs, schema: hash }] of manifest.tables) {
+      const table = schema.get(name) ?? { indexes: [], ttlMs, minTtlMs: ttlMs, schemas: new Set() };
       schema.set(name, table);
       table.ttlMs = Math.max(table.ttlMs, ttlMs);
-      table.backfill = table.backfill.filter((field) => backfill.includes(field));
+      table.minTtlMs = Math.min(table.minTtlMs, ttlMs);
+      if (manifest.version >= version) table.schemas.add(hash);
       for (const index of manifest.version < version ? [] : indexes) {
         const known = table.indexes.find((one) => isSameIndex(one, index));
         const derived = known ?? { ...index, declaredBy: [], isCurrent: false };
@@ -61,8 +64,14 @@ export function deriveSchema(manifests: Manifests, version: number): DerivedSche
 }
 
 /** Gives the catalog the default TTLs of `schema`. */
-export function applyTtls(catalog: Catalog, schema: DerivedSchema, now: number): void {
-  for (const [name, { ttlMs }] of schema) if (ttlMs < Infinity) addTable(catalog, name);
+export function applyTtls(catalog: Catalog, schema: DerivedSchema, access: RowAccess): void {
+  const { now } = access;
+  const heirs = new Set(catalog.ttlHeirs);
+  for (const [name, { ttlMs, minTtlMs }] of schema) {
+    if (ttlMs < Infinity) addTable(catalog, name);
+    if (!heirs.has(name) && (minTtlMs === Infinity || isEmpty(access, name))) heirs.add(name);
+  }
+  if (heirs.size > 0) catalog.ttlHeirs = [...heirs];
   for (const [name, table] of catalog.tables) {
     const { ttlMs = Infinity } = schema.get(name) ?? {};
     const { ttlMs: previousMs = Infinity, ttlSince = 0 } = table;
@@ -72,6 +81,11 @@ export function applyTtls(catalog: Catalog, schema: DerivedSchema, now: number):
       catalog.ttlChanges.push({ table: name, at: now, previous: { ttlMs: previousMs, ttlSince } });
     // If the table had no TTL, the new one counts from now, or old rows would expire at once.
     if (table.hasExpiry && ttlMs < Infinity && previousMs === Infinity) table.ttlSince = now;
+    if (ttlMs === Infinity) delete table.needsTtl;
+    else if (previousMs === Infinity && heirs.has(name) && !isEmpty(access, name)) {
+      table.needsTtl = true;
+      removeBackfill(catalog, table);
+    }
     if (ttlMs < Infinity) table.ttlMs = ttlMs;
     else delete table.ttlMs;
   }
@@ -89,17 +103,52 @@ export function applyIndexes(catalog: Catalog, schema: DerivedSchema): void {
     }
 }
 
-/** Starts a table's backfill from its first row whenever the list of fields changes. */
-export function applyBackfills(catalog: Catalog, schema: DerivedSchema): void {
-  for (const [name, { backfill }] of schema) if (backfill.length > 0) addTable(catalog, name);
+/**
+ * Starts a table's backfill from its first row if the leader's schema is new, or a TTL is due.
+ *
+ * While a member has another schema, the deploy may be rolled back to code that rejects the new
+ * fields, or a wrong default may be corrected. The pass is partial until then.
+ */
+export function applyBackfills(
+  catalog: Catalog,
+  schema: DerivedSchema,
+  access: RowAccess,
+  { tables, version, release }: StoreDefinition,
+): void {
+  for (const [name, own] of Object.entries(tables)) if (own.schema) addTable(catalog, name);
   for (const [name, table] of catalog.tables) {
-    const fields = schema.get(name)?.backfill ?? [];
-    if (isDeepStrictEqual(fields, table.backfill?.fields ?? [])) continue;
-    // A backfill stores its progress under its ID, as an index does, and is cleaned up like one.
-    if (table.backfill) catalog.dropped.push(table.backfill.id);
-    if (fields.length > 0) table.backfill = { id: catalog.nextId++, fields };
-    else delete table.backfill;
+    const own = Object.hasOwn(tables, name) ? tables[name] : undefined;
+    if (own === undefined || !(own.schema || table.needsTtl)) {
+      removeBackfill(catalog, table);
+      continue;
+    }
+    // A migration may write rows without the schema, so each version needs a pass of its own.
+    const fields = [own.schema ? hashRowSchema(own.schema) : "no schema", `version ${version}`];
+    if (own.schema && isOpaque(own.schema)) fields.push(`release ${release}`);
+    const isPartial = (schema.get(name)?.schemas.size ?? 0) > 1;
+    const { backfill } = table;
+    if (isDeepStrictEqual(fields, backfill?.fields) && (isPartial || !backfill?.isPartial))
+      continue;
+    removeBackfill(catalog, table);
+    if (!isEmpty(access, name))
+      table.backfill = { id: catalog.nextId++, fields, ...(isPartial && { isPartial }) };
+    else {
+      table.backfill = { id: 0, fields, skippedRows: 0 };
+      delete table.needsTtl;
+    }
   }
+}
+
+function removeBackfill(catalog: Catalog, table: StoredTable): void {
+  // An unfinished pass stores its position under its ID, as an index does, and is cleaned up like one.
+  if (table.backfill && table.backfill.skippedRows === undefined)
+    catalog.dropped.push(table.backfill.id);
+  delete table.backfill;
+}
+
+function isEmpty({ reader }: RowAccess, table: string): boolean {
+  const [first] = reader.range(...getPrefixRange(table), false, true);
+  return first === undefined;
 }
 
 /** Stops maintaining the indexes that `schema` lacks, and marks their rows for deletion. */

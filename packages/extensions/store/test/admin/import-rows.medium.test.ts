@@ -109,7 +109,8 @@ describe("an import", () => {
     for (const validation of ["strict", "coerce"] as const)
       expect(await check([stale], { validation })).toEqual(["VALUE_REJECTED"]);
     await write([stale], { validation: "lenient" });
-    expect(await read("users", "ada")).toEqual(stale.value);
+    expect(await read("users", "ada")).toEqual({ name: "a", fax: "1", age: 0 });
+    await write([stale], { validation: "lenient", ifExists: "fail" });
     await write([user({ name: " b" })], { validation: "coerce", ifExists: "replace" });
     expect(await read("users", "ada")).toEqual({ name: "b", age: 0 });
   });

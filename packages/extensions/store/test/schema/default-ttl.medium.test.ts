@@ -65,6 +65,17 @@ describe("a default TTL", () => {
     expect(await keysAfter(3_000)).toEqual(["before", "during"]);
   });
 
+  it("reaches the older rows without an expiry once every member has it", async () => {
+    const { add, deploy, keysAfter } = await startLinks();
+    await add("old");
+    await add("paid", Infinity);
+    await deploy(3_000, 1, 2);
+    expect(await keysAfter(4_000)).toEqual(["old", "paid"]);
+    await deploy(3_000, 3);
+    expect(await keysAfter(0)).toEqual(["old", "paid"]);
+    expect(await keysAfter(3_000)).toEqual(["paid"]);
+  });
+
   it("applies to the canary's rows when the rollout ends, and to no older row", async () => {
     const { add, deploy, keysAfter, countStored } = await startLinks(60_000);
     await add("before");
@@ -86,17 +97,17 @@ describe("a default TTL", () => {
     expect(countStored()).toEqual([0, 0, 0]);
   });
 
-  it("no longer applies to a row that code without it has written", async () => {
+  it("applies again after a rollback, also to a row that code without it has written", async () => {
     const { add, deploy, keysAfter, countStored } = await startLinks(2_000);
     for (const key of ["idle", "updated"]) await add(key);
     await deploy(undefined, 1);
     expect(await keysAfter(2_000)).toEqual(["idle", "updated"]);
     await add("updated");
     await deploy(2_000, 1);
-    // The other row gets its whole TTL again, so that the deploy deletes nothing at once.
+    // Both rows get their whole TTL again, so that the deploy deletes nothing at once.
     expect(await keysAfter(0)).toEqual(["idle", "updated"]);
-    expect(await keysAfter(2_000)).toEqual(["updated"]);
-    expect(countStored()).toEqual([1, 0, 0]);
+    expect(await keysAfter(2_000)).toEqual([]);
+    expect(countStored()).toEqual([0, 0, 0]);
   });
 
   it("does not bring back an expired row when it is removed", async () => {
@@ -108,7 +119,7 @@ describe("a default TTL", () => {
     expect(countStored()).toEqual([0, 0, 0]);
   });
 
-  it("is not applied by a migration, which keeps every expiry", async () => {
+  it("applies only to the new rows of a migration, which keeps every expiry", async () => {
     const { run, add, restart, leader } = await startLinks(8_000, 1);
     for (const [key, own] of [["brief", 4_000], ["default"], ["paid", Infinity]] as const)
       await add(key, own);
@@ -125,6 +136,6 @@ describe("a default TTL", () => {
       },
     });
     const { queries } = await restart(1, next);
-    expect(await run(queries.expiries())).toEqual([...expiries, Infinity]);
+    expect(await run(queries.expiries())).toEqual([...expiries, expect.toSatisfy(Number.isFinite)]);
   });
 });

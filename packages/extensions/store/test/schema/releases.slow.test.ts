@@ -2,6 +2,7 @@ import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cl
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
+import { hashSchema } from "../../src/data/tables/hash-schema.js";
 import { validate } from "../../src/definition/validate.js";
 import {
   type ConnectOptions,
@@ -9,7 +10,6 @@ import {
   type StoreDefinition,
   type StoreNode,
 } from "../../src/index.js";
-import { hashSchema } from "../../src/schema/hash-schema.js";
 import { shops } from "./shop.js";
 
 type Shop = typeof shops.notes;

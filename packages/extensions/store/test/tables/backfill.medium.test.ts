@@ -1,102 +1,202 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineStore, type TableDefinition, table } from "../../src/index.js";
+import { hashRowSchema } from "../../src/data/tables/hash-schema.js";
+import { defineStore, missing, type TableDefinition, table } from "../../src/index.js";
 
-type Row = { name: unknown; id?: number; foreign?: string };
+type Row = { name: unknown; id?: number; role?: string; tags?: string[]; lines?: object[] };
 
 let nextId = 0;
-const user = z.object({ name: z.string(), id: z.number().default(() => ++nextId) });
-const ttlMs = 3_600_000;
-const before = table<Row, number>({ ttlMs });
-const after = table<z.output<typeof user>, number>(user, { ttlMs, backfill: ["id"] });
+const named = z.object({ name: z.string(), lines: z.array(z.object({})).optional() });
+const withRole = named.extend({ role: z.string().default("user") });
+const withId = named.extend({ id: z.number().default(() => ++nextId) });
+const plain = table<Row, number>();
+const byRole = plain.index("role", ["role"]);
 
-const define = (users: TableDefinition, release: number) =>
+const define = (users: TableDefinition, release: number, more: object = {}) =>
   defineStore({
     name: "users",
     release,
-    tables: { users: users as typeof before },
+    tables: { users: users as typeof byRole },
     commands: {
       put({ db }, rows: [number, Row][]) {
         for (const [key, row] of rows) db.users.set(key, row);
       },
+      read: ({ db }, key: number) => db.users.get(key),
     },
     queries: {
-      all: ({ db }) =>
-        db.users.range().map(({ key, value }) => ({
-          ...value,
-          name: String(value.name).slice(0, 9),
-          expiry: db.users.getExpiry(key),
-        })),
+      all: ({ db }) => db.users.range().map(({ value }) => value),
+      get: ({ db }, key: number) => db.users.get(key),
+      tag: ({ db }) => db.users.range().map(({ value }) => value.tags?.push("x")),
+      count: ({ db }, role?: string) => db.users.by.role.count({ prefix: [role ?? missing] }),
     },
+    ...more,
   });
 
-async function start(rows: Row[], maxEntryBytes = 1024 * 1024) {
+const createRows = (length: number): Row[] => Array.from({ length }, () => ({ name: "a" }));
+
+async function start(rows: Row[], first: TableDefinition = plain, maxEntryBytes = 1024 * 1024) {
   const logs: object[] = [];
   const log = (fields: object, message: string) =>
     void (message === "Backfill finished" && logs.push(fields));
-  const cluster = await startCluster(define(before, 1), {
+  const cluster = await startCluster(define(first, 1), {
     options: () => ({ maxEntryBytes }),
     dependencies: () => ({ logger: { trace: log, debug: log, info: log, warn: log, error: log } }),
   });
   const { run, leader, restart, elect, world } = cluster;
-  await run(Promise.all(rows.map((row, key) => leader().commands.put([[key, row]]))));
+  const size = maxEntryBytes < 1024 * 1024 ? 1 : 1_000;
+  for (let at = 0; at < rows.length; at += size)
+    await run(leader().commands.put(rows.slice(at, at + size).map((row, key) => [at + key, row])));
   async function deploy(users: TableDefinition, release: number, ids: number[]) {
     for (const id of ids) await restart(id, define(users, release));
-    await world.runFor(5_000);
+    await world.runFor(3_000);
     return run((await elect()).queries.all());
   }
-  return { ...cluster, logs, deploy, stored: await run(leader().queries.all()) };
+  return { ...cluster, logs, deploy };
 }
 
-describe("a backfill", () => {
-  it("continues after a failover, and changes nothing but the missing field", async () => {
-    const rows = Array.from({ length: 3_000 }, (_, key) => ({
-      name: key === 7 ? 7 : "a",
-      foreign: "kept",
-    }));
-    const { run, world, leader, elect, restart, deploy, stored, logs } = await start(rows);
-    expect(await deploy(after, 2, [1, 2])).toEqual(stored);
-    await run(leader().commands.put([[2_999, { name: "written", id: -1 }]]));
-    await restart(3, define(after, 2));
-    let early = stored;
-    while (early[0]?.id === undefined) early = await run(leader().queries.all());
+describe("a new default", () => {
+  it("is read at once, at any depth, and is written only when every member has it", async () => {
+    const rows = [{ name: "a", lines: [{}], foreign: "kept" }, { name: 7 }];
+    const { deploy, logs } = await start(rows);
+    const next = table(withRole.extend({ lines: z.array(z.object({ n: z.int().default(1) })) }));
+    const filled = [{ ...rows[0], role: "user", lines: [{ n: 1 }] }, rows[1]];
+    expect(await deploy(next, 2, [1])).toEqual(filled);
+    expect(await deploy(plain, 1, [1])).toEqual(rows);
+    expect(await deploy(next, 2, [1, 2, 3])).toEqual(filled);
+    expect(logs).toEqual([{ table: "users", skippedRows: 0, invalidRows: 1 }]);
+    expect(await deploy(plain, 1, [1, 2, 3])).toEqual(filled);
+  });
+
+  it("is not shared between rows, and takes no field from another item", async () => {
+    const lines = [{ b: 1 }, { a: 1 }];
+    const { deploy, run, leader } = await start([{ name: "a", lines }, ...createRows(1)]);
+    const sortLines = v.sortItems<Record<string, number>[]>((line) => ("a" in line ? -1 : 1));
+    const schema = v.object({
+      name: v.string(),
+      tags: v.optional(v.any(), []),
+      lines: v.optional(v.pipe(v.array(v.record(v.string(), v.number())), sortLines)),
+    });
+    expect((await deploy(table(schema), 2, [1]))[0]).toEqual({ name: "a", tags: [], lines });
+    expect(await run(leader().queries.tag())).toEqual([1, 1]);
+  });
+
+  it("is written in bounded steps, which continue after a failover", async () => {
+    let runs = 0;
+    const counted = table(withId.refine(() => ++runs > 0));
+    const { run, world, leader, elect, node, startNode, logs } = await start(createRows(3_000));
+    for (const id of [1, 2, 3]) await run(node(id).close());
+    for (const id of [1, 2, 3]) await startNode(id, { application: define(counted, 2) });
+    let mostRuns = 0;
+    const runUntil = (isDone: () => boolean) =>
+      world.runUntil(() => {
+        mostRuns = Math.max(mostRuns, runs);
+        runs = 0;
+        return isDone();
+      });
+    const firstId = nextId;
+    await runUntil(() => nextId > firstId + 1_000);
+    const early = await run((await elect()).queries.get(0));
     expect(logs).toEqual([]);
     await run(leader().close());
-    const next = await elect();
-    await world.runUntil(() => logs.length > 0);
-    const filled = await run(next.queries.all());
-    expect(logs[0]).toEqual({ table: "users", fields: ["id"], skippedRows: 1 });
-    expect(early.at(-2)?.id).toBeUndefined();
-    expect(filled).toMatchObject(early);
-    expect(filled.filter(({ id }) => id === undefined)).toEqual([stored[7]]);
-    expect(filled.slice(0, -1)).toMatchObject(stored.slice(0, -1));
-    expect(filled.at(-1)).toMatchObject({ name: "written", id: -1 });
+    runs = 0;
+    await runUntil(() => logs.length > 0);
+    const rows = await run((await elect()).queries.all());
+    expect(rows[0]).toEqual(early);
+    expect(new Set(rows.map(({ id }) => id ?? 0).filter(Boolean)).size).toBe(3_000);
+    // A step runs the schema twice for each of its 500 rows.
+    expect(mostRuns).toBeGreaterThan(0);
+    expect(mostRuns).toBeLessThan(1_100);
   });
 
-  it("runs again after a rollback, in entries that hold few rows", async () => {
+  it("is written again after a rollback, in entries that hold few rows", async () => {
     const rows = [1_000, 6_000, 1_000, 6_000].map((length) => ({ name: "a".repeat(length) }));
-    const { run, leader, deploy } = await start(rows, 8_192);
-    const filled = await deploy(after, 2, [1, 2, 3]);
-    expect(filled.filter(({ id }) => id === undefined)).toEqual([]);
-    expect(await deploy(before, 1, [1, 2, 3])).toEqual(filled);
+    const { run, leader, restart, elect, world } = await start(rows, plain, 8_192);
+    async function deploy(users: TableDefinition, release: number) {
+      for (const id of [1, 2, 3]) await restart(id, define(users, release));
+      await world.runFor(3_000);
+      const { queries } = await elect();
+      return run(Promise.all([0, 1, 2, 3, 4].map(async (key) => (await queries.get(key))?.role)));
+    }
+    await deploy(table(withRole), 2);
+    expect(await deploy(plain, 1)).toEqual([...Array(4).fill("user"), undefined]);
     await run(leader().commands.put([[4, { name: "late" }]]));
-    const late = expect.objectContaining({ id: expect.any(Number) });
-    expect(await deploy(after, 2, [1, 2, 3])).toEqual([...filled, late]);
+    expect(await deploy(table(withRole), 2)).toEqual(Array(5).fill("user"));
   });
 
-  it("leaves out a field that only a canary lists, even if the canary leads", async () => {
-    const { restart, deploy, leader, stored } = await start([{ name: "a" }]);
-    const tagged = user.extend({ tag: z.string().default("new") });
-    await restart(1, define(table(tagged, { ttlMs, backfill: ["id", "tag"] }), 3));
-    await deploy(after, 2, [2]);
-    const filled = await deploy(after, 2, [3]);
-    expect(leader().cluster.id).toBe(1);
-    expect(filled).toEqual([{ ...stored[0], id: expect.any(Number) }]);
+  it("is hidden from a migration, which reads the old format", async () => {
+    const { run, restart, elect } = await start(createRows(1));
+    const migrate = ({ db }: { db: { users: Map<number, Row> } }) =>
+      void db.users.set(0, { name: "a", role: db.users.get(0)?.role ?? "founder" });
+    const next = define(table(withRole), 2, { version: 2, migrations: { 2: migrate } });
+    for (const id of [1, 2, 3]) await restart(id, next);
+    expect(await run((await elect()).queries.get(0))).toMatchObject({ role: "founder" });
   });
 
-  it("needs a schema and top-level fields", () => {
-    expect(() => table({ backfill: ["id"] } as never)).toThrow("backfill");
-    expect(() => table(user, { backfill: ["a.b" as "id"] })).toThrow("a top-level field");
+  it("changes the hash of a schema whose field was optional", () => {
+    const hash = (role: v.GenericSchema) => hashRowSchema(v.object({ role }));
+    expect(hash(v.optional(v.string(), "user"))).not.toBe(hash(v.optional(v.string())));
+    const role = z.string().optional();
+    const transformed = z.object({ role: role.transform((one) => one ?? "user") });
+    expect(hashRowSchema(transformed)).not.toBe(hashRowSchema(z.object({ role })));
+  });
+});
+
+describe("a default that differs on each call", () => {
+  it("is written before a canary returns it, ahead of the other rows", async () => {
+    const { run, restart, world, deploy } = await start(createRows(15_000));
+    const canary = await restart(1, define(table(withId), 2));
+    await world.runUntil(() => canary.isExecuting);
+    const rows = await run(Promise.all([canary.queries.get(14_999), canary.commands.read(14_998)]));
+    expect(rows.map((row) => typeof row?.id)).toEqual(["number", "number"]);
+    await world.runFor(3_000);
+    const stored = await deploy(plain, 1, [1]);
+    expect(stored.slice(-2).reverse()).toEqual(rows);
+    expect(rows[0]?.id).toBeLessThan(stored[10_000]?.id ?? 0);
+  });
+
+  it("includes the time, which is the same in consecutive calls", async () => {
+    const { deploy } = await start(createRows(1));
+    const dated = table(named.extend({ at: z.date().default(() => new Date()) }));
+    const read = await deploy(dated, 2, [1]);
+    expect(await deploy(plain, 1, [1])).toEqual(read);
+  });
+});
+
+describe("an index on a new default", () => {
+  const next = table(withRole).index("role", ["role"]);
+
+  it.each([
+    ["is new", plain],
+    ["exists", byRole],
+  ])("has the old rows during a canary, if the index %s", async (_, first) => {
+    const rows = [...createRows(3_000), { name: "a", role: "admin" }];
+    const { run, restart, node, elect } = await start(rows, first);
+    await run(node(3).close());
+    const { queries } = await restart(1, define(next, 2));
+    const counts = Promise.all(["user", "admin", undefined].map((role) => queries.count(role)));
+    expect(await run(counts)).toEqual([3_000, 1, 0]);
+    // The old code finds the entries of the rows that it replaces.
+    await restart(1, define(byRole, 1));
+    await run((await elect()).commands.put([[0, { name: "b" }]]));
+    expect(await run(node(1).queries.count("user"))).toBe(2_999);
+  });
+
+  it("refuses a lookup that would miss a duplicate", async () => {
+    const { run, restart } = await start(createRows(2));
+    const { queries } = await restart(1, define(table(withRole).unique("role", ["role"]), 2));
+    await expect(run(queries.count("user"))).rejects.toThrow("lacks row 1");
+    expect(await run(queries.count("admin"))).toBe(0);
+  });
+
+  it("keeps unique values for an old row that has yet to get its default", async () => {
+    const rows = Array.from({ length: 5_000 }, (_, key) => ({ name: String(key) }));
+    const fields = ["role", "name"] as unknown as ["role"];
+    const { run, restart, world } = await start(rows, plain.unique("login", fields));
+    const canary = await restart(1, define(table(withRole).unique("login", fields), 2));
+    await world.runUntil(() => canary.isExecuting);
+    const twin = canary.commands.put([[-1, { name: "4999" }]]);
+    await expect(run(twin)).rejects.toMatchObject({ code: "UNIQUE_VIOLATION" });
   });
 });

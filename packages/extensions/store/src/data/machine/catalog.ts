@@ -13,13 +13,22 @@ export interface StoredIndex extends IndexDefinition {
   state: IndexStatus["state"];
 }
 
-/** One pass over a table, which writes the defaults of the fields that every member lists. */
+/** One pass over a table, which writes the defaults of the leader's schema, and a new TTL. */
 export interface StoredBackfill {
   /** Taken from the IDs of indexes. It names the system table that holds the pass's position. */
   readonly id: number;
+  /**
+   * Identifies the code that the pass is for, starting with the hash of its schema. A leader with
+   * other code may write rows without those defaults, so it replaces the record before its first
+   * command. So does a leader of 7c2178c4, which expects the names of fields here.
+   */
   readonly fields: readonly string[];
+  /** Set if the pass writes only the defaults that reads cannot add: indexed and volatile ones. */
+  readonly isPartial?: true;
   /** How many rows could not be written. Absent until the pass has ended. */
   readonly skippedRows?: number;
+  /** How many rows the schema rejects. They get no defaults. */
+  readonly invalidRows?: number;
 }
 
 /** The catalog's record of a table, which tells a write what to update besides the row itself. */
@@ -35,6 +44,8 @@ export interface StoredTable {
    * expire until then get their whole TTL from this time, so that the deploy deletes none at once.
    */
   ttlSince?: number;
+  /** Set until a backfill has given the default TTL to the rows without an expiry. */
+  needsTtl?: true;
 }
 
 export type DefaultTtl = Pick<StoredTable, "ttlMs" | "ttlSince">;
@@ -46,7 +57,7 @@ export type DefaultTtl = Pick<StoredTable, "ttlMs" | "ttlSince">;
  * and followers, snapshots and engines need no code for them.
  */
 export interface Catalog {
-  /** Lacks the tables that have never had an index or a TTL. */
+  /** Lacks the tables that have never had an index, a schema or a TTL. */
   readonly tables: Map<string, StoredTable>;
   /** The ID of the next index that is added. */
   nextId: number;
@@ -58,6 +69,12 @@ export interface Catalog {
    * absent.
    */
   readonly ttlChanges: { table: string; at: number; previous: DefaultTtl }[];
+  /**
+   * The tables whose rows get a default TTL when the table gains one. With 7c2178c4, rows that were
+   * older than their table's TTL never expired, and an upgrade must not delete them. A table is
+   * therefore listed only once it has been seen empty, or declared without a TTL by every member.
+   */
+  ttlHeirs?: string[];
 }
 
 export const catalogKey: string = encodeKey("$settings", "catalog");

@@ -99,7 +99,7 @@ function putBack(value: unknown, output: unknown, stripped: Set<string>, path: P
 }
 
 /** Whether two values are equal, apart from the fields that only one of them has. */
-function hasSameValues(passed: unknown, output: unknown): boolean {
+export function hasSameValues(passed: unknown, output: unknown): boolean {
   if (![passed, output].every((one) => hasFields(one) || isList(one)))
     return isDeepStrictEqual(passed, output);
   const children = new Map(listChildren(output));

@@ -4,7 +4,7 @@ import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import { isExpiryBacklog, mustWait, StoreError } from "../../definition/errors.js";
+import { mustWait, StoreError } from "../../definition/errors.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { GroupCaller } from "./group-caller.js";
@@ -377,7 +377,7 @@ export class LiveQueryRunner {
       if (mustWait(error)) {
         // Subscriptions wait. The end of an index's build changes the catalog, which reruns the
         // query. A group must not hold back its other queries, so its caller retries instead.
-        this.#track(query, null, isExpiryBacklog(error) ? 0 : Infinity);
+        this.#track(query, null, (error as StoreError).details.index === undefined ? 0 : Infinity);
         for (const member of query.members) member.onRun({ error }, false);
         return;
       }

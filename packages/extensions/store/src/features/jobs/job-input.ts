@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatValue, hasFields, isObject } from "@octopii/common";
 import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.js";
+import { hashSchema } from "../../data/tables/hash-schema.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { JobDefinition } from "../../definition/jobs.js";
 import { validate } from "../../definition/validate.js";
-import { hashSchema } from "../../schema/hash-schema.js";
 import { type CallerRelease, formatRelease } from "../../schema/release.js";
 
 // A job's input is decided when it is enqueued: the schema's output is stored, so a generated

@@ -9,6 +9,7 @@ import {
   shorten,
 } from "@octopii/common";
 import { formatKey } from "../../data/encoding/keys.js";
+import { restartBackfill } from "../../data/tables/defaults.js";
 import type { RowEdit } from "../../definition/admin.js";
 import type { Tables } from "../../definition/context.js";
 import { isStoreError, StoreError, StoreRejection } from "../../definition/errors.js";
@@ -65,6 +66,7 @@ function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   const rows = tx.table<unknown, Key>(table, definition);
   if (value === undefined || (expiry !== undefined && expiry.at <= tx.now)) rows.delete(key);
   else rows.set(key, value, { ttlMs });
+  if (edit.skipSchema) restartBackfill(tx, table);
 }
 
 export function validateList(edits: unknown): void {

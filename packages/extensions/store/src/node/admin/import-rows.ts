@@ -11,6 +11,7 @@ import {
 } from "@octopii/common";
 import { formatKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { fillDefaults, restartBackfill } from "../../data/tables/defaults.js";
 import { inspectRow } from "../../data/tables/inspect-row.js";
 import { table as defineTable } from "../../definition/define-table.js";
 import type { StoreDefinition } from "../../definition/definition.js";
@@ -123,7 +124,10 @@ export function importRow(
   if (expiry !== undefined && expiry.at <= tx.now) return "expired";
   const value = schema && validation !== "none" ? applySchema(schema, validation, row) : row.value;
   if (stored !== undefined) {
-    const isSameValue = isDeepStrictEqual(stored, value);
+    // A backfill may have completed a row that an interrupted run of this import has written.
+    const complete = () =>
+      schema && fillDefaults(schema, tx.getStructures(table), encodeValue(value))?.row;
+    const isSameValue = isDeepStrictEqual(stored, value) || isDeepStrictEqual(stored, complete());
     if (isSameValue && (expiresAt === undefined || expiresAt === rows.getExpiry(key)))
       return "unchanged";
     if (ifExists === "skip") return "existing";
@@ -132,6 +136,7 @@ export function importRow(
       throw reject("ROW_EXISTS", row, `${describeRow(row)} exists with another ${difference}.`);
   }
   rows.set(key, value);
+  if (validation === "none" || validation === "lenient") restartBackfill(tx, table);
   return stored === undefined ? "added" : "replaced";
 }
 

@@ -4,6 +4,7 @@ import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.js";
 import type { Structures } from "../../../data/encoding/structures.js";
 import type { Catalog } from "../../../data/machine/catalog.js";
+import { fillDefaults } from "../../../data/tables/defaults.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
 import { formatRowKey } from "../../../data/tables/index-entries.js";
 import { inspectStoredRow } from "../../../data/tables/inspect-row.js";
@@ -39,9 +40,8 @@ const effects = {
   reassigned:
     "The rows of % pass to or from a module, which may read them differently. Rename the table.",
   rejected: "The schema rejects %. Add a migration, or relax the schema.",
-  missing:
-    "Stored rows lack the default of %, and reads do not add it. List the field in the table's option backfill, or add a migration if it is nested or unique.",
-  backfilled: "The backfill writes the default of %. Until it ends, reads return rows without it.",
+  missing: "Stored rows cannot get the default of %, which a unique index covers. Add a migration.",
+  backfilled: "Stored rows get the default of %.",
   converted: "The schema converts %, but reads return the stored value. Add a migration.",
 };
 type Effect = keyof typeof effects;
@@ -111,13 +111,19 @@ export async function checkRows(
     const { schema } = definition;
     if (schema === undefined) continue;
     const structures = view.getStructures(table);
-    const filled = listBackfilledFields(definition);
-    const applyBackfill = ([effect, path, detail]: Difference): Difference => {
-      const isFilled =
-        effect === "missing" && path.length === 1 && filled.includes(String(path[0]));
-      return [isFilled ? "backfilled" : effect, path, detail];
-    };
+    const unique = definition.indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
     for (const { rowKey, stored } of scanTable(view, table)) {
+      // A backfill skips duplicates, so only a volatile default can fill a unique field.
+      const isFilled = (path: Path): boolean =>
+        !unique.some((field) => `${field.replace("[]", "")}.`.startsWith(`${path.join(".")}.`)) ||
+        fillDefaults(schema, structures, stored)?.added.some(
+          ({ name, isVolatile }) => isVolatile && name === path.at(-1),
+        ) === true;
+      const applyBackfill = ([effect, path, detail]: Difference): Difference => [
+        effect === "missing" && isFilled(path) ? "backfilled" : effect,
+        path,
+        detail,
+      ];
       const differences = compareWithSchema(table, schema, () => structures.decode(stored));
       record(table, rowKey, Array.from(differences, applyBackfill));
     }
@@ -129,12 +135,6 @@ export async function checkRows(
       tally,
     ),
   );
-}
-
-/** Leaves out the fields of a unique index, because a backfill skips rows that would violate it. */
-function listBackfilledFields({ indexes, backfill = [] }: StoreDefinition["tables"][string]) {
-  const unique = indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
-  return backfill.filter((name) => !unique.some((path) => path.split(/[.[]/)[0] === name));
 }
 
 /** @param decode - Returns a new copy of the row, because a schema may change its argument. */

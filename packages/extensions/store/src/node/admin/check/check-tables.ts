@@ -61,7 +61,7 @@ export function* checkIndexes(view: ReadTransaction, earlier: Catalog): Generato
 
 /** Compares a table's default TTL in the running code with that in the new code. */
 export function* checkExpiry(
-  { name, before, after }: TableCounts,
+  { name, before }: TableCounts,
   runningTtlMs: number,
   ttlMs: number,
 ): Generator<SchemaFinding> {
@@ -72,11 +72,8 @@ export function* checkExpiry(
   if (ttlMs < runningTtlMs && before.rows > 0)
     yield createHarm(
       `ttl:${name}`,
-      `${change} It applies to each row from its next write, and to the rows that an earlier deploy has extended.`,
+      runningTtlMs === Infinity
+        ? `${change} The existing rows without an expiry get it when the rollout ends.`
+        : `${change} It applies to each row from its next write, and to the rows that an earlier deploy has extended.`,
     );
-  const added = after.rows - after.expiring - (before.rows - before.expiring);
-  if (added > 0 && ttlMs < Infinity) {
-    const message = `${formatCount(added, "more row")} of ${name} will never expire. A migration applies no default TTL, so pass ttlMs to set().`;
-    yield createNote(`permanent:${name}`, message);
-  }
 }

@@ -18,15 +18,35 @@ export function hashSchema(schema: StandardSchema | undefined): string {
   return schemaHashes.get(schema) as string;
 }
 
+const rowSchemaHashes = new WeakMap<StandardSchema, string>();
+
+/**
+ * Like {@link hashSchema}, for a table. It also changes if an optional field gets a default, which
+ * some libraries show only in the output's structure, or in a property that was undefined.
+ */
+export function hashRowSchema(schema: StandardSchema): string {
+  let hash = rowSchemaHashes.get(schema);
+  if (hash === undefined) {
+    const text = describeSchema(schema, "input", true) + describeSchema(schema, "output", true);
+    hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
+    rowSchemaHashes.set(schema, hash);
+  }
+  return hash;
+}
+
+/** Whether a schema shows nothing but its function, so that its hash never changes. */
+export const isOpaque = (schema: StandardSchema): boolean =>
+  !("jsonSchema" in schema["~standard"]) && Object.keys(schema).length <= 1;
+
 /** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
-function describeSchema(schema: StandardSchema): string {
+function describeSchema(schema: StandardSchema, side = "input", omitsUndefined = false): string {
   const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
   const { jsonSchema } = objectOrEmpty(schema["~standard"]);
   // This throws if the library cannot produce JSON Schema, and the loop tries the next way.
-  const toJsonSchema = () => (jsonSchema as { input(options: object): unknown }).input(options);
+  const toJsonSchema = () => (objectOrEmpty(jsonSchema)[side] as Convert).call(jsonSchema, options);
   for (const describe of [toJsonSchema, () => ({ ...schema })]) {
     try {
-      return stringify(describe());
+      return stringify(describe(), omitsUndefined);
     } catch {
       // The library cannot describe this schema.
     }
@@ -34,10 +54,13 @@ function describeSchema(schema: StandardSchema): string {
   return "";
 }
 
-function stringify(root: unknown): string {
+type Convert = (options: object) => unknown;
+
+function stringify(root: unknown, omitsUndefined: boolean): string {
   const seen = new Map<unknown, number>();
   const fieldLists = new Set<unknown>();
   return JSON.stringify(root, function (this: unknown, key, value) {
+    if (value === undefined && omitsUndefined) return undefined;
     // In a list of fields, a key is the name of an application's field, which may be "default".
     const isKeyword = !fieldLists.has(this);
     if (isKeyword && ["properties", "entries", "shape"].includes(key)) fieldLists.add(value);

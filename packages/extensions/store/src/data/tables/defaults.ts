@@ -1,0 +1,200 @@
+import { isDeepStrictEqual, types } from "node:util";
+import { forbidPromises, hasFields, isKept } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
+import { StoreError } from "../../definition/errors.js";
+import { runSchema } from "../../definition/validate.js";
+import type { Structures } from "../encoding/structures.js";
+import { decodeValue, encodeValue } from "../encoding/values.js";
+import type { StoredBackfill } from "../machine/catalog.js";
+import { hashRowSchema } from "./hash-schema.js";
+import { getProgressKey } from "./index-entries.js";
+import { isList, listStripped } from "./inspect-row.js";
+import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
+import { hasSameValues } from "./validate-row.js";
+
+// A write stores the schema's output, so only a row that other code has written can lack a default.
+// Until a backfill has written those rows, each read adds their defaults.
+//
+// A read cannot add a default that differs on each call, such as a random ID, because the next read
+// would return another value. The call waits instead, while the leader writes the rows that it read.
+
+/** A stored row, decoded and with the defaults that it lacked. */
+export interface FilledRow {
+  readonly row: unknown;
+  readonly added: readonly AddedField[];
+}
+
+interface AddedField {
+  /** The row, or an object in it. */
+  readonly parent: Record<string, unknown>;
+  readonly name: string;
+  readonly value: unknown;
+  isVolatile: boolean;
+}
+
+/** The most rows that one attempt of a call asks the leader to write. */
+export const maxAwaitedRows = 500;
+/** Enough runs of a schema to notice a default that is drawn from only two values. */
+const probes = 32;
+const volatile = Symbol("volatile");
+/** For each schema, the last default of each field's name, or `volatile`. */
+const knownDefaults = new WeakMap<StandardSchema, Map<string, unknown>>();
+
+/** Returns a table's backfill, if it writes the defaults of this schema. */
+export function getBackfill(
+  { catalog }: RowAccess,
+  table: string,
+  schema: StandardSchema,
+): StoredBackfill | undefined {
+  const backfill = catalog.tables.get(table)?.backfill;
+  return backfill?.fields[0] === hashRowSchema(schema) ? backfill : undefined;
+}
+
+/** Whether a valid row may lack a default of the schema. */
+export function mayLackDefaults(access: RowAccess, table: string, schema: StandardSchema): boolean {
+  const backfill = getBackfill(access, table, schema);
+  return backfill?.skippedRows !== 0 || backfill.isPartial === true;
+}
+
+/** Starts a table's backfill again, after a write that has bypassed the schema. */
+export function restartBackfill(access: RowAccess, table: string): void {
+  const { id, fields, isPartial, skippedRows } = access.catalog.tables.get(table)?.backfill ?? {};
+  if (id === undefined || fields === undefined) return;
+  if (skippedRows !== undefined)
+    updateCatalog(access, (catalog) => {
+      addTable(catalog, table).backfill = {
+        id: catalog.nextId++,
+        fields,
+        ...(isPartial && { isPartial }),
+      };
+    });
+  else if (access.reader.get(getProgressKey(id), true)) access.write(getProgressKey(id), undefined);
+}
+
+/** Decodes a row and adds its missing defaults. Returns null if the schema rejects the row. */
+export function fillDefaults(
+  schema: StandardSchema,
+  structures: Structures,
+  stored: Uint8Array,
+): FilledRow | null {
+  const row = structures.decode(stored);
+  // The schema gets a copy of its own, because it may change its argument.
+  const list = () => listMissing(schema, row, structures.decode(stored));
+  const added = list();
+  if (added === null) return null;
+  if (added.length === 0) return { row, added };
+  const known = knownDefaults.get(schema) ?? new Map<string, unknown>();
+  knownDefaults.set(schema, known);
+  for (const [position, field] of added.entries()) {
+    const { name, value } = field;
+    const last = known.get(name);
+    if (last !== volatile && !isDeepStrictEqual(last, value)) {
+      let isVolatile = mayBeTime(value);
+      for (let left = last === undefined ? probes : 1; left > 0 && !isVolatile; left--)
+        isVolatile = !isDeepStrictEqual(list()?.[position]?.value, value);
+      known.set(name, isVolatile ? volatile : copyValue(value));
+    }
+    field.isVolatile = known.get(name) === volatile;
+  }
+  for (const { parent, name, value } of added) parent[name] = value;
+  return { row, added };
+}
+
+/**
+ * Decodes a row for a handler. If a volatile default is missing, the call fails with `waitError`,
+ * but only after the handler has returned, so that one request covers all the rows that it reads.
+ * @param mayWait - If false, such a default is left out.
+ */
+export function readWithDefaults(
+  access: RowAccess,
+  { table, rowKey, schema }: { table: string; rowKey: string; schema: StandardSchema },
+  stored: Uint8Array,
+  mayWait: boolean,
+): unknown {
+  const structures = access.getStructures(table);
+  const filled = fillDefaults(schema, structures, stored);
+  if (filled === null) return structures.decode(stored);
+  for (const { parent, name, isVolatile } of filled.added) {
+    if (!isVolatile) continue;
+    // A backfill that has ended without writing every row will not write this one either.
+    if (!mayWait || getBackfill(access, table, schema)?.skippedRows) {
+      delete parent[name];
+      continue;
+    }
+    access.waitError ??= createBackfillError(table, `The default of ${name} differs on each call`);
+    access.awaitedRows ??= new Set();
+    if (access.awaitedRows.size < maxAwaitedRows) access.awaitedRows.add(rowKey);
+  }
+  return filled.row;
+}
+
+/** Returns the error on which a call waits, as it does for the build of an index. */
+export function createBackfillError(table: string, cause: string, index?: string): StoreError {
+  const message = `${cause}, and the leader has not written it to the older rows of table ${table} yet. Retry later. If the leader runs other code, finish the deploy.`;
+  const details = { table, state: "building", ...(index !== undefined && { index }) };
+  return new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message, { details });
+}
+
+/** Returns the schema's output, or undefined if it rejects the row or throws. */
+export function parseStoredRow(schema: StandardSchema, row: unknown): unknown {
+  try {
+    // Zod turns a refinement's exception into a promise, which must not fail the handler.
+    const { output, issues } = forbidPromises(
+      () => runSchema("Table", schema, row),
+      (problem) => new Error(problem),
+    );
+    return issues.length === 0 ? output : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function listMissing(schema: StandardSchema, row: unknown, copy: unknown): AddedField[] | null {
+  const output = parseStoredRow(schema, copy);
+  if (output === undefined) return null;
+  const missing: AddedField[] = [];
+  try {
+    collectMissing(row, output, missing);
+    return missing;
+  } catch {
+    // A default is not plain data, so no write can store it.
+    return null;
+  }
+}
+
+/** Collects the fields, at any depth, that `output` has and `stored` lacks. */
+function collectMissing(stored: unknown, output: unknown, missing: AddedField[]): void {
+  if (typeof stored !== "object") return;
+  if (isList(stored) && isList(output)) {
+    const [before, after] = [[...stored.values()], [...output.values()]];
+    // A schema may sort or filter a list. An item would then get the fields of another one.
+    const isInOrder =
+      before.length === after.length &&
+      before.every((item, at) => hasSameValues(item, after[at])) &&
+      (isKept(before, after) || listStripped(before, after).length > 0);
+    if (isInOrder)
+      for (const [at, item] of before.entries()) collectMissing(item, after[at], missing);
+  } else if (hasFields(stored) && hasFields(output) && !isList(stored) && !isList(output))
+    for (const [name, value] of Object.entries(output)) {
+      if (value === undefined || name === "__proto__") continue;
+      if (Object.hasOwn(stored, name) && stored[name] !== undefined)
+        collectMissing(stored[name], value, missing);
+      else missing.push({ parent: stored, name, value: copyValue(value), isVolatile: false });
+    }
+}
+
+/** Some libraries return the same default object each time, and a handler may change its row. */
+const copyValue = (value: unknown): unknown =>
+  typeof value === "object" || typeof value === "function"
+    ? decodeValue(encodeValue(value))
+    : value;
+
+/**
+ * A default that reads the clock has the same value in all probes, so any value that looks like a
+ * time counts as volatile. For a constant, that only means that it is written earlier.
+ */
+function mayBeTime(value: unknown): boolean {
+  if (typeof value === "string") return /\d{4}-\d\d|\d\d:\d\d|\d\/\d{4}|\d{10}/.test(value);
+  if (typeof value === "number" || typeof value === "bigint") return value >= 1e9;
+  return types.isDate(value) || (hasFields(value) && Object.values(value).some(mayBeTime));
+}

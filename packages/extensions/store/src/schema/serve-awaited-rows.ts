@@ -1,0 +1,44 @@
+import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
+import { getTableName } from "../data/encoding/keys.js";
+import { getBackfill, maxAwaitedRows } from "../data/tables/defaults.js";
+import type { Transaction } from "../execution/executor/transaction.js";
+import { tryFillRow } from "./backfill-rows.js";
+import type { StoreParts } from "./store-parts.js";
+
+const backfillService: Service<{
+  fill: ServiceMethod<"unary", Codec<string[]>, Codec<null>>;
+}> = defineService("octopii-store-backfill.v1", { fill: unary<string[], null>() });
+
+/**
+ * Has the leader write the rows that calls wait for, ahead of its backfill. A call thus waits for
+ * one commit instead of a pass over the whole table. A lost request does no harm, because the call
+ * is retried, and its next attempt repeats the request.
+ */
+export function serveAwaitedRows(parts: StoreParts, isLeading: () => boolean): void {
+  const { cluster, definition, executor, handlers, scheduler } = parts;
+  function fill(tx: Transaction, rowKeys: readonly string[]): void {
+    for (const rowKey of rowKeys) {
+      const table = getTableName(rowKey);
+      const schema = definition.tables[table]?.schema;
+      const stored = schema && getBackfill(tx, table, schema) && tx.reader.get(rowKey);
+      if (stored) tryFillRow(tx, { table, rowKey, schema }, stored, true);
+      if (tx.isLarge) return;
+    }
+  }
+  cluster.serve(backfillService, {
+    async fill(rowKeys) {
+      if (isLeading()) await executor.submit((tx) => fill(tx, rowKeys.slice(0, maxAwaitedRows)));
+      return null;
+    },
+  });
+  const awaited = new Set<string>();
+  async function send(): Promise<void> {
+    const rowKeys = [...awaited];
+    awaited.clear();
+    await cluster.service(backfillService, cluster.status().leaderId).fill(rowKeys);
+  }
+  handlers.onRowsAwaited = (rowKeys) => {
+    if (awaited.size === 0) scheduler.nextTurn(() => void send().catch(() => undefined));
+    for (const rowKey of rowKeys) if (awaited.size < maxAwaitedRows) awaited.add(rowKey);
+  };
+}
