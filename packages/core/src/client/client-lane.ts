@@ -54,6 +54,10 @@ type WithMember<Result> = Result & { readonly member: NodeId };
  * A transfer is with one member, and is neither replicated nor repeated on another. Pass the
  * member's ID, or `"any"` for one that responds. The result has that ID as `member`, and a
  * `LaneError` as `details.member`. To resume an interrupted transfer, repeat the call with it.
+ *
+ * A member that is not in `addresses` is looked up, which needs the permission `status`. Transfers
+ * have their own connections, which count toward `maxClients` and close after an idle second.
+ * Closing the client aborts them with `OCTOPII_LANE_CLOSED`.
  */
 export interface ClientLane {
   /**

@@ -36,7 +36,15 @@ export interface QueryOptions extends CallOptions {
   readonly consistency?: Consistency;
 }
 
-/** Options of a live query, which has no deadline. */
+/**
+ * Options of a live query, which has no deadline.
+ *
+ * The serving node reruns its live queries on the event loop after writes, so a slow one delays the
+ * others. It then pauses for three times as long as they ran, up to a second. Without writes, it
+ * reruns them every second, or at 40 times their total time if that is longer. A query that keeps
+ * failing for `requestTimeoutMs` logs one warning. A client's live queries share long polls, and
+ * get at most about 20 responses a second.
+ */
 export interface LiveOptions extends Pick<CallOptions, "signal" | "stateMachine"> {
   /**
    * The consistency of the first result. `stale` needs no quorum, but after a restart it may yield
