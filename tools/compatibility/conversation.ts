@@ -13,12 +13,17 @@ type Sender = "client" | "server";
 /** Returns the frame to deliver in place of `frame`. */
 type Replace = (name: string, frame: Buffer) => Uint8Array;
 
+/** @param getPrefix - Names the calls that a later release has inserted, so that no others shift. */
+type Tap = (transport: Transport, getPrefix?: () => string) => Transport;
+
 /** Makes calls one at a time over `tap(transport)`, and asserts their results. */
-type Scenario = (world: World, tap: (transport: Transport) => Transport) => Promise<void>;
+type Scenario = (world: World, tap: Tap) => Promise<void>;
 
 export function defineConversation(scenario: Scenario): Format {
   const run = (replace: Replace) =>
-    simulate((world) => scenario(world, (transport) => tapTransport(transport, replace)));
+    simulate((world) =>
+      scenario(world, (transport, prefix) => tapTransport(transport, replace, prefix)),
+    );
   return {
     async record() {
       const frames = new Map<string, Uint8Array>();
@@ -36,9 +41,8 @@ export function defineConversation(scenario: Scenario): Format {
         await run((name, frame) => {
           const recorded = unused.get(name);
           unused.delete(name);
-          if (recorded !== undefined) return sessions.translate(recorded);
           sessions.learn(all.get(name), frame);
-          return frame;
+          return sessions.translate(recorded ?? frame);
         });
         assert.deepEqual([...unused.keys()], [], "Some recorded frames were not sent.");
       }
@@ -48,7 +52,7 @@ export function defineConversation(scenario: Scenario): Format {
 
 /**
  * A server draws the ID of a session at random, so any change to its code can give another ID than
- * the recorded one. The recorded requests must then name the session that it has really opened.
+ * the recorded one. A request that has the recorded ID must then name the session that it has really opened.
  */
 class SessionIds {
   readonly #pairs: [recorded: Buffer, current: Buffer][] = [];
@@ -84,9 +88,10 @@ function override<T extends object>(target: T, methods: Partial<T>): T {
   });
 }
 
-function tapTransport(transport: Transport, replace: Replace): Transport {
+function tapTransport(transport: Transport, replace: Replace, getPrefix = () => ""): Transport {
   const counts = new Map<string, number>();
-  const number = (name: string): string => {
+  const number = (call: string): string => {
+    const name = getPrefix() + call;
     counts.set(name, (counts.get(name) ?? 0) + 1);
     return `${name} ${counts.get(name)}`;
   };

@@ -115,11 +115,15 @@ export const coreClient: Format = defineConversation(async (world, tap) => {
   // A node that lists only itself would refuse the learner below, so it restarts listing both.
   await keyValueClient(await start(host.restart(), 2)).get("a");
   const process = spawn(world, null);
+  let prefix = "first command ";
   const client = createClient(
     { addresses },
-    { ...getSystem(process), transport: tap(process.transport) },
+    { ...getSystem(process), transport: tap(process.transport, () => prefix) },
   );
 
+  // This opens the client's own session, which `propose` did not use at commit 7c2178c4.
+  assert.equal(await keyValueClient(client).delete("missing"), false);
+  prefix = "";
   const session = await client.openSession();
   assert.equal(await keyValueClient(session).put("b", encodeText("second")), false);
   await session.close();

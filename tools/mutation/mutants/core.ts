@@ -191,7 +191,7 @@ export const coreMutants: readonly Mutant[] = [
   {
     name: "lose session results in a snapshot",
     file: "packages/core/src/replication/session-table.ts",
-    patches: [{ find: "session.results.set(readU64(result, 0), kept);", replace: "" }],
+    patches: [{ find: "session.results.set(sequence, kept);", replace: "" }],
     profile: "swarm",
   },
   {

@@ -1,6 +1,5 @@
 import {
   anything,
-  boolean,
   copyError,
   findOptionsError,
   formatValue,
@@ -16,7 +15,7 @@ import type { RetryTimers } from "./retry-timers.js";
 
 const rulesByKind = {
   call: callRules,
-  session: { ...callRules, again: anything, inSession: boolean },
+  session: { ...callRules, again: anything },
 };
 type CallKind = "call" | "session";
 

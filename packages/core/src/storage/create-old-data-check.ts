@@ -34,7 +34,7 @@ export function createOldDataCheck(machine?: EmbeddedStateMachine): OldDataCheck
       }
     },
     checkCommand(data) {
-      const envelope = decodeEnvelope(data);
+      const envelope = decodeEnvelope(data, 1);
       if (!("command" in envelope)) return;
       checkTyped(envelope.command);
       const commit = machine?.findOldFormat?.(envelope.command);

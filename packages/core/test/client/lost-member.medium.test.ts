@@ -75,10 +75,10 @@ describe.each(["killed", "frozen", "partitioned"])("a client whose leader is %s"
     expect(lagMs).toBeLessThan(maxLagMs);
   });
 
-  it("fails a plain command as unknown at the election, and completes the next", async () => {
+  it("completes its first command right after the election", async () => {
     const { client, measure } = await setUpFault(2);
     const { result, lagMs } = await measure(put(client));
-    expect(result).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "unknown" });
+    expect(result).toBe("ok");
     expect(lagMs).toBeLessThan(maxLagMs);
     expect((await measure(put(client))).result).toBe("ok");
   });
@@ -117,7 +117,7 @@ describe("a caller inside a follower", () => {
     const { world, leader, others, measure } = await setUp(4);
     world.process(`n${leader.id}`).pause();
     const { result, lagMs } = await measure(put(others[0]));
-    expect(result).toMatchObject({ outcome: "unknown" });
+    expect(result).toBe("ok");
     expect(lagMs).toBeLessThan(150);
   });
 

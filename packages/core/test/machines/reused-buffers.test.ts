@@ -29,6 +29,7 @@ it("commits the original command if its buffer is reused after a timeout", async
   const { run, leader, world, isolateLeader } = await startCluster(createAdder);
   const node = leader();
   const buffer = Buffer.of(1);
+  await run(node.propose(Buffer.of(0)));
   isolateLeader();
   await expect(run(node.propose(buffer, { timeoutMs: 20 }))).rejects.toMatchObject({
     outcome: "unknown",

@@ -99,12 +99,14 @@ describe.each(kinds)("a state in files under %s", (kind) => {
       throw new Error("broken");
     };
     await startAll();
-    await expect(count()).rejects.toMatchObject({ outcome: "unknown" });
+    // A node of core does not send a command until its session has opened.
+    const [outcome, total] = kind === "createNode" ? ["failed", 1] : ["unknown", 2];
+    await expect(count()).rejects.toMatchObject({ outcome });
     expect([1, 2, 3].map(read)).toEqual([0, 0, 0]);
     expect(logs.join()).toContain("commands wait for it");
     hooks.onSnapshot = () => undefined;
     await world.runFor(6_000);
-    expect(await count()).toEqual([2, 2, 2]);
+    expect(await count()).toEqual([total, total, total]);
   });
 });
 

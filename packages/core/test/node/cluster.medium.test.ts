@@ -161,6 +161,7 @@ describe("a cluster of three nodes", () => {
   it("reports an unknown outcome on losing the quorum, then a failed one", async () => {
     const { world, leader } = await startCluster(keyValueStore, { seed: 6 });
     const node = leader();
+    await world.runUntilSettled(keyValueClient(node).put("k", bytes("v")));
     for (const { id } of members) if (id !== node.id) world.process(`n${id}`).crash();
     const timedOut = node.propose(bytes("x"), { timeoutMs: 300 }).catch((error: unknown) => error);
     expect(await world.runUntilSettled(timedOut)).toMatchObject({

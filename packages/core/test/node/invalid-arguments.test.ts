@@ -41,7 +41,8 @@ describe("arguments and results of the wrong type", () => {
       // A string is a valid key.
       if (typeof value !== "string") expect(put).toBeInstanceOf(TypeError);
     }
-    expect(node.status().lastIndex).toBe(before + 1);
+    // The one valid command has opened the node's session.
+    expect(node.status().lastIndex).toBe(before + 2);
   });
 
   it.each<[string, () => unknown]>([

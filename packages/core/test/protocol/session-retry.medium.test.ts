@@ -77,7 +77,13 @@ async function openTestSession(table: SessionTable) {
     requestTimeoutMs: 1_000,
   };
   const session = await openSession(
-    { ...dependencies, findCommandError: () => null, send, query: async (request) => request },
+    {
+      ...dependencies,
+      findCommandError: () => null,
+      getClusterVersion: () => 2,
+      send,
+      query: async (request) => request,
+    },
     {},
   );
   const proposeAndLoseResponse = async (command: string, again?: unknown): Promise<unknown> => {

@@ -1,8 +1,11 @@
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { CoreError, defineStateMachine, Rejection } from "../../src/index.js";
-import { decodeEnvelope, type SessionCommand } from "../../src/protocol/envelope.js";
-import { maxResults } from "../../src/protocol/pending-commands.js";
+import {
+  decodeEnvelope,
+  decodeWithdrawal,
+  type SessionCommand,
+} from "../../src/protocol/envelope.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { ClientSession } from "../../src/protocol/session.js";
 import type { SessionCallOptions } from "../../src/protocol/session-call.js";
@@ -24,6 +27,7 @@ function createSession() {
   /** Each function may replace one response with an error. */
   const faults: (() => Error)[] = [];
   let lastId = 0;
+  let lastArrival: Promise<unknown> | undefined;
   const apply = (envelope: SessionCommand): Uint8Array => {
     if (text(envelope.command) === "refused") throw refused;
     const outcome = table.apply(envelope, () => {
@@ -40,10 +44,15 @@ function createSession() {
     retryTimers,
     requestTimeoutMs: 1_000,
     findCommandError: () => null,
+    getClusterVersion: () => 2,
     query: async (request) => request,
     async send(data, { timeoutMs }, stateMachine) {
-      await retryTimers.sleep(Math.min(5, timeoutMs), undefined);
-      if (timeoutMs < 5) throw timeout;
+      const arrived = retryTimers.sleep(Math.min(5, timeoutMs), undefined);
+      if (timeoutMs < 5) throw await arrived.then(() => timeout);
+      // Timers that are due together fire in any order, and no leader is here to hold a command.
+      lastArrival = Promise.all([lastArrival, arrived]);
+      await lastArrival;
+      if (decodeWithdrawal(data) !== null) return bytes("");
       if (stateMachine === "other") throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", "Other.");
       const envelope = decodeEnvelope(data);
       return envelope.kind === "command" ? apply(envelope) : bytes(String(table.open(++lastId)));
@@ -128,11 +137,13 @@ it("keeps the sequence of a command that is refused after it may have run", asyn
   expect(applied).toEqual(["a", "b"]);
 });
 
-it("lets any number of commands pass one that is being refused", async () => {
-  const { propose, burst, run } = createSession();
-  const waiting = propose("refused", { timeoutMs: 5_000 });
-  expect(new Set(await run(burst(maxResults + 1, "a")))).toEqual(new Set(["a"]));
+it("keeps later commands behind one that is being refused, until its deadline", async () => {
+  const { applied, propose, burst, run } = createSession();
+  const waiting = propose("refused", { timeoutMs: 200 });
+  const later = burst(10, "a");
   expect(await run(waiting)).toMatchObject({ outcome: "failed" });
+  expect(applied).toEqual([]);
+  expect(new Set(await run(later))).toEqual(new Set(["a"]));
 });
 
 it("keeps a command retryable through thousands of refusals", async () => {

@@ -73,7 +73,8 @@ describe("a response that is too large for a client", () => {
     expect(await settled(session.propose(new Uint8Array(1), { again: error }))).toMatchObject({
       code: "OCTOPII_CORE_SESSION_EXPIRED",
     });
-    expect(leader().status().lastIndex).toBe(before + 2);
+    // Two commands, and the opening of the client's own session.
+    expect(leader().status().lastIndex).toBe(before + 3);
     for (const consistency of ["linearizable", "stale"] as const) {
       const queryError = await settled(client.query(new Uint8Array(1), { consistency }));
       expect(queryError).toMatchObject({

@@ -150,7 +150,10 @@ describe("an asynchronous state machine", () => {
 
   it("stops the node if a commit fails, and shows no query the open transaction", async () => {
     const { run, write, node, world, events } = await start((_db, sleep) => {
-      const commit = () => sleep(100).then(() => Promise.reject(new Error("ENOSPC")));
+      let commits = 0;
+      // The first batch opens the node's session.
+      const commit = () =>
+        ++commits === 1 ? undefined : sleep(100).then(() => Promise.reject(new Error("ENOSPC")));
       return {
         batch: { ...noSavepoints, begin: () => undefined, commit, rollback: () => undefined },
       };

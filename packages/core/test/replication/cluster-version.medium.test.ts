@@ -72,7 +72,7 @@ it("creates a cluster at the newest version, whose first rejection keeps nothing
   expect(await readTotals(cluster)).toEqual([2, 2, 2]);
   expect(listVersions(cluster)).toEqual([2, 2, 2]);
   await cluster.world.runFor(2_000);
-  expect(cluster.leader().status().lastIndex).toBe(5);
+  expect(cluster.leader().status().lastIndex).toBe(6);
 });
 
 it.each([1, 3])("creates a cluster at version 1 if node %i is older", async (old) => {

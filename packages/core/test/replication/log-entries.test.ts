@@ -76,7 +76,7 @@ describe("logEntries()", () => {
     );
     expect(entries.find(({ command }) => text(command) === "poison")).toMatchObject({
       index: poison,
-      session: null,
+      session: { sequence: 1 },
     });
     expect(entries.filter(({ kind }) => kind === "skip")).toMatchObject([
       { skips: poison, command: null },

@@ -6,7 +6,7 @@ import { maxResultBytes, SessionTable } from "../../src/replication/session-tabl
 /** Returns "applied", or the reason why the command was not applied. */
 function send(table: SessionTable, session: number, sequence: number, bytes = 0, lowest = 1) {
   const command = { session, sequence, lowestPendingSequence: lowest, command: new Uint8Array() };
-  const outcome = table.apply({ kind: "command", ...command }, () => ({
+  const outcome = table.apply({ kind: "command", position: 0, previous: 0, ...command }, () => ({
     result: new Uint8Array(bytes),
   }));
   return typeof outcome === "string" ? outcome : "applied";

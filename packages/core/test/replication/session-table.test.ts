@@ -17,6 +17,8 @@ const command = (session: number, sequence: number, lowestPendingSequence = 0) =
     session,
     sequence,
     lowestPendingSequence,
+    position: 0,
+    previous: 0,
     command: new Uint8Array(0),
   }) as const;
 const result = (byte: number) => ({ result: new Uint8Array([byte]) });
@@ -37,6 +39,41 @@ async function copyThroughSnapshot(table: SessionTable): Promise<SessionTable> {
 }
 
 describe("SessionTable", () => {
+  const ordered = (sequence: number, position: number, previous = 0) => ({
+    ...command(7, sequence),
+    position,
+    previous,
+  });
+
+  it("applies calls only in the order of their positions, also after a restore", async () => {
+    const first = new SessionTable();
+    first.open(7);
+    expect(first.apply(ordered(2, 2, 1), never)).toBe("early");
+    expect(first.apply(ordered(2, 2), () => result(2))).toEqual(result(2));
+    const table = await copyThroughSnapshot(first);
+    expect(table.apply(ordered(1, 1), never)).toBe("overtaken");
+    expect(table.apply(ordered(2, 2, 1), never)).toEqual(result(2));
+    // A retry takes a new position, whether or not its command has run.
+    expect(table.apply(ordered(2, 3), never)).toEqual(result(2));
+    expect(table.apply(ordered(1, 4, 3), () => result(1))).toEqual(result(1));
+    expect(table.apply(command(7, 1), never)).toEqual(result(1));
+  });
+
+  it("drops a result at its second expiry, also after a restore", async () => {
+    const first = new SessionTable();
+    first.open(7);
+    first.apply(command(7, 1), () => result(1));
+    // Older members must be able to read the table until an entry of version 2 has been applied.
+    expect([...first.encode()][0]?.[0]).toBe(2);
+    first.expireResults();
+    first.apply(command(7, 2), () => result(2));
+    const table = await copyThroughSnapshot(first);
+    expect(table.apply(command(7, 1), never)).toEqual(result(1));
+    table.expireResults();
+    expect(table.apply(command(7, 1), never)).toBe("dropped");
+    expect(table.apply(command(7, 2), never)).toEqual(result(2));
+  });
+
   it("applies a command once and returns its result to retries, also after a restore", async () => {
     const table = new SessionTable();
     table.open(7);
@@ -192,7 +229,13 @@ describe("the command envelope", () => {
       lowestPendingSequence: 3,
       command: plain,
     };
-    expect(decodeEnvelope(encodeSessionCommand(whole))).toEqual({ kind: "command", ...whole });
+    for (const order of [
+      { position: 0, previous: 0 },
+      { position: 2 ** 53 - 1, previous: 2 ** 40 },
+    ]) {
+      const fields = { ...whole, ...order };
+      expect(decodeEnvelope(encodeSessionCommand(fields))).toEqual({ kind: "command", ...fields });
+    }
     expect(decodeEnvelope(encodeOpen())).toEqual({ kind: "open", base: 0 });
     const base = 2 ** 52 - 1;
     expect(decodeEnvelope(encodeRandomOpen({ uint32: () => 2 ** 32 - 1 } as never))).toEqual({

@@ -8,13 +8,26 @@ import {
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
 import { toRpcError } from "../../src/client/index.js";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import {
+  createClient,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type Session,
+} from "../../src/index.js";
 import type { EmbeddedNode } from "../../src/internal.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { queryMethod } from "../../src/protocol/methods.js";
 import { counter, counterClient } from "../support/counter.js";
 import { bytes, text } from "../support/nodes.js";
 import { captureError } from "../support/promises.js";
+
+/** Opens enough sessions to fill the forwarder. The function returns each in turn. */
+async function openCounters(node: Node) {
+  const sessions = await Promise.all([1, 2, 3, 4].map(() => node.openSession()));
+  let calls = 0;
+  return () => counterClient(sessions[calls++ % sessions.length] as Session);
+}
 
 describe("a follower's proposal", () => {
   it("is visible to a stale query on that follower", async () => {
@@ -59,6 +72,7 @@ describe("a follower's proposal", () => {
   it("has an unknown outcome if the follower cannot apply it in time", async () => {
     const { world, leader, follower } = await startCluster(keyValueStore, { seed: 6 });
     const { id } = follower();
+    await world.runUntilSettled(keyValueClient(follower()).put("k", bytes("first")));
     const { lastIndex } = leader().status();
     world.process(`n${id}`).disk.stall(60_000);
     const put = keyValueClient(follower()).put("k", bytes("v"), { timeoutMs: 500 });
@@ -80,7 +94,9 @@ describe("a follower's proposal", () => {
       options: { closeTimeoutMs: 100, tuning: { maxQueuedProposals: 2 } },
     });
     const node = follower();
-    const add = (timeoutMs: number) => captureError(counterClient(node).add(1, { timeoutMs }));
+    const getCounter = await world.runUntilSettled(openCounters(node));
+    const add = (timeoutMs: number) =>
+      captureError(getCounter().add(1, { timeoutMs, retry: false }));
     world.process(`n${leader().id}`).pause();
     for (let i = 0; i < 4_000; i++) void add(5_000);
     const [late, closed, excess] = [add(10), add(5_000), add(5_000)];
@@ -97,8 +113,9 @@ describe("a follower's proposal", () => {
       options: { tuning: { maxQueuedProposals: 2 } },
     });
     const node = follower();
+    const getCounter = await world.runUntilSettled(openCounters(node));
     world.process(`n${leader().id}`).pause();
-    for (let i = 0; i < 4_002; i++) void captureError(counterClient(node).add(1));
+    for (let i = 0; i < 4_002; i++) void captureError(getCounter().add(1));
     const method = defineMethod("test.ping", { request: cborCodec(), response: cborCodec() });
     const call = (reserved: boolean) =>
       world.runUntilSettled(
@@ -124,9 +141,11 @@ describe("a follower's proposal", () => {
   it("has an unknown outcome soon after a frozen leader is replaced", async () => {
     const { world, leader, follower } = await startCluster(keyValueStore, { seed: 3 });
     const kv = keyValueClient(follower());
+    await world.runUntilSettled(kv.put("k", bytes("first")));
     world.process(`n${leader().id}`).pause();
     const startedAt = world.now();
-    const error = await world.runUntilSettled(captureError(kv.put("k", bytes("v"))));
+    const put = kv.put("k", bytes("v"), { retry: false });
+    const error = await world.runUntilSettled(captureError(put));
     expect(error).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "unknown" });
     expect(world.now() - startedAt).toBeLessThan(900);
   });

@@ -66,7 +66,7 @@ describe("maxRpcMemoryBytes", () => {
     const { seen, connect, settle } = await open(400_000, options);
     const client = connect({ addresses: ["n1:7000"] });
     const errors = findErrors(
-      await settle(Array.from({ length: 10 }, () => client.propose(request))),
+      await settle(Array.from({ length: 10 }, () => client.propose(request, { retry: false }))),
     );
     expect(seen.commands).toBe(10);
     expect(errors.length).toBeGreaterThan(0);
@@ -95,7 +95,8 @@ describe("maxRpcMemoryBytes", () => {
   it("applies no command that it reports as failed", async () => {
     const { seen, connect, settle } = await open(1, options);
     const client = connect({ addresses: ["n1:7000"] });
-    const writes = Array.from({ length: 10 }, () => client.propose(new Uint8Array(300_000)));
+    const write = () => client.propose(new Uint8Array(300_000), { retry: false });
+    const writes = Array.from({ length: 10 }, write);
     const errors = findErrors(await settle(writes));
     expect(errors.length).toBeGreaterThan(0);
     for (const error of errors)
@@ -153,6 +154,7 @@ describe("a query that may be expensive", () => {
 
 it("drains a node's full queue of proposals while a loop retries at once", async () => {
   const { leader, settle } = await open(1, { tuning: { maxQueuedProposals: 10 } });
+  await settle([leader().propose(request)]);
   const writes = Array.from({ length: 10 }, () => leader().propose(request));
   let [attempts, isNextTurn] = [0, false];
   const loop = async (): Promise<unknown> => {
@@ -166,7 +168,6 @@ it("drains a node's full queue of proposals while a loop retries at once", async
   const looping = loop();
   for (let tick = 0; tick < 5_000; tick++) await Promise.resolve();
   isNextTurn = true;
-  const [refusal] = await settle([looping, ...writes]);
-  expect(refusal).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });
+  expect(findErrors(await settle([looping, ...writes]))).toEqual([]);
   expect(attempts).toBe(1);
 });

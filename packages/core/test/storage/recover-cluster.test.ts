@@ -45,7 +45,7 @@ describe("recovery after a permanent loss of quorum", () => {
     const cluster = await loseMajority(401);
     const { world, id, process } = cluster;
     const found = await world.runUntilSettled(inspectNode(getOptions(id), process));
-    expect(found).toMatchObject({ nodeId: id, lastTerm: 1, lastIndex: 21 });
+    expect(found).toMatchObject({ nodeId: id, lastTerm: 1, lastIndex: 22 });
     expect(await world.runUntilSettled(recoverCluster(getOptions(id), process))).toEqual(found);
     const survivor = createTestNode(process, id, keyValueStore());
     await world.runUntilSettled(survivor.start());
@@ -113,7 +113,7 @@ describe("recovery after a permanent loss of quorum", () => {
     );
     const again = createTestNode(process, 9, keyValueStore(), [], alone);
     await world.runUntilSettled(again.start());
-    expect(await world.runUntilSettled(keyValueClient(again).keys(""))).toHaveLength(lastIndex - 1);
+    expect(await world.runUntilSettled(keyValueClient(again).keys(""))).toHaveLength(lastIndex - 2);
     expect(lastIndex).toBeGreaterThan(5);
     expect(lastIndex).toBeLessThan(20);
   });

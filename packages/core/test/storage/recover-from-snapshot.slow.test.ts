@@ -15,6 +15,7 @@ import {
   type RecoveryInfo,
   recoverCluster,
 } from "../../src/index.js";
+import type { EmbeddedNode } from "../../src/internal.js";
 import { bytes, createTestNode } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
@@ -63,8 +64,14 @@ class SingleNode {
 
   /** Writes the keys `from` to `to`. On a new node, key n is stored in log entry n. */
   async write(node: Node, from: number, to: number): Promise<void> {
+    await this.world.runUntil(() => node.isLeader);
+    // A session would take an entry of its own.
+    const kv = keyValueClient({
+      propose: (command) => (node as EmbeddedNode).proposeAsLeader(command),
+      query: (request) => node.query(request),
+    });
     for (let at = from; at <= to; at++)
-      await this.world.runUntilSettled(keyValueClient(node).put(`<${at}>`, bytes("value")));
+      await this.world.runUntilSettled(kv.put(`<${at}>`, bytes("value")));
   }
 
   /** Starts the node and returns the numbers of its keys. */

@@ -47,14 +47,14 @@ it("rejects a running node, inspects a stopped one and recovers it with its data
     code: 0,
     stderr: "",
     stdout: expect.stringMatching(
-      /^Node 1 has all entries up to index 2 .+\.\nNothing was changed\. With --yes, node 1 becomes the only member .+\n$/,
+      /^Node 1 has all entries up to index 3 .+\.\nNothing was changed\. With --yes, node 1 becomes the only member .+\n$/,
     ),
   });
   const done = await octopii("recover", "--config", config, "--yes", "--json");
   expect(JSON.parse(done.stdout)).toMatchObject({
     cluster: "lone",
     node: 1,
-    lastIndex: 2,
+    lastIndex: 3,
     lastTerm: 1,
     recovered: true,
   });
@@ -70,7 +70,7 @@ it("reports the entries lost in a log repair and keeps those before them", async
   const node = await started(config);
   const kv = keyValueClient(node);
   await kv.put("colour", bytes("green"));
-  expect(await node.snapshot()).toBe(2);
+  expect(await node.snapshot()).toBe(3);
   for (const colour of ["red", "blue", "white"]) await kv.put("colour", bytes(colour));
   await node.close();
   const log = join(lone.data, "log");
@@ -81,7 +81,7 @@ it("reports the entries lost in a log repair and keeps those before them", async
   expect(await octopii("wal", "repair", log)).toMatchObject({ code: 0 });
   const { stdout } = await octopii("recover", "--config", config, "--yes");
   expect(stdout).toMatch(
-    /^Node 1 has all entries up to index 3 \(term 1\); later entries up to 5 were committed but are lost\.\n.*\nlost: entries 4 to 5\n/,
+    /^Node 1 has all entries up to index 4 \(term 1\); later entries up to 6 were committed but are lost\.\n.*\nlost: entries 5 to 6\n/,
   );
   const again = await started(config);
   expect(await keyValueClient(again).get("colour")).toEqual(bytes("red"));

@@ -22,7 +22,8 @@ describe("/dashboard.json", () => {
     expect(members.map(({ lag }) => lag)).toEqual([0, 0, 0]);
     for (const { disk } of members) expect(disk?.directoryBytes).toBeGreaterThan(0);
     const elapsedMs = (samples[1]?.time ?? 0) - (samples[0]?.time ?? 0);
-    expect(samples[1]?.entriesPerSecond).toBeCloseTo(20_000 / elapsedMs, 1);
+    // One more entry has opened the leader's session.
+    expect(samples[1]?.entriesPerSecond).toBeCloseTo(21_000 / elapsedMs, 1);
     expect(samples[1]?.commitLatencyMs).toBeGreaterThan(0);
     expect(samples[1]?.commitLatencyMs).toBeLessThanOrEqual((elapsedMs - 1_000) / 20);
     expect(follower.node.status().commitLatency.count).toBe(0);
@@ -38,8 +39,8 @@ describe("/dashboard.json", () => {
     for (let i = 0; i < 5; i++) await run(follower.node.propose(new Uint8Array(1)));
     await follower.sleep(1_000);
     const { members, events } = await read(follower);
-    // The member lacks the new leader's first entry and the five commands.
-    expect(members[id - 1]).toMatchObject({ role: "down", appliedIndex, lag: 6 });
+    // The member lacks the new leader's first entry, a session's opening and the five commands.
+    expect(members[id - 1]).toMatchObject({ role: "down", appliedIndex, lag: 7 });
     expect(events.map(({ kind }) => kind)).toEqual(["down", "election", "election"]);
   });
 

@@ -1,4 +1,3 @@
-import type { ProposeOptions } from "../../protocol/session-call.js";
 import type { CallOptions, Replicated } from "../../types/call-options.js";
 import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
 
@@ -25,6 +24,5 @@ export async function callByName(
   const { queries } = await listHandlers(target, options);
   const request = encodeCall({ name, input, release: null });
   if (queries.includes(name)) return decodeResult(await target.query(request, options));
-  const proposeOptions: ProposeOptions = { ...options, inSession: true };
-  return decodeResult(await target.propose(request, proposeOptions));
+  return decodeResult(await target.propose(request, options));
 }

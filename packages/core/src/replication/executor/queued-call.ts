@@ -1,46 +1,63 @@
 import { addAbortListener, type DeadlineEntry, removeAbortListener } from "@octopii/common";
-import { decodeEnvelope, formatCommandId } from "../../protocol/envelope.js";
+import {
+  decodeEnvelope,
+  type Envelope,
+  formatCommandId,
+  hasResentMark,
+  removeResentMark,
+} from "../../protocol/envelope.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { CoreError } from "../../types/errors.js";
 import type { CheckAccess } from "../../types/executor-hooks.js";
 import { type ApplyResult, unwrapResult } from "../apply-result.js";
 
+export interface QueuedCallOwner {
+  /** The command has not been applied, because the call before it has not. */
+  onEarly(call: QueuedCall): void;
+  /** Runs a second time if the outcome arrives after a timeout or an abort. */
+  onSettled(call: QueuedCall): void;
+}
+
 /**
- * One caller's wait for a proposal in `Executor`. Its deadline and its signal end the wait,
- * but do not withdraw a command that has been executed.
+ * One caller's wait for a proposal on the leader. Its deadline and its signal end the wait, but do
+ * not withdraw a command that has been executed or passed to Raft.
  */
 export class QueuedCall implements DeadlineEntry {
   /** The encoded envelope. */
   readonly data: Uint8Array;
+  readonly envelope: Envelope;
   /** The formatted ID of a resent command, which may have stopped a leader. Otherwise null. */
   readonly resentId: string | null;
   readonly checkAccess: CheckAccess | undefined;
   readonly result: Promise<Uint8Array>;
   readonly deadline: number;
   heapIndex = -1;
-  /** True until the call is executed. */
+  /** True until the call is executed or passed to Raft. */
   isWaiting = true;
+  isSettled = false;
+  /** What {@link reject} has received. */
+  refusal: unknown;
   readonly #limits: AttemptLimits;
-  readonly #onSettled: (call: QueuedCall) => void;
+  readonly #owner: QueuedCallOwner;
   #resolve!: (result: Uint8Array) => void;
   #reject!: (error: unknown) => void;
 
-  /** @param onSettled - Runs a second time if the outcome arrives after a timeout or an abort. */
   constructor(
-    data: Uint8Array,
-    isResent: boolean,
+    request: Uint8Array,
     checkAccess: CheckAccess | undefined,
     limits: AttemptLimits,
     now: number,
-    onSettled: (call: QueuedCall) => void,
+    owner: QueuedCallOwner,
   ) {
-    this.data = data;
-    const envelope = isResent ? decodeEnvelope(data) : null;
-    this.resentId = envelope?.kind === "command" ? formatCommandId(envelope) : null;
+    const isResent = hasResentMark(request);
+    this.data = isResent ? removeResentMark(request) : request;
+    const envelope = decodeEnvelope(this.data);
+    this.envelope = envelope;
+    this.resentId = isResent && envelope.kind === "command" ? formatCommandId(envelope) : null;
     this.checkAccess = checkAccess;
     this.deadline = now + limits.timeoutMs;
     this.#limits = limits;
-    this.#onSettled = onSettled;
+    this.#owner = owner;
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -49,6 +66,11 @@ export class QueuedCall implements DeadlineEntry {
   }
 
   settle(outcome: ApplyResult): void {
+    if ("sessionError" in outcome && outcome.sessionError === "early" && !this.isSettled) {
+      this.isWaiting = true;
+      this.#owner.onEarly(this);
+      return;
+    }
     this.#stopWaiting();
     try {
       this.#resolve(unwrapResult(outcome));
@@ -58,6 +80,7 @@ export class QueuedCall implements DeadlineEntry {
   }
 
   reject(error: unknown): void {
+    this.refusal = error;
     this.#stopWaiting();
     this.#reject(error);
   }
@@ -78,6 +101,7 @@ export class QueuedCall implements DeadlineEntry {
   #stopWaiting(): void {
     const { signal } = this.#limits;
     if (signal !== undefined) removeAbortListener(signal, this);
-    this.#onSettled(this);
+    this.isSettled = true;
+    this.#owner.onSettled(this);
   }
 }

@@ -23,8 +23,8 @@ export const canRetry = (error: unknown): error is CoreError =>
 /**
  * A remote client that writes through sessions. It resends commands with an unknown outcome,
  * possibly to another member, and they must still be applied exactly once. It occasionally closes
- * its session and opens a new one. Typed commands use the client's own session, as they do in an
- * application.
+ * its session and opens a new one. Commands that name their state machine, as typed ones do, use
+ * the client's own session.
  */
 export class SessionClient implements Replicated {
   readonly #client: Client;
@@ -38,7 +38,7 @@ export class SessionClient implements Replicated {
   }
 
   async propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    if ("inSession" in options) return this.#proposeIn(this.#client, command, options);
+    if (options.stateMachine !== undefined) return this.#proposeIn(this.#client, command, options);
     this.#proposing++;
     try {
       const session = await this.#open();

@@ -1,0 +1,152 @@
+import { concatBytes, type PendingWork } from "@octopii/common";
+import type { RpcContext } from "@octopii/rpc";
+import type { Settings } from "../options/settings.js";
+import type { Permissions } from "../permissions/permissions.js";
+import { createEarlyError } from "../protocol/early-error.js";
+import { decodeEnvelope, encodeRandomOpen, isOpen, orderVersion } from "../protocol/envelope.js";
+import { forwardMethod, proposeMethod } from "../protocol/methods.js";
+import type { AttemptLimits, RetryContext } from "../protocol/retry.js";
+import type { RetryTimers } from "../protocol/retry-timers.js";
+import type { SessionDependencies } from "../protocol/session.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { DiskMonitor } from "../storage/space/disk-monitor.js";
+import type { CallOptions } from "../types/call-options.js";
+import { CoreError, closedNodeError, findCommandError } from "../types/errors.js";
+import { findAddresseeError } from "../types/state-machine.js";
+import { authorizeCommand } from "./authorize-command.js";
+import { waitUntilApplied } from "./forwarded-commit.js";
+import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.js";
+
+type Context = Settings<
+  "clock" | "scheduler" | "random" | "logger" | "stateMachine" | "remoteProposals"
+> & { readonly permissions: Permissions; readonly retryTimers: RetryTimers };
+
+interface Parts {
+  readonly group: RaftGroup;
+  readonly retryTimers: RetryTimers;
+  readonly diskMonitor: DiskMonitor;
+  readonly forwarder: Forwarder;
+}
+
+interface ProposerOwner extends Pick<SessionDependencies, "query" | "describeCauses"> {
+  readonly pending: PendingWork;
+  isAccepting(): boolean;
+  expectReady(isAccepted: boolean): Parts;
+  createRetryContext(options: CallOptions): RetryContext;
+}
+
+/** Brings the proposals of a node's sessions and of other processes to the leader. */
+export class Proposer {
+  /** What a session needs to send its commands through this node. */
+  readonly forSessions: SessionDependencies;
+  readonly #context: Context;
+  readonly #owner: ProposerOwner;
+  /** Undefined until the first attempt. */
+  #group: RaftGroup | undefined;
+
+  constructor(context: Context, owner: ProposerOwner) {
+    const { config, dependencies, retryTimers } = context;
+    this.#context = context;
+    this.#owner = owner;
+    this.forSessions = {
+      ...owner,
+      clock: dependencies.clock,
+      scheduler: dependencies.scheduler,
+      retryTimers,
+      requestTimeoutMs: config.requestTimeoutMs,
+      findCommandError: (command) =>
+        owner.isAccepting() ? findCommandError(command, config.maxEntryBytes) : closedNodeError(),
+      getClusterVersion: () => this.#group?.addressBook.version.current ?? 1,
+      send: (bytes, limits, stateMachine) => {
+        this.#checkAddressee(stateMachine);
+        // A call that began before `close()` continues for as long as the node drains.
+        return this.#attempt(owner.expectReady(!retryTimers.isClosed), bytes, limits, undefined);
+      },
+    };
+  }
+
+  /**
+   * Proposes an encoded envelope outside this node's sessions. May throw synchronously.
+   * @param context - The call, if the entry came from another process.
+   */
+  propose(data: Uint8Array, options: CallOptions, context?: RpcContext): Promise<Uint8Array> {
+    if (context !== undefined) validateRemoteEntry(this.#context, data, context);
+    this.#checkAddressee(options.stateMachine);
+    const wasAccepted = this.#owner.isAccepting();
+    const attempt = (limits: AttemptLimits): Promise<Uint8Array> => {
+      const parts = this.#owner.expectReady(wasAccepted);
+      if (context?.metadata.clusterVersion === undefined)
+        return this.#attempt(parts, data, limits, context);
+      // The client has yet to learn the version; see `VersionLearner`.
+      const { version } = parts.group.addressBook;
+      if (version.current >= orderVersion && decodeEnvelope(data).kind === "command")
+        throw createEarlyError();
+      const response = this.#attempt(parts, data, limits, context);
+      if (!isOpen(data)) return response;
+      return response.then((id) => concatBytes([id, Buffer.from(` ${version.current}`)]));
+    };
+    return this.#owner.createRetryContext(options).run(attempt, undefined, this.#owner.pending);
+  }
+
+  #checkAddressee(stateMachine: string | undefined): void {
+    const mismatch = findAddresseeError(stateMachine, this.#context.dependencies.stateMachine.name);
+    if (mismatch !== null) throw mismatch;
+  }
+
+  /** Makes one attempt, here or through the leader. `RetryContext` converts its errors. */
+  #attempt(
+    parts: Parts,
+    data: Uint8Array,
+    limits: AttemptLimits,
+    context: RpcContext | undefined,
+  ): Promise<Uint8Array> {
+    const settings = this.#context;
+    const { group, diskMonitor, forwarder } = parts;
+    this.#group = group;
+    group.expectWorking();
+    diskMonitor.checkEntry(data);
+    // Until every member is upgraded, the leader may lack the method that reports its commit.
+    const hasCommit = group.addressBook.version.current >= 2;
+    const call: LeaderCall<Uint8Array, Uint8Array> = {
+      method: hasCommit ? forwardMethod : proposeMethod,
+      request: data,
+      // The leader chooses the ID of a session, so that a client cannot reopen another one's.
+      runHere: (left) =>
+        group.propose(
+          isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data,
+          left,
+          group.executor &&
+            ((command, access) => authorizeCommand(settings, { context, access, command })),
+        ),
+      onForwarded: (response, left) => waitUntilApplied(settings, parts, response, left, hasCommit),
+      context,
+      onLeaderChange: "drain",
+    };
+    return forwarder.run(call, limits);
+  }
+}
+
+/** @throws {CoreError} if another process may not propose the entry. */
+function validateRemoteEntry(
+  { config, dependencies }: Settings<"remoteProposals">,
+  data: Uint8Array,
+  context: RpcContext,
+): void {
+  const isMembersOwn = isForwarded(context) && getForwardedCaller(context) === undefined;
+  if (!dependencies.remoteProposals && !isMembersOwn)
+    throw new CoreError(
+      "OCTOPII_PERMISSION_DENIED",
+      "Permission denied: this node accepts no proposals from clients. Use the client of the application that it runs.",
+    );
+  const envelope = decodeEnvelope(data);
+  const { kind } = envelope;
+  if (kind === "purge" && isMembersOwn) return;
+  if ("command" in envelope) {
+    const rejection = findCommandError(envelope.command, config.maxEntryBytes);
+    if (rejection !== null) throw rejection;
+  } else if (kind !== "open" && kind !== "close" && kind !== "malformed") {
+    // Every other kind is internal, and would bypass the permission and checks of its operation.
+    const message = `A ${kind} entry cannot be proposed directly. Use an admin operation, such as skipEntry().`;
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+}
