@@ -14,7 +14,10 @@ export class TimeSlice {
   #spentMs = 0;
   #isRenewalScheduled = false;
 
-  /** @param resume - Called in the turn after one whose slice was used up. */
+  /**
+   * @param resume - Called at the end of a turn in which handlers have run, if time is left. If
+   *   none is, it is called in the next turn.
+   */
   constructor(scheduler: Scheduler, resume: () => void) {
     this.#scheduler = scheduler;
     this.#resume = resume;
@@ -28,11 +31,23 @@ export class TimeSlice {
     return this.remainingMs <= 0;
   }
 
+  /** Whether handlers have run in this turn, so that `resume` is going to be called. */
+  get isStarted(): boolean {
+    return this.#isRenewalScheduled;
+  }
+
   spend(elapsedMs: number): void {
     this.#spentMs += elapsedMs;
-    if (!this.#isRenewalScheduled) this.#scheduler.nextTurn(this.#renew);
+    if (!this.#isRenewalScheduled) this.#scheduler.nextTurn(this.#endTurn);
     this.#isRenewalScheduled = true;
   }
+
+  readonly #endTurn = (): void => {
+    if (!this.isUsedUp) this.#resume();
+    // Raft's turn follows this one, and must not wait for a second slice.
+    if (this.isUsedUp) this.#scheduler.nextTurn(this.#renew);
+    else this.#renew();
+  };
 
   readonly #renew = (): void => {
     const wasUsedUp = this.isUsedUp;
