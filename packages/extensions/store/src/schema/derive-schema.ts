@@ -115,6 +115,7 @@ export function applyBackfills(
   access: RowAccess,
   { tables, version, release }: StoreDefinition,
 ): void {
+  const known = new Set(catalog.tables.keys());
   for (const [name, own] of Object.entries(tables)) if (own.schema) addTable(catalog, name);
   for (const [name, table] of catalog.tables) {
     const own = Object.hasOwn(tables, name) ? tables[name] : undefined;
@@ -136,6 +137,7 @@ export function applyBackfills(
       table.backfill = { id: 0, fields, skippedRows: 0 };
       delete table.needsTtl;
     }
+    if (!known.has(name) || backfill?.isBare) table.backfill.isBare = true;
   }
 }
 

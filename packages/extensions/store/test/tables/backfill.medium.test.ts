@@ -23,6 +23,8 @@ const define = (users: TableDefinition, release: number, more: object = {}) =>
       put({ db }, rows: [number, Row][]) {
         for (const [key, row] of rows) db.users.set(key, row);
       },
+      pin: ({ db }, key: number) => db.users.expire(key, Infinity),
+      rename: ({ db }, key: number) => db.users.update(key, { name: "b" }),
       read: ({ db }, key: number) => db.users.get(key),
     },
     queries: {
@@ -141,6 +143,14 @@ describe("a new default", () => {
     const transformed = z.object({ role: role.transform((one) => one ?? "user") });
     expect(hashRowSchema(transformed)).not.toBe(hashRowSchema(z.object({ role })));
   });
+});
+
+it("gives a new TTL to the old rows of a table with a schema, except a permanent one", async () => {
+  const { run, leader, deploy } = await start(createRows(1_200), table(withRole));
+  await run(leader().commands.pin(7));
+  await run(leader().commands.rename(7));
+  const rows = await deploy(table(withRole, { ttlMs: 500 }), 2, [1, 2, 3]);
+  expect(rows).toEqual([{ name: "b", role: "user" }]);
 });
 
 describe("a default that differs on each call", () => {

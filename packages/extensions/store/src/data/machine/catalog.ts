@@ -25,6 +25,11 @@ export interface StoredBackfill {
   readonly fields: readonly string[];
   /** Set if the pass writes only the defaults that reads cannot add: indexed and volatile ones. */
   readonly isPartial?: true;
+  /**
+   * Set while no row has an expiry header, so that a write need not look for one. It is in this
+   * record because a leader of 7c2178c4 would not clear it, but deletes the record.
+   */
+  isBare?: true;
   /** How many rows could not be written. Absent until the pass has ended. */
   readonly skippedRows?: number;
   /** How many rows the schema rejects. They get no defaults. */

@@ -40,6 +40,8 @@ const volatile = Symbol("volatile");
 /** For each schema, the last default of each field's name, or `volatile`. */
 const knownDefaults = new WeakMap<StandardSchema, Map<string, unknown>>();
 
+let lastMatch: { fields: readonly string[]; schema: StandardSchema } | undefined;
+
 /** Returns a table's backfill, if it writes the defaults of this schema. */
 export function getBackfill(
   { catalog }: RowAccess,
@@ -52,8 +54,13 @@ export function getBackfill(
 
 /** Whether a valid row may lack a default of the schema. */
 export function mayLackDefaults(access: RowAccess, table: string, schema: StandardSchema): boolean {
-  const backfill = getBackfill(access, table, schema);
-  return backfill?.skippedRows !== 0 || backfill.isPartial === true;
+  const backfill = access.catalog.tables.get(table)?.backfill;
+  if (backfill?.skippedRows !== 0 || backfill.isPartial) return true;
+  // Every read and write comes here, so avoid comparing the hashes each time.
+  if (backfill.fields === lastMatch?.fields && schema === lastMatch.schema) return false;
+  if (backfill.fields[0] !== hashRowSchema(schema)) return true;
+  lastMatch = { fields: backfill.fields, schema };
+  return false;
 }
 
 /** Starts a table's backfill again, after a write that has bypassed the schema. */
