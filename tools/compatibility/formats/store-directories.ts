@@ -60,6 +60,10 @@ async function start(
   return node;
 }
 
+/** Starts a node whose jobs do nothing. */
+export const startLedger = (process: SimulatedProcess): Promise<Ledger> =>
+  start(process, idleLedger);
+
 /** Leaves some rows in a snapshot and some only in the log. */
 async function writeRows(node: Ledger): Promise<void> {
   await node.commands.add(payment, { idempotencyKey: "payment" });
@@ -70,7 +74,7 @@ async function writeRows(node: Ledger): Promise<void> {
   await node.commands.add({ name: "ada", amount: 2 });
 }
 
-async function verifyRows(node: Ledger): Promise<void> {
+export async function verifyRows(node: Ledger): Promise<void> {
   assert.deepEqual(
     await node.queries.values(),
     rowKeys.map((key) => ({ key, value: richValue })),
@@ -90,7 +94,7 @@ async function verifyAddedRow(node: Ledger): Promise<void> {
 /** Adds a row, and compares all rows after a power failure. */
 async function verifyRestart(node: Ledger, process: SimulatedProcess): Promise<void> {
   await addRow(node);
-  await verifyAddedRow(await start(process.restart(), idleLedger));
+  await verifyAddedRow(await startLedger(process.restart()));
 }
 
 /** Returns a running node with pending timers, jobs, leases and locks. */
@@ -199,7 +203,7 @@ export const continuousBackup: Format = {
       const createStateMachine = () => createStoreMachine(idleLedger.name, memoryEngine(), process);
       await replayBackup({ destination: "/backup" }, "/replayed", { createStateMachine }, process);
       await restoreNode(idleLedger, "/replayed", options, getSystem(process));
-      const node = await start(process, idleLedger);
+      const node = await startLedger(process);
       await verifyRows(node);
       await verifyRestart(node, process);
     }),

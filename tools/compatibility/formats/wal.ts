@@ -5,7 +5,7 @@ import { openWalrus } from "../../../packages/walrus/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";
 
-const open = (process: SimulatedProcess) =>
+export const openLog = (process: SimulatedProcess) =>
   openWalrus({ directory: "/log", segmentBytes: 4_096, preallocateBytes: 0 }, getSystem(process));
 
 /** Large enough that the log has sealed segments. */
@@ -15,7 +15,7 @@ export const wal: Format = {
   record: () =>
     simulate(async (world) => {
       const process = spawn(world, 1);
-      const log = await open(process);
+      const log = await openLog(process);
       for (let index = 1; index <= 10; index++)
         await log.append("orders", encodeText(getOrder(index)));
       await log.appendBatch([
@@ -32,7 +32,7 @@ export const wal: Format = {
   verify: (files) =>
     simulate(async (world) => {
       const process = spawn(world, 1, files);
-      let log = await open(process);
+      let log = await openLog(process);
       const read = async (topic: string) =>
         (await log.read(topic, log.bounds(topic).first)).map(({ index, payload }) => [
           index,
@@ -50,7 +50,7 @@ export const wal: Format = {
       assert.deepEqual([...log.cursors("orders")], [["billing", 5]]);
       assert.equal(await log.append("orders", encodeText("new")), 10);
       const orders = await read("orders");
-      log = await open(process.restart());
+      log = await openLog(process.restart());
       assert.deepEqual(await read("orders"), orders);
       assert.deepEqual(orders.at(-1), [10, "new"]);
       assert.deepEqual([...log.cursors("orders")], [["billing", 5]]);
@@ -62,7 +62,7 @@ export const walDeletedTopics: Format = {
   record: () =>
     simulate(async (world) => {
       const process = spawn(world, 1);
-      const log = await open(process);
+      const log = await openLog(process);
       for (const topic of ["kept", "deleted", "reused"]) {
         await log.append(topic, encodeText("old"));
         await log.cursor(topic, "billing").seek(2);
@@ -77,7 +77,7 @@ export const walDeletedTopics: Format = {
     }),
   verify: (files) =>
     simulate(async (world) => {
-      const log = await open(spawn(world, 1, files));
+      const log = await openLog(spawn(world, 1, files));
       assert.deepEqual(log.topics(), ["kept", "reused"]);
       const entries = await log.cursor("reused", "billing").consume();
       assert.deepEqual(

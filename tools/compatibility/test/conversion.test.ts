@@ -5,18 +5,23 @@ import {
   createNode,
   keyValueClient,
   keyValueStore,
+  type Node,
   restoreBackup,
 } from "../../../packages/core/src/index.js";
-import { replayBackup } from "../../../packages/extensions/backup/src/index.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
+import { continuousBackup, replayBackup } from "../../../packages/extensions/backup/src/index.js";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
+import { inspectWalrus } from "../../../packages/walrus/src/tools/index.js";
 import {
   decodeText,
   encodeText,
+  type Files,
   fixturesDirectory,
   readFiles,
   unpackMessages,
 } from "../fixture.js";
 import { handWrittenTable, listRecordedRows, startTable, typedTable } from "../formats/nodes.js";
+import { startLedger, verifyRows } from "../formats/store-directories.js";
+import { openLog } from "../formats/wal.js";
 import {
   copyDisk,
   getDependencies,
@@ -51,6 +56,32 @@ function stopAfter(process: SimulatedProcess, count: number, onStop: () => void)
   return { clock, scheduler, random, transport, fileSystem } as SimulatedProcess;
 }
 
+/** Runs `convert` on a copy of the files for each operation, and `verify` after its crash. */
+async function crashAtEachOperation(
+  files: Files,
+  convert: (world: World, process: SimulatedProcess) => Promise<void>,
+  verify: (crashed: SimulatedProcess, isDone: boolean) => Promise<void>,
+): Promise<void> {
+  for (let count = 0, isDone = false; !isDone; count++)
+    await simulate(async (world) => {
+      const process = spawn(world, 1, files).restart();
+      isDone = await new Promise<boolean>((resolve, reject) => {
+        const stopping = stopAfter(process, count, () => resolve(false));
+        convert(world, stopping).then(() => resolve(true), reject);
+      });
+      process.crash();
+      await verify(process, isDone);
+    });
+}
+
+async function waitForNewVersion(world: World, node: Pick<Node, "status">): Promise<void> {
+  do await sleep(world, 500);
+  while (node.status().clusterVersion === 1);
+}
+
+const readFormat = (process: SimulatedProcess): number =>
+  JSON.parse(decodeText(copyDisk(process).get("n1/node.json"))).format;
+
 it.each([
   ["7c840acd/typed-node", 1, typedTable, undefined],
   ["7c840acd/hand-written-node-with-directory", 1, handWrittenTable, "/backup"],
@@ -63,44 +94,102 @@ it.each([
     const files = new Map([...recorded, ...(backup ? unpackMessages(recorded) : [])]);
     const rows = listRecordedRows(table, files);
     const formats = new Set<unknown>();
-    for (let count = 0, isDone = false; !isDone; count++)
-      await simulate(async (world) => {
-        const first = spawn(world, 1, files).restart();
-        isDone = await new Promise<boolean>((resolve, reject) => {
-          startTable(
-            table,
-            stopAfter(first, count, () => resolve(false)),
-            backup,
-          )
-            .then(async (node) => {
-              await table.list(node);
-              do await sleep(world, 500);
-              while (node.status().clusterVersion === 1);
-            })
-            .then(() => resolve(true), reject);
-        });
-        first.crash();
-        const disk = copyDisk(first);
-        formats.add(JSON.parse(decodeText(disk.get("n1/node.json"))).format);
-        let process = first.restart();
-        const node = await startTable(table, process);
-        expect(await table.list(node)).toEqual(rows);
-        if (backup === undefined) return;
+    const convert = async (world: World, process: SimulatedProcess) => {
+      const node = await startTable(table, process, backup);
+      await table.list(node);
+      await waitForNewVersion(world, node);
+    };
+    await crashAtEachOperation(files, convert, async (first, isDone) => {
+      const disk = copyDisk(first);
+      formats.add(readFormat(first));
+      let process = first.restart();
+      const node = await startTable(table, process);
+      expect(await table.list(node)).toEqual(rows);
+      if (backup === undefined) return;
 
-        if (isDone) expect(disk.has("backup/head")).toBe(true);
-        process.crash();
-        process.disk.restore(
-          new Map([...process.disk.durableImage()].filter(([path]) => path.startsWith("/backup/"))),
-        );
-        process = process.restart();
-        const createStateMachine = table.create;
-        await replayBackup({ destination: backup }, "/replayed", { createStateMachine }, process);
-        await restoreBackup("/replayed", getNodeOptions(1, 1), getSystem(process));
-        expect(await table.list(await startTable(table, process))).toEqual(rows);
-      });
+      if (isDone) expect(disk.has("backup/head")).toBe(true);
+      process.crash();
+      process.disk.restore(
+        new Map([...process.disk.durableImage()].filter(([path]) => path.startsWith("/backup/"))),
+      );
+      process = process.restart();
+      const createStateMachine = table.create;
+      await replayBackup({ destination: backup }, "/replayed", { createStateMachine }, process);
+      await restoreBackup("/replayed", getNodeOptions(1, 1), getSystem(process));
+      expect(await table.list(await startTable(table, process))).toEqual(rows);
+    });
     expect([...formats]).toEqual([format, 3]);
   },
 );
+
+it.each([
+  ["7c840acd", 1],
+  ["7c2178c4", 2],
+])("keeps a store of %s through a crash at any file operation", async (commit, format) => {
+  const formats = new Set<number>();
+  await crashAtEachOperation(
+    readFiles(join(fixturesDirectory, commit, "store-directory")),
+    async (world, process) => waitForNewVersion(world, (await startLedger(process)).cluster),
+    async (crashed) => {
+      formats.add(readFormat(crashed));
+      await verifyRows(await startLedger(crashed.restart()));
+    },
+  );
+  expect([...formats]).toEqual([format, 3]);
+});
+
+it("keeps a log through a crash at any file operation of its first ack record", async () => {
+  const files = readFiles(join(fixturesDirectory, "7c2178c4/wal"));
+  const orders = await simulate(async (world) =>
+    (await openLog(spawn(world, 1, files))).read("orders", 3),
+  );
+  const versions = new Set<unknown>();
+  let isAcknowledged = false;
+  const convert = async (_: World, process: SimulatedProcess) => {
+    isAcknowledged = false;
+    const log = await openLog(process);
+    const cursor = log.cursor("orders", "billing");
+    await cursor.consume();
+    // Entries 5 and 6 stay pending, which only version 3 can record.
+    await cursor.ack(7);
+    isAcknowledged = true;
+    await log.close();
+  };
+  await crashAtEachOperation(files, convert, async (crashed) => {
+    const process = crashed.restart();
+    versions.add((await inspectWalrus("/log", { fileSystem: process.fileSystem }))?.formatVersion);
+    const log = await openLog(process);
+    expect(await log.read("orders", 3)).toEqual(orders);
+    const pending = (await log.cursor("orders", "billing").consume()).map(({ index }) => index);
+    expect(isAcknowledged ? pending : pending.filter((index) => index !== 7)).toEqual([5, 6, 8, 9]);
+    expect(await log.append("orders", encodeText("new"))).toBe(10);
+  });
+  expect([...versions]).toEqual([2, 3]);
+});
+
+// 7c2178c4 reads only format 1, and would restore a state without the newer kinds of entries.
+it("raises the format of a backup's log objects with the cluster's version", () =>
+  simulate(async (world) => {
+    const recorded = readFiles(
+      join(fixturesDirectory, "7c2178c4/hand-written-node-with-directory"),
+    );
+    let process = spawn(world, 1, new Map([...recorded, ...unpackMessages(recorded)]));
+    for (const maxClusterVersion of [1, 2]) {
+      process = process.restart();
+      const stateMachine = handWrittenTable.create();
+      const node = createNode(
+        { ...getNodeOptions(1, 1), backup: { destination: "/backup" } },
+        { ...getDependencies(process), stateMachine, continuousBackup, maxClusterVersion },
+      );
+      await node.start();
+      await sleep(world, 5_000);
+      await handWrittenTable.put(node, "new", maxClusterVersion);
+      await node.close();
+      const disk = copyDisk(process);
+      const names = [...disk.keys()].filter((path) => /^backup\/\d+\/log\//.test(path)).sort();
+      expect(disk.get(names.at(-1) as string)?.[0]).toBe(maxClusterVersion);
+    }
+  }));
 
 it("rejects a peer of format 1, and serves once that is converted too", () =>
   simulate(async (world) => {

@@ -92,6 +92,8 @@ export interface BackedUpNode {
   isConnected(member: number): boolean;
   /** Returns the time of a majority, in milliseconds since 1970; null until it is known. */
   getClusterTime(): number | null;
+  /** Returns the cluster's version under which the entry at `index` was applied. */
+  getClusterVersion(index: number): number;
   /** Reads at least one committed entry of `[from, to]`, or none if `from` has been compacted. */
   readEntries(from: number, to: number): Promise<readonly Entry[]>;
   /** Keeps the entries after `index` from being compacted, up to 1 GiB of log. */

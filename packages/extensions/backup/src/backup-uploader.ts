@@ -341,7 +341,8 @@ export class BackupUploader {
       const object = { ...position, firstIndex, ...createLink(head.last, createId(random)) };
       const name = this.#getObjects(head).getLogName(object);
       const { currentTerm } = this.#node.status();
-      const bytes = encodeLog(name, entries, this.#moments.createDater(), currentTerm);
+      const version = this.#node.getClusterVersion(position.index);
+      const bytes = encodeLog(name, entries, version, this.#moments.createDater(), currentTerm);
       await this.#destination.put(name, bytes);
       const snapshot = head.snapshot && {
         ...head.snapshot,

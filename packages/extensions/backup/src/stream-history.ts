@@ -47,7 +47,7 @@ export async function* streamHistory(
       previous: last,
       id: ++last,
     });
-    const bytes = encodeLog(name, read, () => unknownTime);
+    const bytes = encodeLog(name, read, node.getClusterVersion(index), () => unknownTime);
     for (let at = 0; at < bytes.length; at += maxPieceBytes)
       yield bytes.subarray(at, at + maxPieceBytes);
     yield name;

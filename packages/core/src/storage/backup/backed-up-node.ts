@@ -68,6 +68,7 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     status: () => group.raft.status(),
     isConnected: (member) => running.peers.connectionTo(member) !== null,
     getClusterTime: () => timekeeper.now(),
+    getClusterVersion: (index) => group.addressBook.version.getAt(index),
     readEntries: (from, to) => group.history.read(from, to),
     // Stop retaining at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
     retainLog: (index) =>
