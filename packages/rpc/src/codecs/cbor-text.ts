@@ -5,9 +5,9 @@ import { isUtf8 } from "node:buffer";
 import { quoteStart } from "@octopii/common";
 
 /** Up to this size, a loop over ASCII text is faster than a call of `isUtf8`. */
-const maxLoopBytes = 64;
-/** The hashes of a small map's keys. For so few, comparing each pair is faster than sorting. */
-const smallHashes = new Int32Array(32);
+const maxLoopBytes = 192;
+/** Up to this many keys, comparing each pair is faster than sorting their hashes. */
+const maxPairedKeys = 24;
 const textType = 3;
 /** The first byte of a text string of 0 bytes. Lengths up to 23 are added to it. */
 const emptyText = 0x60;
@@ -15,11 +15,18 @@ const protoKey = "__proto__";
 
 /** Returns an error message unless `bytes[start, end)` decodes to text without a change. */
 export function findTextProblem(bytes: Uint8Array, start: number, end: number): string | null {
-  if (end - start <= maxLoopBytes) {
-    let bits = 0;
-    for (let at = start; at < end; at++) bits |= bytes[at] as number;
-    if (bits < 0x80) return null;
+  if (end - start > maxLoopBytes) return findUtf8Problem(bytes, start, end);
+  let bits = 0;
+  let at = start;
+  for (; at + 4 <= end; at += 4) {
+    bits |= (bytes[at] as number) | (bytes[at + 1] as number);
+    bits |= (bytes[at + 2] as number) | (bytes[at + 3] as number);
   }
+  for (; at < end; at++) bits |= bytes[at] as number;
+  return bits < 0x80 ? null : findUtf8Problem(bytes, start, end);
+}
+
+function findUtf8Problem(bytes: Uint8Array, start: number, end: number): string | null {
   if (!isUtf8(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start)))
     return "A CBOR text string is not valid UTF-8. Send it as a byte string.";
   const hasMark = bytes[start] === 0xef && bytes[start + 1] === 0xbb && bytes[start + 2] === 0xbf;
@@ -56,26 +63,39 @@ export function findKeyProblem(
 }
 
 /**
- * Recognizes distinct short texts, which most keys are, without decoding them. It compares hashes,
- * so false only means that it is unsure.
+ * Recognizes distinct short texts, which most keys are, without decoding them. False only means
+ * that it is unsure.
  */
 function areDistinctShortTexts(bytes: Uint8Array, keys: readonly number[], from: number): boolean {
-  const count = keys.length - from;
-  const isSmall = count <= smallHashes.length;
-  const hashes = isSmall ? smallHashes : new Int32Array(count);
-  for (let index = 0; index < count; index++) {
-    const at = keys[from + index] as number;
+  const isSmall = keys.length - from <= maxPairedKeys;
+  for (let index = from; index < keys.length; index++) {
+    const at = keys[index] as number;
     const length = (bytes[at] as number) - emptyText;
     if (length < 0 || length > 23) return false;
     if (length === protoKey.length && bytes[at + 1] === protoKey.charCodeAt(0)) return false;
+    if (!isSmall) continue;
+    for (let earlier = from; earlier < index; earlier++) {
+      // The first byte holds the length, so most pairs differ there.
+      const other = keys[earlier] as number;
+      let same = 0;
+      while (same <= length && bytes[at + same] === bytes[other + same]) same++;
+      if (same > length) return false;
+    }
+  }
+  return isSmall || haveDistinctHashes(bytes, keys, from);
+}
+
+function haveDistinctHashes(bytes: Uint8Array, keys: readonly number[], from: number): boolean {
+  const hashes = new Int32Array(keys.length - from);
+  for (let index = 0; index < hashes.length; index++) {
+    const at = keys[from + index] as number;
+    const length = (bytes[at] as number) - emptyText;
     let hash = length;
     for (let byte = at + 1; byte <= at + length; byte++)
       hash = Math.imul(hash, 0x01000193) ^ (bytes[byte] as number);
     hashes[index] = hash;
-    if (!isSmall) continue;
-    for (let earlier = 0; earlier < index; earlier++) if (hashes[earlier] === hash) return false;
   }
-  return isSmall || hashes.sort().every((hash, index) => hash !== hashes[index - 1]);
+  return hashes.sort().every((hash, index) => hash !== hashes[index - 1]);
 }
 
 type Key = string | number | bigint;
