@@ -16,9 +16,12 @@ for await (const message of client.watch("left")) {
   break;
 }
 client.watch("never started");
+const stop = new AbortController();
+await client.watch("aborted", { signal: stop.signal })[Symbol.asyncIterator]().next();
+stop.abort();
 console.log(await client.echo("late", { timeoutMs: 1 }).catch((error) => error.status));
 
 const second = await connect(service, options);
-await second.echo("call");
-await second.close();
+await second.watch("unfinished")[Symbol.asyncIterator]().next();
+await second.close({ timeoutMs: 0 });
 console.log("closed");

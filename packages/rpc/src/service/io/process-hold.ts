@@ -1,5 +1,7 @@
+import { onAbort } from "@octopii/common";
+
 type Messages = AsyncIterableIterator<unknown>;
-type Caller = (request: unknown, options: unknown) => Promise<unknown> | Messages;
+type Caller = (request: unknown, options?: { signal?: AbortSignal }) => Promise<unknown> | Messages;
 
 const maxDelayMs = 2 ** 31 - 1;
 
@@ -14,7 +16,7 @@ const maxDelayMs = 2 ** 31 - 1;
 export class ProcessHold {
   #running = 0;
   #timer: NodeJS.Timeout | null = null;
-  #isClosing = false;
+  #isClosed = false;
 
   /** Returns a client whose calls and streams hold the process. */
   wrapClient<Client extends object>(client: Client): Client {
@@ -22,16 +24,22 @@ export class ProcessHold {
       (call: Caller): Caller =>
       (request, options) => {
         const result = call(request, options);
-        return "then" in result ? this.#during(result) : this.#wrapStream(result);
+        return "then" in result ? this.#during(result) : this.#wrapStream(result, options?.signal);
       };
     const entries = Object.entries(client as Record<string, Caller>);
     return Object.fromEntries(entries.map(([key, call]) => [key, wrap(call)])) as Client;
   }
 
-  /** Holds the process until the client has closed, and then frees the timer. */
+  /**
+   * Holds the process until the client has closed, and then frees the timer. That has ended every
+   * stream, also one whose reader will never ask for its end.
+   */
   close(closing: Promise<void>): Promise<void> {
-    this.#isClosing = true;
-    return this.#during(closing);
+    return this.#during(closing).then(() => {
+      this.#isClosed = true;
+      clearInterval(this.#timer ?? undefined);
+      this.#timer = null;
+    });
   }
 
   /** Holds the process until `work` has settled. */
@@ -40,12 +48,14 @@ export class ProcessHold {
     return work.then(this.#releaseAndReturn, this.#releaseAndThrow);
   }
 
-  /** A stream starts at its first `next()`, and ends when it is done, throws or is returned. */
-  #wrapStream(source: Messages): Messages {
+  /** A stream starts at its first `next()`. It ends when it is done, throws, returns or aborts. */
+  #wrapStream(source: Messages, signal: AbortSignal | undefined): Messages {
+    let stopListening: (() => void) | undefined;
     let state: "new" | "running" | "ended" = "new";
     const end = (): void => {
       if (state === "running") this.#release();
       state = "ended";
+      stopListening?.();
     };
     const onStep = (step: IteratorResult<unknown>): IteratorResult<unknown> => {
       if (step.done) end();
@@ -60,6 +70,7 @@ export class ProcessHold {
         if (state === "new") {
           state = "running";
           this.#acquire();
+          stopListening = onAbort(signal, end);
         }
         return source.next().then(onStep, onError);
       },
@@ -74,17 +85,14 @@ export class ProcessHold {
 
   #acquire(): void {
     this.#running += 1;
+    if (this.#isClosed) return;
     this.#timer ??= setInterval(() => undefined, maxDelayMs);
     this.#timer.ref();
   }
 
   #release(): void {
     this.#running -= 1;
-    if (this.#running > 0 || this.#timer === null) return;
-    this.#timer.unref();
-    if (!this.#isClosing) return;
-    clearInterval(this.#timer);
-    this.#timer = null;
+    if (this.#running === 0) this.#timer?.unref();
   }
 
   readonly #releaseAndReturn = <T>(value: T): T => {
