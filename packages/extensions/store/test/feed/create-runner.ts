@@ -8,10 +8,11 @@ import { ReleaseGate } from "../../src/schema/release-gate.js";
 import { createManualLog } from "../support/manual-log.js";
 import { byCity } from "../tables/directory.js";
 
-/** Creates a runner whose turns and timers a test takes from `rests`. */
+/** Creates a runner whose turns and timers a test takes from `rests`, or else from `ticks`. */
 export function createRunner(maxTotalBytes = Infinity) {
   const log = createManualLog();
   const rests: [delayMs: number, resume: () => void][] = [];
+  const ticks: typeof rests = [];
   const clock = { now: () => log.time.now, wallTime: () => 0 };
   const guard = { clock, runContained: (run: () => unknown) => run() };
   const module = defineStore({
@@ -42,7 +43,7 @@ export function createRunner(maxTotalBytes = Infinity) {
     scheduler: {
       nextTurn: (resume) => void rests.push([0, resume]),
       setTimer(delayMs, resume) {
-        rests.push([delayMs, resume]);
+        (delayMs === 1_000 ? ticks : rests).push([delayMs, resume]);
         return { cancel: () => undefined };
       },
     },
@@ -58,5 +59,5 @@ export function createRunner(maxTotalBytes = Infinity) {
     return subscription;
   };
   const countRuns = () => handlers.readTotals().reduce((sum, { calls }) => sum + calls, 0);
-  return { ...log, runner, rests, countRuns, add };
+  return { ...log, runner, rests, ticks, countRuns, add };
 }

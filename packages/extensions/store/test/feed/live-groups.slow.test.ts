@@ -15,11 +15,11 @@ const listSlow = (length: number, first = 0) =>
   Array.from({ length }, (_, at): Query => ["slowCount", [3, first + at]]);
 
 function createGroups(maxTotalBytes?: number) {
-  const { runner, machine, rests, time, countRuns } = createRunner(maxTotalBytes);
+  const { runner, machine, rests, ticks, time, countRuns } = createRunner(maxTotalBytes);
   const timers: [at: number, run: () => void][] = [];
   /** Runs the next turn or timer, and returns how long it blocked the node. */
   function step(): number {
-    for (const [delayMs, run] of rests.splice(0)) timers.push([time.now + delayMs, run]);
+    for (const [delayMs, run] of [...rests.splice(0), ...ticks.splice(0)]) timers.push([time.now + delayMs, run]);
     const [at = 0, run] = timers.sort(([a], [b]) => a - b).shift() ?? [];
     time.now = Math.max(time.now, at);
     const startedAt = time.now;
@@ -69,6 +69,22 @@ describe("a group of live queries", () => {
     expect(page.next((blockedMs) => expect(blockedMs).toBeLessThan(10))).toEqual(
       Array(500).fill(0),
     );
+  });
+
+  it.each([1, 100, 500])("reruns each of %i idle queries, in a fortieth of the time", (count) => {
+    const { open, step, time, countRuns } = createGroups();
+    const page = open(listSlow(count));
+    page.next();
+    const runUntil = (runs: number): number => {
+      const startedAt = time.now;
+      for (let steps = 0; countRuns() < runs && steps < 10_000; steps++) step();
+      return time.now - startedAt;
+    };
+    runUntil(2 * count);
+    const roundMs = runUntil(3 * count);
+    const expectedMs = Math.max(1_000, 40 * 3 * count);
+    expect(Math.abs(roundMs / expectedMs - 1)).toBeLessThan(0.15);
+    expect(page.hasUnread()).toBe(false);
   });
 
   it("fails the queries that would block the node for longer", () => {

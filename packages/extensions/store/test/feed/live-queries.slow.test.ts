@@ -145,6 +145,17 @@ describe("a live query", () => {
     expect(second.items.length).toBeGreaterThanOrEqual(3);
   });
 
+  it("follows a clock that the store cannot see", async () => {
+    let hasExpired = false;
+    const queries = { read: () => (hasExpired ? "expired" : "valid") };
+    const { world, follower } = await startCluster(defineStore({ name: "clock", queries }));
+    const read = collect(follower().live.read());
+    await world.runFor(5_000);
+    hasExpired = true;
+    await world.runFor(1_100);
+    expect(getResults(read)).toEqual(["valid", "expired"]);
+  });
+
   it("shares one run among identical subscriptions, and none once they end", async () => {
     const { world, run, live, runs, set } = await startBoard();
     const iterators = Array.from({ length: 50 }, () => live.get("a"));

@@ -108,7 +108,7 @@ describe("a bound of another type than the rows", () => {
     });
   });
 
-  it("fails a comparison of two states, unless either has a key of its type", async () => {
+  it("fails a comparison of two states if either has a key of another type", async () => {
     async function* toRows(keys: Key[]) {
       for (const key of keys) yield { key, value: 0 };
     }
@@ -125,7 +125,7 @@ describe("a bound of another type than the rows", () => {
       await expect(compare(range, [["a", 1]], [["b", "1"]])).rejects.toThrow("for key[1]");
       expect(await compare(range, [["b", 1]], [])).toEqual([]);
     }
-    expect(await compare({ lt: "a" }, [1], ["b"])).toEqual([1]);
+    await expect(compare({ lt: "a" }, [1], ["b"])).rejects.toThrow("a string for the key");
     expect(await compare({ gte: "1", lte: "1" }, [1], [])).toEqual([]);
     expect(await compare({ prefix: "a", gt: "" }, [1], ["ab"])).toEqual(["ab"]);
   });
@@ -151,16 +151,18 @@ describe("a bound of another type than the rows", () => {
     });
   });
 
-  it("passes on mixed types, until the rows of its type are deleted", async () => {
+  it("throws on mixed types, until the rows of other types are gone", async () => {
     const { command } = await start();
-    const range: object = { prefix: ["a"], gt: ["a", "z"] };
+    const range: object = { prefix: ["a"], lt: ["a", new Date(9)] };
     await command((rows) => rows.set(1, { user: "a", at: "x" }));
     await command((rows) => {
       rows.set(2, { user: "a", at: date });
       rows.set(3, { user: "a" });
-      expect(rows.by.at.keys(range)).toEqual([2]);
+      expectRefused(rows.by.at, range, "If the rows have both types");
+      expectRefused(rows.by.at, { ...range, gte: ["a", date] }, "where the rows have a string");
+      expectRefused(rows.by.at, { prefix: ["a"], gt: ["a", "z"] }, "where the rows have a date");
       rows.delete(1);
-      expectRefused(rows.by.at, range, "Convert the value to a date");
+      expect(rows.by.at.keys(range)).toEqual([2]);
     });
   });
 

@@ -21,6 +21,8 @@ interface Member {
   readonly leave: () => void;
   /** The part of the caller's budget that it uses. */
   bytes: number;
+  /** Whether it is stale only because time has passed. */
+  isRefresh: boolean;
 }
 
 /** How long a group may block the node in order to reach one revision. */
@@ -61,12 +63,13 @@ export class LiveGroup {
   start(queries: readonly SharedQuery[], minRanAt: number): void {
     for (const [index, query] of queries.entries()) {
       const listener = {
-        onStale: () => this.#markStale(member),
+        onStale: (isRefresh: boolean) => this.#markStale(member, isRefresh),
         // `bytes` is 0 until a member's first outcome, which is new to it even if `isSame` is set.
         onRun: (outcome: Outcome, isSame: boolean) =>
           this.#record(member, outcome, isSame && member.bytes > 0),
       };
-      const member = { index, query, bytes: 0, leave: () => query.members.delete(listener) };
+      const leave = () => query.members.delete(listener);
+      const member: Member = { index, query, bytes: 0, isRefresh: false, leave };
       query.members.add(listener);
       this.#members.add(member);
       this.#markStale(member);
@@ -92,7 +95,7 @@ export class LiveGroup {
     const startedAt = clock.now();
     let mustFinish = false;
     for (const member of this.#stale) {
-      mustFinish ||= this.#unpublished.has(member);
+      mustFinish ||= this.#unpublished.has(member) && !member.isRefresh;
       if (mustFinish ? this.#uninterruptedMs > maxUninterruptedMs : isTurnOver()) return;
       run(member.query);
       if (mustFinish) this.#uninterruptedMs = clock.now() - startedAt;
@@ -110,7 +113,8 @@ export class LiveGroup {
     if (this.#caller.waiting.delete(this)) this.#caller.waiting.add(this);
   }
 
-  #markStale(member: Member): void {
+  #markStale(member: Member, isRefresh = false): void {
+    member.isRefresh = isRefresh;
     this.#stale.add(member);
     this.#caller.waiting.add(this);
     this.#caller.requestTurn();

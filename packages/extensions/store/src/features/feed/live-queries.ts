@@ -49,6 +49,10 @@ interface GroupSubscription {
 const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
 const tickMs = 1_000;
+/** The time per tick for reruns of queries whose rows have not changed. */
+const refreshBudgetMs = tickMs / 40;
+/** Roughly the time that a rerun takes outside its handler, for the query and for each group. */
+const refreshOverheadMs = 0.01;
 /** A new subscriber gets no older result, because a query may read `Date.now()` untracked. */
 const maxResultAgeMs = 1_000;
 /** The limit on the memory of the idle queries. */
@@ -81,6 +85,10 @@ export class LiveQueryRunner {
   /** The log time at which a result ends without any write, for the queries that have one. */
   readonly #deadlines = new Map<SharedQuery, number>();
   #ticker: Timer | null = null;
+  /** Continues where the last tick's budget ended. It sees later changes of the map. */
+  #refreshOrder = this.#queries.values();
+  /** Negative while later ticks pay for a slow query. */
+  #refreshCreditMs = 0;
   #isScheduled = false;
   /** The monotonic time at which the node will have rested as long as it has run queries. */
   #restedAt = -Infinity;
@@ -182,6 +190,7 @@ export class LiveQueryRunner {
     const query = this.#queries.get(id) ?? createSharedQuery(id, name, input);
     this.#queries.set(id, query);
     this.#endIdle(query);
+    this.#updateTicker();
     return query;
   }
 
@@ -276,8 +285,8 @@ export class LiveQueryRunner {
     }
   }
 
-  #markStale(query: SharedQuery): void {
-    if (!query.isStale) for (const member of query.members) member.onStale();
+  #markStale(query: SharedQuery, isRefresh = false): void {
+    if (!query.isStale) for (const member of query.members) member.onStale(isRefresh);
     query.isStale = true;
     if (query.subscriptions.size > 0) this.#enqueue(query);
   }
@@ -401,9 +410,15 @@ export class LiveQueryRunner {
   }
 
   #execute(query: SharedQuery): Run | { readonly error: unknown } {
-    return runLiveQuery(this.#dependencies, query, (catalog) => {
+    const { clock } = this.#dependencies;
+    const startedAt = clock.now();
+    const run = runLiveQuery(this.#dependencies, query, (catalog) => {
       this.#catalog = catalog;
     });
+    const elapsedMs = clock.now() - startedAt;
+    query.costMs = Math.min(elapsedMs, query.lastRunMs ?? refreshBudgetMs);
+    query.lastRunMs = elapsedMs;
+    return run;
   }
 
   /** Replaces what makes a query stale: a write to what it read, or the log time `deadline`. */
@@ -428,7 +443,7 @@ export class LiveQueryRunner {
   }
 
   #updateTicker(): void {
-    if (this.#deadlines.size + this.#idle.size === 0) {
+    if (this.#queries.size === 0) {
       this.#ticker?.cancel();
       this.#ticker = null;
     } else this.#ticker ??= this.#dependencies.scheduler.setTimer(tickMs, () => this.#tick());
@@ -443,8 +458,27 @@ export class LiveQueryRunner {
     for (const [query, since] of this.#idle) if (since <= idleBefore) this.#end(query);
     const now = this.#readTime();
     for (const [query, deadline] of this.#deadlines) if (deadline <= now) this.#markStale(query);
+    this.#refresh();
     this.#ticker = null;
     this.#updateTicker();
+  }
+
+  /**
+   * A query can read `Date.now()`, which no write and no deadline reveals. All queries therefore
+   * rerun in turns, as many in each tick as its budget allows.
+   */
+  #refresh(): void {
+    this.#refreshCreditMs = Math.min(this.#refreshCreditMs, 0) + refreshBudgetMs;
+    for (let left = this.#queries.size; left > 0 && this.#refreshCreditMs > 0; left--) {
+      let query = this.#refreshOrder.next().value;
+      if (query === undefined) {
+        this.#refreshOrder = this.#queries.values();
+        query = this.#refreshOrder.next().value as SharedQuery;
+      }
+      if (query.isStale || isBuiltIn(query) || isUnused(query)) continue;
+      this.#refreshCreditMs -= query.costMs + refreshOverheadMs * (1 + query.members.size);
+      this.#markStale(query, true);
+    }
   }
 
   #readTime(): number {

@@ -6,7 +6,8 @@ export type Outcome = { readonly result: Uint8Array } | { readonly error: unknow
 
 /** A group's interest in a query. */
 interface QueryListener {
-  onStale(): void;
+  /** @param isRefresh - Whether only time has passed, and none of its rows has changed. */
+  onStale(isRefresh: boolean): void;
   onRun(outcome: Outcome, isSame: boolean): void;
 }
 
@@ -41,6 +42,9 @@ export interface SharedQuery {
   outcome: Outcome | null;
   /** The monotonic time at which the last run ended. */
   ranAt: number;
+  lastRunMs: number | undefined;
+  /** The shorter of the last two runs, because a pause of the process makes one look slow. */
+  costMs: number;
   /** The memory of the last result and its ranges. */
   bytes: number;
 }
@@ -59,6 +63,8 @@ export const createSharedQuery = (id: string, name: string, input: Uint8Array): 
   revision: 0,
   outcome: null,
   ranAt: -Infinity,
+  lastRunMs: undefined,
+  costMs: 0,
   bytes: 0,
 });
 

@@ -67,7 +67,7 @@ function listBoundFields({ table, prefix, gt, gte, lt, lte }: TableRange): Bound
 /**
  * Yields the differences within a range, in constant memory. Both inputs must be in key order,
  * and include the rows outside the bounds. For rows that are already selected, pass no bounds.
- * @throws {StoreError} `INVALID_VALUE` after the last row, if the keys have only other types than a
+ * @throws {StoreError} `INVALID_VALUE` after the last row, if a key has another type than a
  *   bound. To detect that before you act on a difference, read a page of the range first.
  */
 export async function* compareRows(
