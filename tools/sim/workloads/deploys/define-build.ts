@@ -79,8 +79,8 @@ const getTable = ({ db }: Context, name: TableName): Table<Fields> | undefined =
   Reflect.get(db, name);
 
 /**
- * Moves the rows that handlers no longer see out of the model, for the checks to judge. Of the other
- * rows, it checks the defaults, and adds a generated one to the model, because it must be stored.
+ * Moves the rows that handlers no longer see out of the model, for the checks to judge. Checks the
+ * defaults of the others, and adds a generated one to the model, because it must be stored.
  */
 function recordExpired(context: Context, build: Build): void {
   const { db, now } = context;

@@ -142,7 +142,7 @@ export function applyBackfills(
 }
 
 function removeBackfill(catalog: Catalog, table: StoredTable): void {
-  // An unfinished pass stores its position under its ID, as an index does, and is cleaned up like one.
+  // An unfinished pass stores its position as an index does, and is cleaned up like one.
   if (table.backfill && table.backfill.skippedRows === undefined)
     catalog.dropped.push(table.backfill.id);
   delete table.backfill;

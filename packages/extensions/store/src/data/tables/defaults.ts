@@ -16,7 +16,7 @@ import { hasSameValues } from "./validate-row.js";
 // Until a backfill has written those rows, each read adds their defaults.
 //
 // A read cannot add a default that differs on each call, such as a random ID, because the next read
-// would return another value. The call waits instead, while the leader writes the rows that it read.
+// would return another value. The call waits instead, while the leader writes its rows.
 
 /** A stored row, decoded and with the defaults that it lacked. */
 export interface FilledRow {

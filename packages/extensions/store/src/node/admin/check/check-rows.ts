@@ -4,7 +4,7 @@ import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.js";
 import type { Structures } from "../../../data/encoding/structures.js";
 import type { Catalog } from "../../../data/machine/catalog.js";
-import { fillDefaults } from "../../../data/tables/defaults.js";
+import { type FilledRow, fillDefaults } from "../../../data/tables/defaults.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
 import { formatRowKey } from "../../../data/tables/index-entries.js";
 import { inspectStoredRow } from "../../../data/tables/inspect-row.js";
@@ -107,25 +107,14 @@ export async function checkRows(
       const table = getTableName(rowKey);
       record(table, rowKey, compareStored(table, rowKey, old));
     }
-  for (const [table, definition] of Object.entries(tables)) {
-    const { schema } = definition;
+  for (const [table, { schema, indexes }] of Object.entries(tables)) {
     if (schema === undefined) continue;
     const structures = view.getStructures(table);
-    const unique = definition.indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
+    const unique = indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
     for (const { rowKey, stored } of scanTable(view, table)) {
-      // A backfill skips duplicates, so only a volatile default can fill a unique field.
-      const isFilled = (path: Path): boolean =>
-        !unique.some((field) => `${field.replace("[]", "")}.`.startsWith(`${path.join(".")}.`)) ||
-        fillDefaults(schema, structures, stored)?.added.some(
-          ({ name, isVolatile }) => isVolatile && name === path.at(-1),
-        ) === true;
-      const applyBackfill = ([effect, path, detail]: Difference): Difference => [
-        effect === "missing" && isFilled(path) ? "backfilled" : effect,
-        path,
-        detail,
-      ];
       const differences = compareWithSchema(table, schema, () => structures.decode(stored));
-      record(table, rowKey, Array.from(differences, applyBackfill));
+      const fill = () => fillDefaults(schema, structures, stored);
+      record(table, rowKey, markBackfilled(differences, unique, fill));
     }
   }
   return [...found].map(([name, { effect, message, tally }]) =>
@@ -135,6 +124,19 @@ export async function checkRows(
       tally,
     ),
   );
+}
+
+/** A backfill skips duplicates, so only a volatile default can fill one of the `unique` fields. */
+function* markBackfilled(
+  differences: Iterable<Difference>,
+  unique: readonly string[],
+  fill: () => FilledRow | null,
+): Generator<Difference> {
+  const isFilled = (path: Path): boolean =>
+    !unique.some((field) => `${field.replace("[]", "")}.`.startsWith(`${path.join(".")}.`)) ||
+    fill()?.added.some(({ name, isVolatile }) => isVolatile && name === path.at(-1)) === true;
+  for (const [effect, path, detail] of differences)
+    yield [effect === "missing" && isFilled(path) ? "backfilled" : effect, path, detail];
 }
 
 /** @param decode - Returns a new copy of the row, because a schema may change its argument. */
