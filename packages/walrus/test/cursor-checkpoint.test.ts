@@ -41,7 +41,7 @@ test.each([undefined, "3", 1.5, { index: 3 }, 9])("rejects the index %o", async 
   const { cursor, getPositions } = await begin();
   await cursor.peek();
   await expect(cursor.checkpoint(index as number)).rejects.toThrow(RangeError);
-  expect(getPositions()).toEqual([1, undefined]);
+  expect(getPositions()).toEqual([1, 1]);
 });
 
 test("acknowledges no replacement, whenever the truncation happens", async () => {

@@ -112,3 +112,14 @@ test("an append and its acknowledgement check only the readers of their topic", 
   await log.close();
   expect(await Promise.all(idle)).toMatchObject([{ done: true }, { done: true }]);
 });
+
+test("protects a cursor whose first job has failed, also after a restart", async () => {
+  const { log, open, cursor } = await begin();
+  await cursor.consume();
+  await log.cursor("a", "only peeks").peek();
+  await log.close();
+  const reopened = await open();
+  await expect(reopened.truncateFront("a", 5)).rejects.toThrow('Cursor "c"');
+  await reopened.dropCursor("a", "c");
+  await reopened.truncateFront("a", 5);
+});

@@ -143,7 +143,7 @@ test("redelivers unprocessed entries after a crash by default", async () => {
   expect(indexes(await crashed.cursor("a", "worker").consume())).toEqual(jobs);
 });
 
-test("stores an at-least-once position only on checkpoint()", async () => {
+test("advances an at-least-once position only on checkpoint()", async () => {
   const disk = new CrashDisk();
   const log = await filled(30, {}, disk);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
@@ -153,7 +153,7 @@ test("stores an at-least-once position only on checkpoint()", async () => {
   // A consumer that caught an error receives the entries again, and acknowledges only these.
   expect(indexes(await cursor.consume({ maxEntries: 2 }))).toEqual([1, 2]);
   await cursor.peek();
-  expect(await after()).toBe(undefined);
+  expect(await after()).toBe(1);
   await cursor.checkpoint(2);
   expect(await after()).toBe(3);
   await cursor.consume();
