@@ -179,3 +179,32 @@ it("accepts an at sign in the prefix, and hides only credentials", async () => {
   expect(describeDestination({ destination })).toBe("s3://bucket/a:b@production");
   expect(describeDestination({ destination: "s3://key:se/c?r@t@bucket/a" })).toBe("s3://bucket/a");
 });
+
+it("names the HTTP status of a response that is no S3 error", async () => {
+  const { destination } = await serve(() => [403, "Unknown"]);
+  await expect(listBackups({ destination })).rejects.toThrow("HTTP status 403");
+});
+
+// Later releases of Node.js read the variables themselves, but only when they start.
+it("uses the proxy of NODE_USE_ENV_PROXY on a Node.js that ignores that variable", async () => {
+  vi.spyOn(process, "allowedNodeEnvironmentFlags", "get").mockReturnValue(new Set());
+  const bucket = await serve();
+  const proxy = await serve();
+  for (const name of ["no_proxy", "NO_PROXY", "npm_config_no_proxy"]) vi.stubEnv(name, undefined);
+  for (const name of ["http_proxy", "npm_config_http_proxy"]) vi.stubEnv(name, proxy.endpoint);
+  /** Returns whether the bucket and the proxy received a request. */
+  const copy = async (): Promise<boolean[]> => {
+    const destination = await bucket.open();
+    const bytes = Buffer.alloc(3_000_000, "order");
+    await destination.put("part", bytes);
+    expect(bytes.equals((await destination.get("part")) as Uint8Array)).toBe(true);
+    return [bucket, proxy].map(({ requests }) => requests.splice(0).length > 0);
+  };
+  vi.stubEnv("NODE_USE_ENV_PROXY", "1");
+  expect(await copy()).toEqual([false, true]);
+  vi.stubEnv("NO_PROXY", "127.0.0.1");
+  expect(await copy()).toEqual([true, false]);
+  vi.stubEnv("NO_PROXY", undefined);
+  vi.stubEnv("NODE_USE_ENV_PROXY", undefined);
+  expect(await copy()).toEqual([true, false]);
+});
