@@ -136,8 +136,12 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
         delete row.bonus;
       }),
     ],
+    ['loses "credits"', rebuild((row) => ({ ...row, credits: (row.credit ?? 0) * 100 }))],
+    ['loses "credits"', rebuild(({ credit = 0, ...rest }) => ({ ...rest, credits: credit }))],
+    ['loses "tags"', rebuild((row) => Object.assign({}, row, { tags: row.tag ?? [] }))],
+    ["stores undefined at state.0.label", edit((row) => (row.label = `${row.credit} credits`))],
     ['reads "isActive"', (all) => new Map([...all].filter(([, row]) => row.isActive))],
-    ["stores undefined at state.0.credits", rebuild((row) => ({ ...row, credits: row.credit }))],
+    ["stores undefined at state.0.points", rebuild((row) => ({ ...row, points: row.credit }))],
     ["stores NaN at state.0.cents", edit((row) => (row.cents = row.dollars * 100))],
     ["stores NaN at state.0.total", edit((row) => (row.total = row.credits + row.bonus))],
     ["stores NaN at state.NaN", (all) => void all.set(Number(all.get(0).tags[0]), {})],
@@ -150,6 +154,23 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
     ["tests first", rebuild((row) => ({ note: "note" in row ? row.note : "" }))],
     ["carries an absent property", rebuild((row) => ({ ...row, note: row.note }))],
     ["copies the rest", rebuild((row) => ({ ...cloneState(row), label: row.note ?? "" }))],
+    [
+      "converts a field that it has also copied",
+      rebuild((row) => ({ ...row, credits: row.credits * 100, label: row.note ?? "" })),
+    ],
+    [
+      "renames a field in a copy",
+      rebuild((row) => {
+        const { credits, ...rest } = { ...row };
+        return { ...rest, points: credits, label: row.note ?? "" };
+      }),
+    ],
+    [
+      "lists the keys before it converts the last",
+      edit((row) => {
+        if (Object.keys(row).length > 0 && !row.isExempt) row.ratio = String(row.ratio);
+      }),
+    ],
     ["moves a stored NaN", rebuild(({ ratio }) => ({ share: ratio }))],
     [
       "adds a default and deletes a field",
@@ -163,6 +184,42 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
   ])("gives the result of plain JavaScript if it %s", async (_what, step) => {
     const copy = structuredClone(rows);
     expect(await migrate(rows, new Map(), step)).toEqual(step(copy) ?? copy);
+  });
+});
+
+describe("a migration that looks up IDs in an object", () => {
+  const people = [{ id: "ada" }, { id: "bob" }];
+  const roles = { ada: "admin", deleted: "guest" };
+
+  it.each<[string, object, (state: Row) => unknown]>([
+    [
+      "and drops a row that no ID refers to",
+      { people, roles },
+      (old) => ({ people: old.people.map(({ id }: Row) => ({ id, role: old.roles[id] ?? "" })) }),
+    ],
+    [
+      "and stores undefined for a missing one",
+      { people: new Map([1, 2].map((id) => [id, {}])), roles: { 1: "admin" } },
+      (old) => {
+        for (const [id, row] of old.people) row.role = old.roles[id];
+      },
+    ],
+    [
+      "that is empty",
+      { people, roles: {} },
+      (old) => {
+        for (const row of old.people) row.role = old.roles[row.id];
+      },
+    ],
+  ])("is accepted %s", async (_what, state, step) => {
+    const copy = structuredClone(state);
+    expect(await migrate(state, {}, step)).toEqual(step(copy) ?? copy);
+  });
+
+  it("is told from one whose misspelled name is also a stored value", async () => {
+    const ledger = new Map([[1, { type: "credit", credits: 5 }]]);
+    const step = rebuild((row) => ({ type: row.type, points: row.credit ?? 0 }));
+    await expect(migrate(ledger, new Map(), step)).rejects.toThrow('loses "credits"');
   });
 });
 

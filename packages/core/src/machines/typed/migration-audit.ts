@@ -4,8 +4,10 @@ import {
   type Delta,
   forEachChild,
   getChild,
+  getKind,
   hashState,
   isCollection,
+  isRecordKind,
 } from "@octopii/typed-state";
 
 /** Promises, `JSON.stringify` and helpers such as those of lodash test any object for these. */
@@ -40,8 +42,18 @@ function forEachChange(
 
 const formatPath = ({ path, key }: Child): string => [...path, key].map(String).join(".");
 
-const contains = (delta: Delta, value: unknown): boolean =>
-  Array.isArray(delta) ? delta.some((part) => contains(part, value)) : Object.is(delta, value);
+const contains = (delta: Delta, matches: (value: unknown) => boolean): boolean =>
+  Array.isArray(delta) ? delta.some((part) => contains(part, matches)) : matches(delta);
+
+/** A template literal turns a missing property into that word. */
+const showsUndefined = (value: unknown): boolean =>
+  value === undefined || (typeof value === "string" && value.includes("undefined"));
+
+function listNames(stored: object): string[] {
+  const names: string[] = [];
+  forEachChild(stored, (_value, key) => names.push(key as string));
+  return names;
+}
 
 /** Equal stored values have the same summary, also if one is a copy. */
 const summarize = (value: unknown): unknown => (isObject(value) ? hashState(value) : value);
@@ -56,19 +68,39 @@ const summarize = (value: unknown): unknown => (isObject(value) ? hashState(valu
 export class MigrationAudit {
   /** The names that some object had when they were read. */
   readonly #found = new Set<unknown>();
+  /** Those that were read by name. `{ ...row, credits: 0 }` only copies the value that it loses. */
+  readonly #used = new Set<unknown>();
   /** For each other name, the stored objects that lacked it, with their views. */
   readonly #missed = new Map<string, Map<object, object>>();
 
-  readonly recordRead = (stored: object, name: string, view: object): void => {
-    if (this.#found.has(name)) return;
+  /** The object that is being copied, and the key that the copy reads next. */
+  #copied: object | null = null;
+  #copiedKey: unknown = null;
+
+  /** A spread lists the keys, and then reads the descriptor and the value of each in turn. */
+  onOwnKeys(stored: object): void {
+    this.#copied = stored;
+    this.#copiedKey = null;
+  }
+
+  onDescriptor(stored: object, key: unknown): void {
+    if (stored !== this.#copied || this.#copiedKey !== null) this.#copied = null;
+    this.#copiedKey = key;
+  }
+
+  onGet(stored: object, name: string, view: object): void {
+    if (stored !== this.#copied || name !== this.#copiedKey) this.#copied = null;
+    this.#copiedKey = null;
+    if (this.#used.has(name)) return;
     if (getChild(stored, name) !== absent) {
       this.#found.add(name);
+      if (this.#copied === null) this.#used.add(name);
       this.#missed.delete(name);
-    } else if (!isProbe(name)) {
+    } else if (!this.#found.has(name) && !isProbe(name)) {
       const objects = this.#missed.get(name) ?? new Map<object, object>();
       this.#missed.set(name, objects.set(stored, view));
     }
-  };
+  }
 
   /** Call it when the migration returns. `row.note ??= ""` adds a property, and expects none. */
   ignoreAssigned(): void {
@@ -80,7 +112,10 @@ export class MigrationAudit {
 
   /** Returns what the migration from `before` to `after` did wrong, and the remedy; or null. */
   findProblem(before: object, after: object, delta: Delta): string | null {
-    const loss = this.#findUnreadLoss(before, after) ?? this.#findUndefined(before, after, delta);
+    const findLoss = () =>
+      this.#findUnreadLoss(before, after) ?? this.#findUndefined(before, after, delta);
+    let loss = findLoss();
+    if (loss !== null && this.#ignoreLookups(before)) loss = findLoss();
     if (loss !== null) {
       const name = JSON.stringify(loss.name.slice(0, 64));
       return `reads ${name} only from objects that lack it, and ${loss.effect}. Correct the name. If the property is optional, test for it first: ${name} in row ? row[${name}] : fallback.`;
@@ -88,6 +123,34 @@ export class MigrationAudit {
     const path = findNewNaN(before, after, delta);
     if (path === null) return null;
     return `stores NaN at ${path}. Correct the names that it reads, and give an optional number a default with ??.`;
+  }
+
+  /**
+   * `roles[user.id]` may find nothing, and is no misspelling. Such a name is also a value or a
+   * Map's key in the state. A misspelled one can be too, so the same must hold for a name that the
+   * object has, unless it is empty. This visits the whole state, and returns whether it ignored a
+   * read.
+   */
+  #ignoreLookups(state: object): boolean {
+    const names = new Set(this.#missed.keys());
+    const missedObjects = new Set([...this.#missed.values()].flatMap((one) => [...one.keys()]));
+    for (const stored of missedObjects) for (const name of listNames(stored)) names.add(name);
+    const ids = new Set<string>();
+    forEachChange(state, absent, ({ parent, key, value }) => {
+      const id = isRecordKind(getKind(parent)) ? value : key;
+      for (const one of [id, value]) if (!isObject(one) && names.has(`${one}`)) ids.add(`${one}`);
+    });
+    const tables = new Set(
+      [...missedObjects].filter((stored) => {
+        const own = listNames(stored);
+        return own.length === 0 || own.some((name) => ids.has(name));
+      }),
+    );
+    const { size } = this.#missed;
+    for (const [name, objects] of this.#missed)
+      if (ids.has(name) && [...objects.keys()].every((stored) => tables.has(stored)))
+        this.#missed.delete(name);
+    return this.#missed.size < size;
   }
 
   #findUnreadLoss(before: object, after: object): { name: string; effect: string } | null {
@@ -99,15 +162,21 @@ export class MigrationAudit {
     const unread = new Map<unknown, Map<unknown, string>>();
     forEachChange(before, after, ({ parent, key, value }) => {
       const name = missedNames.get(parent);
-      if (name === undefined || this.#found.has(key) || value === undefined) return;
+      if (name === undefined || this.#used.has(key) || value === undefined) return;
       const values = unread.get(key) ?? new Map<unknown, string>();
       unread.set(key, values.set(summarize(value), name));
     });
     if (unread.size === 0) return null;
-    forEachChange(after, before, ({ key, value }) => unread.get(key)?.delete(summarize(value)));
-    for (const [key, values] of unread)
+    const overwritten = new Set<unknown>();
+    forEachChange(after, before, ({ key, value }) => {
+      if (unread.get(key)?.delete(summarize(value)) === false) overwritten.add(key);
+    });
+    for (const [key, values] of unread) {
+      // The migration may have renamed a copied property in the copy, whose reads are not seen.
+      if (this.#found.has(key) && !overwritten.has(key)) continue;
       for (const name of values.values())
         return { name, effect: `loses "${String(key)}" without reading it` };
+    }
     return null;
   }
 
@@ -117,19 +186,19 @@ export class MigrationAudit {
     delta: Delta,
   ): { name: string; effect: string } | null {
     const [name] = this.#missed.keys();
-    if (name === undefined || !contains(delta, undefined)) return null;
+    if (name === undefined || !contains(delta, showsUndefined)) return null;
     // `{ note: row.note }` only carries an optional property over.
     const path = findIncrease(
       before,
       after,
-      ({ key, value }) => value === undefined && !this.#missed.has(key as string),
+      ({ key, value }) => showsUndefined(value) && !this.#missed.has(key as string),
     );
     return path === null ? null : { name, effect: `stores undefined at ${path}` };
   }
 }
 
 function findNewNaN(before: object, after: object, delta: Delta): string | null {
-  if (!contains(delta, Number.NaN)) return null;
+  if (!contains(delta, Number.isNaN)) return null;
   return findIncrease(before, after, ({ key, value }) => Number.isNaN(value) || Number.isNaN(key));
 }
 
