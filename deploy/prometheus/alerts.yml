@@ -192,6 +192,15 @@ groups:
             The data of node {{ $labels.node }} of {{ $labels.cluster }} is filling its memory.
           runbook: docs/operations/alerts-space.md#octopiimemorylow
 
+      - alert: OctopiiKeysNearLimit
+        expr: octopii_alarm_active{type="keysNearLimit"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The idempotency keys of {{ $labels.cluster }} are close to their limit.
+          runbook: docs/operations/alerts-space.md#octopiikeysnearlimit
+
       - alert: OctopiiSpaceRunningOut
         expr: |
           octopii_data_size_bytes / octopii_data_quota_bytes > 0.8

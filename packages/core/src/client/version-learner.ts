@@ -1,6 +1,9 @@
+import { isRpcError } from "@octopii/rpc";
 import { isEarlyError } from "../protocol/early-error.js";
 import { isOpen, orderVersion } from "../protocol/envelope.js";
 import { toCallerError } from "../protocol/error-mapping.js";
+import { withOutcome } from "../protocol/retry.js";
+import { CoreError, isCoreError } from "../types/errors.js";
 
 /**
  * Learns the cluster's version from the responses to a client's proposals.
@@ -12,6 +15,20 @@ import { toCallerError } from "../protocol/error-mapping.js";
  */
 export class VersionLearner {
   version = 1;
+
+  /** Settles like a response of `versionMethod`, which an older node does not have. */
+  async confirm(version: number, response: Promise<void>): Promise<void> {
+    try {
+      await response;
+    } catch (cause) {
+      const error = toCallerError(cause);
+      if (!isRpcError(isCoreError(error) && error.cause, "OCTOPII_RPC_UNIMPLEMENTED"))
+        throw withOutcome(error, "failed");
+      const message = `The call needs cluster version ${version}, but a member runs an older release of Octopii. Upgrade every member.`;
+      throw new CoreError("OCTOPII_UNAVAILABLE", message, { cause });
+    }
+    this.version = Math.max(this.version, version);
+  }
 
   /** Settles like the response to a proposal that carried the metadata. */
   async read(request: Uint8Array, response: Promise<Uint8Array>): Promise<Uint8Array> {

@@ -14,7 +14,13 @@ import type { RaftGroup } from "../replication/raft-group.js";
 export interface Components
   extends Pick<
     RaftMember,
-    "membership" | "bootstrap" | "listenAddress" | "wal" | "walrus" | "snapshots"
+    | "membership"
+    | "bootstrap"
+    | "listenAddress"
+    | "wal"
+    | "walrus"
+    | "snapshots"
+    | "listOlderMembers"
   > {
   readonly transport: Transport;
   /** Null if a transport was passed in. */

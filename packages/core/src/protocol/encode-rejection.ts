@@ -10,6 +10,10 @@ export interface EncodedRejection {
   readonly fields?: Uint8Array | undefined;
 }
 
+export const droppedRejection: EncodedRejection = {
+  rejection: "The command was rejected, but the reason is no longer kept.",
+};
+
 type Fields = Partial<Pick<Rejection, "code" | "data">>;
 
 const fieldsCodec: Codec<Fields> = cborCodec();

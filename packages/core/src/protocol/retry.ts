@@ -15,7 +15,7 @@ import type { RetryTimers } from "./retry-timers.js";
 
 const rulesByKind = {
   call: callRules,
-  session: { ...callRules, again: anything },
+  session: { ...callRules, again: anything, minClusterVersion: anything },
 };
 type CallKind = "call" | "session";
 

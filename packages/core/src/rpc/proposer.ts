@@ -26,6 +26,7 @@ interface Parts {
   readonly retryTimers: RetryTimers;
   readonly diskMonitor: DiskMonitor;
   readonly forwarder: Forwarder;
+  listOlderMembers(version: number): readonly number[];
 }
 
 interface ProposerOwner extends Pick<SessionDependencies, "query" | "describeCauses"> {
@@ -57,6 +58,7 @@ export class Proposer {
       findCommandError: (command) =>
         owner.isAccepting() ? findCommandError(command, config.maxEntryBytes) : closedNodeError(),
       getClusterVersion: () => this.#group?.addressBook.version.current ?? 1,
+      expectClusterVersion: async (version) => this.expectClusterVersion(version),
       send: (bytes, limits, stateMachine) => {
         this.#checkAddressee(stateMachine);
         // A call that began before `close()` continues for as long as the node drains.
@@ -86,6 +88,19 @@ export class Proposer {
       return response.then((id) => concatBytes([id, Buffer.from(` ${version.current}`)]));
     };
     return this.#owner.createRetryContext(options).run(attempt, undefined, this.#owner.pending);
+  }
+
+  /** @throws {CoreError} `UNAVAILABLE` unless this node has applied the record of `version`. */
+  expectClusterVersion(version: number): void {
+    const parts = this.#owner.expectReady(!this.#context.retryTimers.isClosed);
+    if (parts.group.addressBook.version.current >= version) return;
+    const older = parts.listOlderMembers(version);
+    const remedy =
+      older.length === 0
+        ? "Every member supports it, so retry shortly."
+        : `These members are down or run an older release of Octopii: ${older.join(", ")}. Upgrade and start them.`;
+    const message = `The call needs cluster version ${Number(version)}. ${remedy}`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message);
   }
 
   #checkAddressee(stateMachine: string | undefined): void {

@@ -19,10 +19,8 @@ it("lists and calls the handlers of a typed machine", async () => {
   expect(await octopii("call", "add", "1", "--kind", "query")).toMatchObject(
     failure(2, "has no query add"),
   );
-  expect(await octopii("call", "add", "1", "--idempotency-key", "a")).toMatchObject(
-    failure(2, "needs a store"),
-  );
-  expect(await operate("call", "total", "--json")).toBe('{"result":5}\n');
+  for (const _attempt of [1, 2]) await operate("call", "add", "1", "--idempotency-key", "a");
+  expect(await operate("call", "total", "--json")).toBe('{"result":6}\n');
 });
 
 it("sends no command to a hand-written machine", async () => {

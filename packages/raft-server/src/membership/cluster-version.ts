@@ -5,7 +5,8 @@ import { decodeConfigurationChange, readInitialVersion } from "@octopii/raft/int
 /**
  * The newest cluster version that this release can run.
  * - 1: a cluster whose log records no version.
- * - 2: a `Rejection` rolls back to the savepoint of its command.
+ * - 2: a `Rejection` rolls back to the savepoint of its command. Sessions order their commands
+ *   and expire their results, and typed commands take idempotency keys.
  */
 export const latestClusterVersion = 2;
 

@@ -72,6 +72,14 @@ export class VersionUpgrader {
     });
   }
 
+  /** Returns the other members that keep the cluster below `version`. */
+  listOlderMembers(version: number): NodeId[] {
+    const { id, configuration } = this.#dependencies.raft.status();
+    return listMembers(configuration).filter(
+      (member) => member !== id && this.#getSupported(member) < version,
+    );
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();

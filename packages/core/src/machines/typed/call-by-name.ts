@@ -1,5 +1,6 @@
 import type { CallOptions, Replicated } from "../../types/call-options.js";
 import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
+import { omitKey, type TypedCommandOptions } from "./command-options.js";
 
 /** Returns the names of a typed machine's commands and queries, on the serving node. */
 export async function listHandlers(
@@ -19,10 +20,12 @@ export async function callByName(
   target: Replicated,
   name: string,
   input: unknown,
-  options?: CallOptions,
+  given: TypedCommandOptions = {},
 ): Promise<unknown> {
+  const { idempotencyKey: key, ...options } = given;
+  const proposeOptions = omitKey(name, given);
   const { queries } = await listHandlers(target, options);
-  const request = encodeCall({ name, input, release: null });
-  if (queries.includes(name)) return decodeResult(await target.query(request, options));
-  return decodeResult(await target.propose(request, options));
+  const call = { name, input, release: null };
+  if (queries.includes(name)) return decodeResult(await target.query(encodeCall(call), options));
+  return decodeResult(await target.propose(encodeCall({ ...call, key }), proposeOptions));
 }

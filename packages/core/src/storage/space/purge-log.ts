@@ -34,7 +34,8 @@ export async function purgeLogOnRequest(
   const { raft, stateMachine } = running.group;
   await raft.readIndex(retries.limits);
   // Every snapshot has the results that the sessions keep, and a result may quote a deleted value.
-  if (stateMachine.sessions.size > 0) await propose(encodePurge(), retries.limits);
+  const hasKeys = (stateMachine.hooks?.keys.bytes ?? 0) > 0;
+  if (stateMachine.sessions.size > 0 || hasKeys) await propose(encodePurge(), retries.limits);
   return purgeLog(context, running, retries.limits);
 }
 

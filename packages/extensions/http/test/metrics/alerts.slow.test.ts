@@ -67,6 +67,7 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   [{ 'alarm_active{type="diskLow"}': 1 }, "DiskLow"],
   [{ 'alarm_active{type="overloaded"}': 1 }, "Overloaded"],
   [{ 'alarm_active{type="leaderTaskStuck"}': 1 }, "LeaderTaskStuck"],
+  [{ 'alarm_active{type="keysNearLimit"}': 1 }, "KeysNearLimit"],
   [{ 'alarm_active{type="memoryLow"}': 1 }, "MemoryLow"],
   [{ 'alarm_active{type="clockSkew"}': 1 }, "ClockSkew"],
   [{ 'alarm_active{type="timeAhead"}': 1 }, "TimeAhead"],

@@ -24,8 +24,6 @@ import type { Key } from "./table.js";
  *   attempt.
  * - `OCTOPII_STORE_JOB_FAILED`: The job of `jobs.wait()` has no result. `details.state` is
  *   undefined if it does not exist. Remedy: Fix `details.error`, and retry the job.
- * - `OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED`: The key was used with another command or input. Remedy:
- *   Give each operation its own key.
  * - `OCTOPII_STORE_REVISION_UNAVAILABLE`: A watch's revision has left the history, precedes a
  *   migration, or does not exist. Remedy: Read the rows again, and watch from there.
  * - `OCTOPII_STORE_MIGRATION_FAILED`: A migration threw `cause` or timed out, and no node can
@@ -40,7 +38,6 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_INDEX_NOT_READY"
   | "OCTOPII_STORE_LEASE_LOST"
   | "OCTOPII_STORE_JOB_FAILED"
-  | "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED"
   | "OCTOPII_STORE_REVISION_UNAVAILABLE"
   | "OCTOPII_STORE_MIGRATION_FAILED"
   | "OCTOPII_STORE_UNSUPPORTED_RUNTIME";

@@ -1,0 +1,37 @@
+import { checkArgument, rule } from "@octopii/common";
+import { orderVersion } from "../../protocol/envelope.js";
+import type { ProposeOptions, SessionCallOptions } from "../../protocol/session-call.js";
+
+/** Options of a typed command. */
+export interface TypedCommandOptions extends SessionCallOptions {
+  /**
+   * Makes the command run once, although several processes may call it. For 24 hours, a call with
+   * the same key receives the result or the rejection of the first one. Any other error leaves the
+   * key unused. With another command or input, the call fails with `IDEMPOTENCY_KEY_REUSED`.
+   *
+   * It has 1 to 256 characters. All callers and commands share the keys, so prefix a key that a
+   * user has chosen with that user's ID. See also the definition's option `idempotency`.
+   */
+  readonly idempotencyKey?: string | undefined;
+}
+
+const maxKeyChars = 256;
+/** Encoding replaces a lone surrogate, which would make different keys equal. */
+const aKey = rule(
+  `a well-formed string of 1 to ${maxKeyChars} characters`,
+  (key) => typeof key === "string" && key.length <= maxKeyChars && /^\P{Surrogate}+$/u.test(key),
+);
+
+/**
+ * Returns the options for `propose`. The key itself travels in the command's bytes, where a wrapper
+ * cannot lose it.
+ * @throws {TypeError} if the key is invalid.
+ */
+export function omitKey(
+  name: string,
+  { idempotencyKey, ...rest }: TypedCommandOptions,
+): ProposeOptions {
+  if (idempotencyKey === undefined) return rest;
+  checkArgument(`${name}()`, "options.idempotencyKey", idempotencyKey, aKey);
+  return Object.assign(rest, { minClusterVersion: orderVersion });
+}

@@ -1,0 +1,44 @@
+import { encodeExpireKeys, orderVersion } from "../../protocol/envelope.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError } from "../../types/errors.js";
+import type { IdempotencyKeys } from "../../types/executor-hooks.js";
+import { type Feature, roundMs } from "../../types/feature.js";
+
+/** The shares of the limit at which the alarm is raised and cleared. */
+const raisedShare = 0.8;
+const clearedShare = 0.7;
+
+/**
+ * Gives a typed machine's idempotency keys the cluster's time, logs their expiry on the leader, and
+ * raises `keysNearLimit`. One wrong clock does not move that time, so it cannot drop a key early.
+ * @param getTime - Returns null while the cluster's time is not known.
+ */
+export function maintainKeys(
+  group: RaftGroup,
+  keys: IdempotencyKeys,
+  getTime: () => number | null,
+): Feature {
+  keys.getTime = () => {
+    const time = group.addressBook.version.current >= orderVersion ? getTime() : null;
+    if (time !== null) return time;
+    const message = `An idempotency key needs the cluster's time and cluster version ${orderVersion}, and the leader does not have both yet. Retry shortly.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message);
+  };
+  const expire = async (): Promise<void> => {
+    if (group.raft.status().role !== "leader") return;
+    const time = Math.floor(keys.getTime());
+    if (time >= keys.nextExpiry)
+      await group.propose(encodeExpireKeys(time), { timeoutMs: roundMs });
+  };
+  return {
+    runRound() {
+      if (keys.bytes < clearedShare * keys.maxBytes) group.alarms.clear("keysNearLimit");
+      else if (keys.bytes >= raisedShare * keys.maxBytes) {
+        const message = `The idempotency keys take over ${raisedShare * 100}% of their limit of ${keys.maxBytes} bytes. At the limit, commands with a new key fail. Raise idempotency.maxBytes in the definition, or return smaller results.`;
+        group.alarms.raise({ type: "keysNearLimit", message });
+      }
+      // The next round makes up for a failure.
+      if (keys.bytes > 0) expire().catch(() => undefined);
+    },
+  };
+}
