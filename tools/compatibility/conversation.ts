@@ -13,7 +13,9 @@ type Sender = "client" | "server";
 /** Returns the frame to deliver in place of `frame`. */
 type Replace = (name: string, frame: Buffer) => Uint8Array;
 
-/** @param getPrefix - Names the calls that a later release has inserted, so that no others shift. */
+/**
+ * @param getPrefix - Names the calls that a later release has inserted, so that no others shift.
+ */
 type Tap = (transport: Transport, getPrefix?: () => string) => Transport;
 
 /** Makes calls one at a time over `tap(transport)`, and asserts their results. */
@@ -52,7 +54,8 @@ export function defineConversation(scenario: Scenario): Format {
 
 /**
  * A server draws the ID of a session at random, so any change to its code can give another ID than
- * the recorded one. A request that has the recorded ID must then name the session that it has really opened.
+ * the recorded one. A request that has the recorded ID must then name the session that it has
+ * really opened.
  */
 class SessionIds {
   readonly #pairs: [recorded: Buffer, current: Buffer][] = [];

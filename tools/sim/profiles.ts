@@ -26,11 +26,12 @@ import { createRandom } from "../../packages/testkit/testing/src/index.js";
 interface ServiceProfile extends Profile {
   /** One line for `--help`. */
   readonly summary: string;
-  /** `keyValue`, `typed` and `typedMap` are state machines of core. The others are stores. */
+  /** The first four are state machines of core. The others are stores. */
   readonly service:
     | "keyValue"
     | "typed"
     | "typedMap"
+    | "order"
     | "bank"
     | "locks"
     | "crashes"
@@ -448,6 +449,14 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     // Only a run with fixed voters shows that no minority migrates.
     vary: (seed) =>
       createRandom(`${seed}/variant`).chance(2, 3) ? { changes: nonMembershipChanges } : {},
+  },
+  order: {
+    ...deployProfile,
+    name: "order",
+    summary: "each caller's order, and idempotency keys; typed and hand-written",
+    service: "order",
+    fixed: { ...deployProfile.fixed, meanMsBetweenFaults: 400 },
+    faults: without(...dataLossFaults),
   },
   upgrade: {
     ...deployProfile,

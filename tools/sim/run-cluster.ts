@@ -16,6 +16,7 @@ import { deployService } from "./workloads/deploys/deploy-service.js";
 import { jobService } from "./workloads/job-service.js";
 import { keyValueService } from "./workloads/key-value-service.js";
 import { lockService } from "./workloads/lock-service.js";
+import { orderService } from "./workloads/order/order-service.js";
 import { overloadService } from "./workloads/overload-service.js";
 import { standaloneServerHost } from "./workloads/standalone-server.js";
 import { tableService } from "./workloads/table-service.js";
@@ -42,6 +43,7 @@ const services = {
   tables: tableService,
   typedMap: typedMapService,
   typed: typedService,
+  order: orderService,
   deploys: deployService,
 };
 

@@ -115,6 +115,18 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("the version rises, and the old client continues", () =>
       load.waitFor("version 2", async () => (await cluster.listVersions()).join() === "2,2,2"),
     );
+    await runPhase("a leader of the new version crashes under both clients", async () => {
+      await cluster.lead(2);
+      const [first, second] = await Promise.all([
+        load.appendEach(newClient, 200),
+        load.appendEach(cluster.getNode(1), 200),
+        cluster.stop(2, "kill"),
+      ]);
+      // A store does not order concurrent commands.
+      for (const positions of kind === "typed" ? [first, second] : [])
+        expect(positions).toEqual(positions.toSorted((a, b) => a - b));
+      await cluster.start(2, newRelease);
+    });
     await runPhase("an old member is refused", async () => {
       await cluster.stop(3, "close");
       await cluster.expectRefusal(3, oldRelease);

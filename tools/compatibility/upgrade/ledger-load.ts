@@ -35,12 +35,20 @@ export class LedgerLoad {
     return this.#acknowledged.length;
   }
 
-  async append(caller: ReleaseProcess, length = 1): Promise<void> {
+  async append(caller: ReleaseProcess, length = 1): Promise<number> {
     const rows = Array.from({ length }, (_, at) => createRow(this.#nextId + at));
     this.#nextId += length;
     const first = await caller.call<number>("append", rows);
     for (const [at, { id }] of rows.entries())
       this.#acknowledged.push({ id, position: first + at });
+    return first;
+  }
+
+  /**
+   * Starts one command for each of `count` rows without awaiting any, and returns their positions.
+   */
+  appendEach(caller: ReleaseProcess, count: number): Promise<number[]> {
+    return Promise.all(Array.from({ length: count }, () => this.append(caller)));
   }
 
   /** Starts a client's writers and its live query. */

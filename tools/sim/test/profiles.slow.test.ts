@@ -99,6 +99,21 @@ it.each([
     ["flood refused", "served after a flood", "job completed by the sender of a flood"],
   ],
   [
+    "order",
+    [
+      "order: leader call applied",
+      "order: follower call applied",
+      "order: client call applied",
+      "order: shuffled client call applied",
+      "order: large call applied",
+      "order: keyed call applied",
+      "order: call aborted",
+      "order: call rejected",
+      "order: unknown outcome",
+      "order: migrated",
+    ],
+  ],
+  [
     "upgrade",
     [
       "upgrade: rolled back",

@@ -3,6 +3,7 @@ import {
   type Restorable,
   type StateMachine,
 } from "../../../../packages/core/src/index.js";
+import { absent } from "../../../../packages/internal/typed-state/src/index.js";
 import { PartJoiner } from "../../../../packages/internal/typed-state/src/state/snapshot-parts.js";
 import { cborCodec } from "../../../../packages/rpc/src/index.js";
 
@@ -12,7 +13,9 @@ const partCodec = cborCodec({ trusted: true });
 export function readState(machine: StateMachine): unknown {
   const { chunks } = (machine as Restorable).snapshot() as { chunks: Iterable<Uint8Array> };
   const joiner = new PartJoiner();
-  // The first two chunks are the header and the schema. Each other one is a u32 and a part.
-  for (const chunk of [...chunks].slice(2)) joiner.add(partCodec.decode(chunk.subarray(4)));
+  // The first two chunks are the header and the schema. The next ones are each a u32 and a part,
+  // and any others hold idempotency keys.
+  for (const chunk of [...chunks].slice(2))
+    if (joiner.value === absent) joiner.add(partCodec.decode(chunk.subarray(4)));
   return cloneState(joiner.value);
 }

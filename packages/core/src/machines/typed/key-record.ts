@@ -1,7 +1,7 @@
 /**
  * What is stored for an idempotency key. A million records must fit in the heap, so each is one
- * Latin-1 string: `fingerprint (16 bytes), expiresAt u48, kind u8`, and the result or the rejection.
- * A key may itself be personal data, and outlives a purge, so only its hash is stored.
+ * Latin-1 string: `fingerprint (16 bytes), expiresAt u48, kind u8`, and the result or the
+ * rejection. A key may itself be personal data, and outlives a purge, so only its hash is stored.
  */
 import { createHash } from "node:crypto";
 import { isObject, objectOrEmpty } from "@octopii/common";
@@ -78,7 +78,9 @@ export function readOutcome(
   return { rejection: kind === kinds.rejection ? bytes : null };
 }
 
-/** Keeps only whether the command was applied. A result of one byte, such as none, quotes nothing. */
+/**
+ * Keeps only whether the command was applied. A result of one byte, such as none, quotes nothing.
+ */
 export function dropOutcome(record: string): string {
   if (record.length <= outcomeOffset + 2) return record;
   const isResult = record.charCodeAt(outcomeOffset) === kinds.result;

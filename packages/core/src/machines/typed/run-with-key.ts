@@ -23,8 +23,8 @@ interface KeyedCall extends Pick<Call, "input"> {
 
 /**
  * Returns the entry of a command with an idempotency key. If an applied or a pending entry has the
- * key, this one repeats its outcome. Like any entry, it is applied only after exactly those that the
- * leader has assumed, so no caller receives the outcome of an entry that was lost.
+ * key, this one repeats its outcome. Like any entry, it is applied only after exactly those that
+ * the leader has assumed, so no caller receives the outcome of an entry that was lost.
  *
  * An error other than a rejection changes nothing and leaves the key unused.
  * @throws {CoreError} `UNAVAILABLE` if the cluster's time or version does not allow keys yet.

@@ -19,7 +19,8 @@ import type { Key } from "./table.js";
  *   strings, numbers or tuples of them as keys. Pass the option that the message names.
  * - `OCTOPII_STORE_INDEX_NOT_READY`: A read, or a write of a unique value, needs `details.index` of
  *   `details.table`, whose `details.state` is `building`, `failed` or `missing`. Or a read needs a
- *   new default that is not written yet. Remedy: Wait for the leader, or see the alarm `indexFailed`.
+ *   new default that is not written yet. Remedy: Wait for the leader, or see the alarm
+ *   `indexFailed`.
  * - `OCTOPII_STORE_LEASE_LOST`: The job's attempt was superseded or canceled. Remedy: End the
  *   attempt.
  * - `OCTOPII_STORE_JOB_FAILED`: The job of `jobs.wait()` has no result. `details.state` is

@@ -1,0 +1,60 @@
+import type { StateMachine } from "../../../../packages/core/src/index.js";
+import { hashKey } from "../../../../packages/core/src/machines/typed/key-record.js";
+import type { KeyTable } from "../../../../packages/core/src/machines/typed/key-table.js";
+import { getExecutorHooks } from "../../../../packages/core/src/types/executor-hooks.js";
+import { Rollout } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
+import type { SimulatedService } from "../../../../packages/testkit/simulator/src/service/service.js";
+import { handWrittenJournal, typedJournal } from "./journal.js";
+import { OrderChecker } from "./order-checker.js";
+import { keys, OrderedCallers } from "./ordered-callers.js";
+
+/** Returns the keys that a replica would recognize. It may have been restored from a backup. */
+function listKnownKeys(machine: StateMachine): string[] {
+  const table = getExecutorHooks(machine)?.keys as KeyTable | undefined;
+  return keys.filter((key) => table?.get(hashKey(key)) !== undefined);
+}
+
+/**
+ * Creates the service of the profile `order`. Even seeds run a typed machine with idempotency keys
+ * and a migration, and odd ones a hand-written machine.
+ */
+export function orderService(_plan: ClusterPlan, seed: number): SimulatedService<number, null> {
+  const isTyped = seed % 2 === 0;
+  const journal = isTyped ? typedJournal : handWrittenJournal;
+  const rollout = isTyped ? new Rollout(1, [{ code: 2, nodes: "all" }]) : undefined;
+  const checker = new OrderChecker();
+  const callers = new OrderedCallers(journal, checker, isTyped);
+  let checkedLength = 0;
+  return {
+    rollout,
+    sideTasks: [callers],
+    source: (_scheduler, id) => journal.create(rollout?.getCode(id) ?? 1),
+    workload: {
+      next: ({ number }) => number,
+      async call(cluster, number) {
+        const word = `operation${number}`;
+        checker.recordResult(word, await journal.append(cluster, { word }, {}));
+        return null;
+      },
+    },
+    digest: (machine) => `${journal.read(machine).join()}\n${listKnownKeys(machine).join()}`,
+    checkState(machine) {
+      const words = journal.read(machine);
+      if (words.length > checkedLength) checker.checkOrder(words);
+      checkedLength = Math.max(checkedLength, words.length);
+    },
+    findUnfinished: () => (callers.isIdle ? null : "calls are in flight"),
+    checkFinalState(machine) {
+      const words = journal.read(machine);
+      checker.checkOrder(words);
+      checker.checkOutcomes(words);
+      const known = listKnownKeys(machine).join();
+      if (known !== keys.filter((key) => words.includes(key)).join())
+        throw new OracleViolation("exactly once", `a replica knows the wrong keys: ${known}`);
+      if (getExecutorHooks(machine)?.stateVersion === 2) sometimes("order: migrated");
+    },
+  };
+}
