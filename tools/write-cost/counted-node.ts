@@ -2,12 +2,16 @@
  * A node of the built packages that counts its work. Its argument is its options as JSON. It
  * sends a message when it has started and when it has stored a value, and answers every message
  * with a {@link Report}. The messages "stop time" and "resume time" also control its clock. The
- * message "bytes" is answered with the result of {@link takeAllocatedBytes} instead.
+ * message "bytes" is answered with the result of {@link takeAllocatedBytes} instead. With the
+ * option `isTyped`, it runs a typed machine instead of a store, and "put KEY" makes it call that
+ * itself.
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
+import { defineCountedMachine } from "./counted-machine.js";
 import {
   countCalls,
   countedPackages,
+  payloadBytes,
   type Sample,
   startCounting,
   takeAllocatedBytes,
@@ -62,17 +66,51 @@ const scheduler: Scheduler = {
   },
 };
 
-const engine = memoryEngine();
-countCalls("rows", engine, "delete");
-countCalls("rows", engine, "put", (_result, key) => {
-  if (String(key).startsWith("values")) process.send?.("stored");
-  return true;
-});
-const options = { ...JSON.parse(process.argv[2] ?? ""), engine };
-const node = await startNode(definition, options, { clock, scheduler });
+const { isTyped, ...options } = JSON.parse(process.argv[2] ?? "");
+
+interface CountedNode {
+  isLeader(): boolean;
+  put?(key: string): Promise<unknown>;
+}
+
+async function startStore(): Promise<CountedNode> {
+  const engine = memoryEngine();
+  countCalls("rows", engine, "delete");
+  countCalls("rows", engine, "put", (_result, key) => {
+    if (String(key).startsWith("values")) process.send?.("stored");
+    return true;
+  });
+  const node = await startNode(definition, { ...options, engine }, { clock, scheduler });
+  return { isLeader: () => node.isExecuting };
+}
+
+async function startTyped(): Promise<CountedNode> {
+  const core: typeof import("../../packages/core/src/index.js") = await import(
+    new URL("../../packages/core/dist/index.js", import.meta.url).href
+  );
+  const machine = defineCountedMachine(core);
+  const stateMachine = machine.create();
+  const { apply } = stateMachine;
+  stateMachine.apply = (entry, context) => {
+    if (entry.length > payloadBytes) process.send?.("stored");
+    return apply(entry, context);
+  };
+  const node = core.createNode(options, { stateMachine, clock, scheduler });
+  await node.start();
+  const client = machine.client(node);
+  const text = "x".repeat(payloadBytes);
+  return {
+    isLeader: () => node.isLeader,
+    put: (key) =>
+      client.put({ key, text }, { signal: new AbortController().signal, timeoutMs: 60_000 }),
+  };
+}
+
+const node = await (isTyped ? startTyped() : startStore());
 
 process.on("message", (message) => {
   if (message === "bytes") return void process.send?.(takeAllocatedBytes());
+  if (String(message).startsWith("put ")) return void node.put?.(String(message));
   if (message === "resume time") {
     offsetMs = now() - performance.now();
     stoppedAtMs = null;
@@ -81,7 +119,7 @@ process.on("message", (message) => {
   // in a process that is not busy. test/turns.test.ts covers a busy one.
   if (message === "stop time" || stoppedAtMs !== null) stoppedAtMs = now() + 50;
   void takeCounts().then((counts) => {
-    const report: Report = { isLeader: node.isExecuting, counts, packages: [...countedPackages] };
+    const report: Report = { isLeader: node.isLeader(), counts, packages: [...countedPackages] };
     // The hook that counts promises is enabled in a timer.
     setTimeout(() => process.send?.(report));
   });

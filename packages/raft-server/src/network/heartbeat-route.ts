@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 import type { Message } from "@octopii/raft";
 
-type Heartbeat = Extract<Message, { type: "Heartbeat" | "HeartbeatResponse" }>;
+export type Heartbeat = Extract<Message, { type: "Heartbeat" | "HeartbeatResponse" }>;
 
 /** A heartbeat uses the shared connection if none has for this long. */
 const sharedIntervalMs = 20;
@@ -57,6 +57,3 @@ export class HeartbeatRoute {
     }
   }
 }
-
-export const isHeartbeat = (message: Message): message is Heartbeat =>
-  message.type === "Heartbeat" || message.type === "HeartbeatResponse";
