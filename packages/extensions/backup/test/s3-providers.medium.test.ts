@@ -40,7 +40,7 @@ async function serve(
 ) {
   const objects = new Map<string, { body: Buffer; tag: string }>();
   const requests: http.IncomingMessage[] = [];
-  const server = http.createServer(async (request, response) => {
+  const respond = async (request: http.IncomingMessage, response: http.ServerResponse) => {
     const body = Buffer.concat(await request.toArray());
     const [path = "", query = ""] = (request.url as string).split("?");
     const fail = (...[status, code, headers]: Refusal) =>
@@ -61,7 +61,8 @@ async function serve(
     if (object === undefined) return fail(404, "NoSuchKey");
     response.writeHead(200, { etag: `"${object.tag}"` });
     return response.end(request.method === "GET" ? object.body : undefined);
-  });
+  };
+  const server = http.createServer((request, response) => void respond(request, response));
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => {
     server.close();

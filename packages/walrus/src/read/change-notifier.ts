@@ -1,3 +1,5 @@
+import type { LogState } from "../state/log-state.js";
+
 /** Maps each waiter's wake function to its condition. */
 type Waiters = Map<() => void, () => boolean>;
 
@@ -5,11 +7,6 @@ type Waiters = Map<() => void, () => boolean>;
 export class ChangeNotifier {
   readonly #waiting = new Map<string, Waiters>();
   readonly #deferred = new Set<string>();
-
-  /** Whether no reader waits. */
-  get isIdle(): boolean {
-    return this.#waiting.size === 0;
-  }
 
   /** Wakes the waiters of one topic whose condition now holds. */
   notify(topic: string): void {
@@ -28,7 +25,23 @@ export class ChangeNotifier {
     this.#deferred.add(topic);
   }
 
-  notifyDeferred(): void {
+  /** Notifies the topics of a write, so that its cost does not depend on the readers of others. */
+  notifyWritten(records: { topics: ArrayLike<number>; count: number }, state: LogState): void {
+    this.#notifyDeferred();
+    if (this.#waiting.size === 0) return;
+    const { topics, count } = records;
+    const notified = new Set<number>();
+    for (let at = 0; at < count; at++) {
+      const id = topics[at] ?? 0;
+      if ((at > 0 && id === topics[at - 1]) || notified.has(id)) continue;
+      notified.add(id);
+      // The readers of a deleted topic were notified by `deleteTopic()`.
+      const topic = state.topicById(id);
+      if (topic !== undefined) this.notify(topic.name);
+    }
+  }
+
+  #notifyDeferred(): void {
     if (this.#deferred.size === 0) return;
     for (const topic of this.#deferred) this.notify(topic);
     this.#deferred.clear();
