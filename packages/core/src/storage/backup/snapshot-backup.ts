@@ -5,7 +5,7 @@ import type { Settings } from "../../options/settings.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
 import type { BackupMoment } from "../../types/backup.js";
-import { executorKey } from "../../types/executor-hooks.js";
+import { getExecutorHooks } from "../../types/executor-hooks.js";
 import {
   expectSpaceForSnapshot,
   type SpaceParts,
@@ -90,7 +90,7 @@ export async function openOldestSnapshot(
 function createManifest({ config, dependencies }: SnapshotSettings, createdAt: number): Manifest {
   const { stateMachine } = dependencies;
   const manifest = { cluster: config.cluster, stateMachine: stateMachine.name ?? null, createdAt };
-  return executorKey in stateMachine ? { ...manifest, isTyped: true } : manifest;
+  return getExecutorHooks(stateMachine) ? { ...manifest, isTyped: true } : manifest;
 }
 
 /** A snapshot file needs a chunk of state, although the replay reads none at index 0. */
