@@ -19,7 +19,8 @@ function createGroups(maxTotalBytes?: number) {
   const timers: [at: number, run: () => void][] = [];
   /** Runs the next turn or timer, and returns how long it blocked the node. */
   function step(): number {
-    for (const [delayMs, run] of [...rests.splice(0), ...ticks.splice(0)]) timers.push([time.now + delayMs, run]);
+    for (const [delayMs, run] of [...rests.splice(0), ...ticks.splice(0)])
+      timers.push([time.now + delayMs, run]);
     const [at = 0, run] = timers.sort(([a], [b]) => a - b).shift() ?? [];
     time.now = Math.max(time.now, at);
     const startedAt = time.now;
