@@ -1,5 +1,6 @@
 import { isNewer, isSameRelease, type Release } from "@octopii/common";
 import type { EngineReader } from "../data/engine/engine.js";
+import { catalogKey, decodeCatalog } from "../data/machine/catalog.js";
 import { StoreError } from "../definition/errors.js";
 import type { Manifest, Manifests } from "./manifest.js";
 import type { CallerRelease } from "./release.js";
@@ -16,6 +17,8 @@ export class ReleaseGate {
   readonly #engine: EngineReader;
   #members: readonly Manifest[] = [];
   #manifests: Manifests = new Map();
+  /** The tables whose defaults a call has waited for, until a leader has their schema. */
+  readonly #awaitedTables = new Set<string>();
 
   constructor(manifest: Manifest, engine: EngineReader) {
     const { version, number } = manifest;
@@ -96,6 +99,14 @@ export class ReleaseGate {
   }
 
   /**
+   * Notes that a call waits for the leader to write a default of this node's schema. A leader with
+   * another schema never would, so {@link canQuery} then leaves the queries to that leader.
+   */
+  awaitDefaults(table: string): void {
+    this.#awaitedTables.add(table);
+  }
+
+  /**
    * Whether this node may run a caller's queries. Its code must match the stored schema version and
    * be no older than the caller's. For a client that states no release, the code must also be no
    * older than the leader's.
@@ -107,7 +118,7 @@ export class ReleaseGate {
     if (obsolete !== null) throw obsolete;
     if (stored !== undefined && !isMatching(stored, this.release.version)) return false;
     if (caller.number === undefined && this.#isBehind(stored)) return false;
-    return !isNewer(caller, this.release);
+    return !isNewer(caller, this.release) && !this.#awaitsOtherSchema();
   }
 
   /**
@@ -139,6 +150,15 @@ export class ReleaseGate {
     const message = `Revision ${revision} precedes the migration to schema version ${version}. Read the table again and watch from the revision of that read.`;
     const details = { table, oldestRevision };
     throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  }
+
+  #awaitsOtherSchema(): boolean {
+    if (this.#awaitedTables.size === 0) return false;
+    const { tables } = decodeCatalog(this.#engine.get(catalogKey));
+    for (const name of this.#awaitedTables)
+      if (tables.get(name)?.backfill?.fields[0] === this.manifest.tables.get(name)?.schema)
+        this.#awaitedTables.delete(name);
+    return this.#awaitedTables.size > 0;
   }
 
   /** Whether the last leader that served has newer code than this node. */

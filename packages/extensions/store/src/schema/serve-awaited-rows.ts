@@ -15,7 +15,7 @@ const backfillService: Service<{
  * is retried, and its next attempt repeats the request.
  */
 export function serveAwaitedRows(parts: StoreParts, isLeading: () => boolean): void {
-  const { cluster, definition, executor, handlers, scheduler } = parts;
+  const { cluster, definition, executor, handlers, releaseGate, scheduler } = parts;
   function fill(tx: Transaction, rowKeys: readonly string[]): void {
     for (const rowKey of rowKeys) {
       const table = getTableName(rowKey);
@@ -39,6 +39,9 @@ export function serveAwaitedRows(parts: StoreParts, isLeading: () => boolean): v
   }
   handlers.onRowsAwaited = (rowKeys) => {
     if (awaited.size === 0) scheduler.nextTurn(() => void send().catch(() => undefined));
-    for (const rowKey of rowKeys) if (awaited.size < maxAwaitedRows) awaited.add(rowKey);
+    for (const rowKey of rowKeys) {
+      releaseGate.awaitDefaults(getTableName(rowKey));
+      if (awaited.size < maxAwaitedRows) awaited.add(rowKey);
+    }
   };
 }

@@ -31,6 +31,7 @@ const define = (users: TableDefinition, release: number, more: object = {}) =>
       all: ({ db }) => db.users.range().map(({ value }) => value),
       get: ({ db }, key: number) => db.users.get(key),
       tag: ({ db }) => db.users.range().map(({ value }) => value.tags?.push("x")),
+      find: ({ db }, values: string[]) => db.users.by.role.find(values as [string])?.key,
       count: ({ db }, role?: string) => db.users.by.role.count({ prefix: [role ?? missing] }),
     },
     ...more,
@@ -153,6 +154,22 @@ it("gives a new TTL to the old rows of a table with a schema, except a permanent
   expect(rows).toEqual([{ name: "b", role: "user" }]);
 });
 
+it.each([
+  ["keeps old rows if the upgrade adds it, after a canary without it", 1_000, 1],
+  ["reaches old rows if a later deploy adds it", undefined, 0],
+])("a TTL %s", async (_, ttlMs, left) => {
+  const dependencies = { maxClusterVersion: 1 };
+  const options = { dependencies: () => dependencies } as never;
+  const { run, leader, restart, world } = await startCluster(define(plain, 1), options);
+  await run(leader().commands.put([[0, { name: "a" }]]));
+  dependencies.maxClusterVersion = 2;
+  for (const users of [table({ ttlMs }), table({ ttlMs: 1_000 })]) {
+    for (const id of [1, 2, 3]) await restart(id, define(users, 1));
+    await world.runFor(5_000);
+  }
+  expect(await run(leader().queries.all())).toHaveLength(left);
+});
+
 describe("a default that differs on each call", () => {
   it("is written before a canary returns it, ahead of the other rows", async () => {
     const { run, restart, world, deploy } = await start(createRows(15_000));
@@ -174,6 +191,19 @@ describe("a default that differs on each call", () => {
   });
 });
 
+it("leaves queries to a leader with another schema, which would never write a default", async () => {
+  const { run, restart, world, node } = await start(createRows(2), byRole);
+  const next = define(table(withId.extend(withRole.shape)).index("role", ["role"]), 1);
+  const canary = await restart(1, next);
+  await world.runFor(3_000);
+  expect(canary.isExecuting).toBe(false);
+  expect((await run(canary.live.get(0).next())).value?.result).toEqual({ name: "a" });
+  expect(await run(canary.queries.count())).toBe(await run(node(2).queries.count()));
+  for (const id of [2, 3]) await restart(id, next);
+  await world.runFor(3_000);
+  expect(await run(canary.queries.get(0))).toMatchObject({ role: "user", id: expect.any(Number) });
+});
+
 describe("an index on a new default", () => {
   const next = table(withRole).index("role", ["role"]);
 
@@ -191,6 +221,22 @@ describe("an index on a new default", () => {
     await restart(1, define(byRole, 1));
     await run((await elect()).commands.put([[0, { name: "b" }]]));
     expect(await run(node(1).queries.count("user"))).toBe(2_999);
+  });
+
+  it("makes a call wait only for the old rows that it selects", async () => {
+    const rows = Array.from({ length: 15_000 }, (_, key) => ({ name: String(key) }));
+    const fields = ["role", "name"] as unknown as ["role"];
+    const { run, restart, world, deploy } = await start(rows, plain.unique("role", fields));
+    const users = table(withId.extend(withRole.shape)).unique("role", fields);
+    const canary = await restart(1, define(users, 2));
+    await world.runUntil(() => canary.isExecuting);
+    await run(canary.commands.put([[15_000, { name: "new" }]]));
+    const found = canary.queries.find(["user", "14999"]);
+    const twin = canary.commands.put([[-1, { name: "14998" }]]).catch(({ code }) => code);
+    expect(await run(Promise.all([found, twin]))).toEqual([14_999, "UNIQUE_VIOLATION"]);
+    // The IDs show the order of the writes.
+    const ids = (await deploy(users, 2, [])).map(({ id }) => id as number);
+    expect(Math.max(...ids.slice(-3))).toBeLessThan(ids[14_000] as number);
   });
 
   it("refuses a lookup that would miss a duplicate", async () => {

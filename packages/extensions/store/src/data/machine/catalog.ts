@@ -1,4 +1,5 @@
 import type { IndexDefinition } from "../../definition/define-table.js";
+import { StoreError } from "../../definition/errors.js";
 import type { IndexStatus } from "../../definition/table.js";
 import { encodeKey } from "../encoding/keys.js";
 import { decodeValue } from "../encoding/values.js";
@@ -62,6 +63,8 @@ export type DefaultTtl = Pick<StoredTable, "ttlMs" | "ttlSince">;
  * and followers, snapshots and engines need no code for them.
  */
 export interface Catalog {
+  /** Absent in format 1, which 7c2178c4 wrote. See {@link catalogFormat}. */
+  format?: number;
   /** Lacks the tables that have never had an index, a schema or a TTL. */
   readonly tables: Map<string, StoredTable>;
   /** The ID of the next index that is added. */
@@ -77,10 +80,18 @@ export interface Catalog {
   /**
    * The tables whose rows get a default TTL when the table gains one. With 7c2178c4, rows that were
    * older than their table's TTL never expired, and an upgrade must not delete them. A table is
-   * therefore listed only once it has been seen empty, or declared without a TTL by every member.
+   * therefore listed only once a cluster of version 2 has seen it empty, or declared without a TTL
+   * by every member.
    */
   ttlHeirs?: string[];
 }
+
+/**
+ * Format 2 adds `ttlHeirs`, `needsTtl` and the backfills of whole schemas. 7c2178c4 can still lead
+ * with it in a rolling upgrade, because it deletes such a backfill, and the other two fields wait
+ * for version 2 of the cluster.
+ */
+export const catalogFormat = 2;
 
 export const catalogKey: string = encodeKey("$settings", "catalog");
 
@@ -91,10 +102,13 @@ export const catalogKey: string = encodeKey("$settings", "catalog");
 export const declarersKey: string = encodeKey("$settings", "declarers");
 
 /** Decodes the catalog's row into a new object. A missing row is an empty catalog. */
-export const decodeCatalog = (row: Uint8Array | undefined): Catalog =>
-  row === undefined
-    ? { tables: new Map(), nextId: 1, dropped: [], ttlChanges: [] }
-    : (decodeValue(row) as Catalog);
+export function decodeCatalog(row: Uint8Array | undefined): Catalog {
+  if (row === undefined) return { tables: new Map(), nextId: 1, dropped: [], ttlChanges: [] };
+  const catalog = decodeValue(row) as Catalog;
+  if ((catalog.format ?? 1) <= catalogFormat) return catalog;
+  const message = `The store's catalog has format ${catalog.format}, but this release reads up to ${catalogFormat}. Upgrade Octopii.`;
+  throw new StoreError("OCTOPII_SCHEMA_MISMATCH", message);
+}
 
 /**
  * Compares two indexes by their fields and uniqueness, not their names. Renaming an index therefore

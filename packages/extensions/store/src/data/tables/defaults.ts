@@ -3,6 +3,7 @@ import { forbidPromises, hasFields, isKept } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import { runSchema } from "../../definition/validate.js";
+import { getTableName } from "../encoding/keys.js";
 import type { Structures } from "../encoding/structures.js";
 import { decodeValue, encodeValue } from "../encoding/values.js";
 import type { StoredBackfill } from "../machine/catalog.js";
@@ -128,18 +129,23 @@ export function readWithDefaults(
       delete parent[name];
       continue;
     }
-    access.waitError ??= createBackfillError(table, `The default of ${name} differs on each call`);
-    access.awaitedRows ??= new Set();
-    if (access.awaitedRows.size < maxAwaitedRows) access.awaitedRows.add(rowKey);
+    awaitRow(access, rowKey, `The default of ${name} differs on each call`);
   }
   return filled.row;
 }
 
-/** Returns the error on which a call waits, as it does for the build of an index. */
-export function createBackfillError(table: string, cause: string, index?: string): StoreError {
-  const message = `${cause}, and the leader has not written it to the older rows of table ${table} yet. Retry later. If the leader runs other code, finish the deploy.`;
-  const details = { table, state: "building", ...(index !== undefined && { index }) };
-  return new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message, { details });
+/**
+ * Makes the running call wait, as it does for the build of an index, and has the leader write the
+ * row. Returns the error with which this attempt fails, even if the handler catches it.
+ */
+export function awaitRow(access: RowAccess, rowKey: string, cause: string): Error {
+  access.awaitedRows ??= new Set();
+  if (access.awaitedRows.size < maxAwaitedRows) access.awaitedRows.add(rowKey);
+  const table = getTableName(rowKey);
+  const message = `${cause}, and the leader has not written it to the older rows of table ${table} yet. Retry later.`;
+  const details = { table, state: "building" };
+  access.waitError ??= new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message, { details });
+  return access.waitError;
 }
 
 /** Returns the schema's output, or undefined if it rejects the row or throws. */

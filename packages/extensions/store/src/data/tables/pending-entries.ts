@@ -3,7 +3,7 @@ import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
 import type { StoredIndex } from "../machine/catalog.js";
-import { createBackfillError, fillDefaults, getBackfill } from "./defaults.js";
+import { awaitRow, type FilledRow, fillDefaults, getBackfill } from "./defaults.js";
 import {
   encodeValues,
   formatRowKey,
@@ -38,10 +38,13 @@ export function expectEntries(
   const { table, schema } = target;
   const skippedRows = getBackfill(access, table, schema)?.skippedRows;
   if (skippedRows === 0 || !access.mayWait) return;
-  const rowKey = findPendingRow(access, target, index, prefix, skippedRows === undefined);
+  // No caller has seen a random value that is not written yet, so it cannot name one row by it.
+  const namesRow = prefix.length === index.fields.length && isExclusive(index, [...prefix]);
+  const matchesVolatile = skippedRows === undefined && !namesRow;
+  const rowKey = findPendingRow(access, target, index, prefix, matchesVolatile);
   if (rowKey === undefined) return;
   if (skippedRows === undefined)
-    throw createBackfillError(table, `Index ${index.name} needs a new default`, index.name);
+    throw awaitRow(access, rowKey, `Index ${index.name} needs a new default`);
   const message = `Index ${index.name} of table ${table} lacks row ${formatRowKey(rowKey)}, because its new default is a duplicate or makes it too large. Give such rows a value of their own, or delete them.`;
   const details = { table, index: index.name, state: "failed" };
   throw new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message, { details });
@@ -49,7 +52,7 @@ export function expectEntries(
 
 /**
  * Checks a write of `row`. An older row may have the same unique values once it has its defaults.
- * @throws {StoreError} `INDEX_NOT_READY`, as the `waitError`.
+ * @throws {StoreError} `INDEX_NOT_READY`.
  */
 export function expectUnclaimed(
   access: RowAccess,
@@ -66,40 +69,61 @@ export function expectUnclaimed(
     const held = listEntries(table, index, rowKey, before);
     for (const [key, values] of listEntries(table, index, rowKey, row)) {
       if (held.has(key) || !isExclusive(index, values)) continue;
-      if (findPendingRow(access, target, index, values, false) === undefined) continue;
-      access.waitError = createBackfillError(table, `Index ${index.name} needs a new default`);
-      throw access.waitError;
+      const rival = findPendingRow(access, target, index, values, false);
+      if (rival !== undefined)
+        throw awaitRow(access, rival, `Index ${index.name} needs a new default`);
     }
   }
 }
 
 /**
- * Samples the rows with a missing value in each field of `prefix`, and in the next field. Returns
- * the key of one whose default moves it into, within or out of the selected entries.
+ * Returns the key of a row whose default moves it into, within or out of the selected entries. Such
+ * a row is listed under `prefix` with some of its values missing, or with the next field missing.
  * @param matchesVolatile - Whether a volatile default counts as equal to any value.
+ * @param head - The values under which to search, with null for a missing one.
  */
 function findPendingRow(
   access: RowAccess,
-  { table, schema }: Target,
+  target: Target,
   index: StoredIndex,
   prefix: readonly unknown[],
   matchesVolatile: boolean,
+  head: readonly unknown[] = [],
 ): string | undefined {
-  for (let at = 0; at <= prefix.length && at < index.fields.length; at++) {
-    const from = encodeValues(table, index, [...prefix.slice(0, at), null]);
-    let left = maxSampledRows;
+  const { table, schema } = target;
+  const isSelected = (row: FilledRow, values: unknown[]): boolean => {
+    const isVolatile = (at: number): boolean => {
+      const names = index.fields[at]?.replace("[]", "").split(".");
+      return row.added.some((one) => one.isVolatile && names?.includes(one.name));
+    };
+    let isMoved = false;
+    for (const [at, listed] of head.entries()) {
+      const wanted = prefix[at] ?? null;
+      if (listed !== null) continue;
+      const matches = isVolatile(at) ? matchesVolatile : wanted === null;
+      if (values[at] !== null && (matches || isDeepStrictEqual(wanted, values[at]))) isMoved = true;
+      else if (wanted !== null) return false;
+    }
+    return isMoved;
+  };
+  if (head.includes(null)) {
+    const from = encodeValues(table, index, [...head]);
+    let sampled = 0;
     for (const [, pointer] of access.reader.range(from, from + endOfKeys, false)) {
-      if (left-- === 0) break;
+      if (++sampled > maxSampledRows || head.length < prefix.length) break;
       const rowKey = toRowKey(table, pointer);
       const stored = access.reader.get(rowKey) as Uint8Array;
       const filled = fillDefaults(schema, access.getStructures(table), stored);
-      const names = index.fields[at]?.replace("[]", "").split(".");
-      const isVolatile = filled?.added.some((one) => one.isVolatile && names?.includes(one.name));
-      if (!filled?.added.length || (isVolatile && !matchesVolatile)) continue;
-      const matchesAny = isVolatile || (prefix[at] ?? null) === null;
-      for (const { [at]: value } of listEntries(table, index, rowKey, filled.row).values())
-        if (value !== null && (matchesAny || isDeepStrictEqual(prefix[at], value))) return rowKey;
+      if (!filled?.added.length) continue;
+      for (const values of listEntries(table, index, rowKey, filled.row).values())
+        if (isSelected(filled, values)) return rowKey;
     }
+    if (sampled === 0) return undefined;
+  }
+  if (head.length > prefix.length || head.length === index.fields.length) return undefined;
+  for (const value of new Set([prefix[head.length] ?? null, null])) {
+    const rowKey = findPendingRow(access, target, index, prefix, matchesVolatile, [...head, value]);
+    if (rowKey !== undefined) return rowKey;
   }
   return undefined;
 }
