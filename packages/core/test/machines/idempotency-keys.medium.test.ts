@@ -29,6 +29,7 @@ const defineBank = (idempotency = {}, version = 1) =>
     queries: { read: ({ paid }) => paid },
   });
 const bank = defineBank();
+const dayMs = 24 * 3_600_000;
 const key = (idempotencyKey: string) => ({ idempotencyKey });
 const reused = { code: "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", outcome: "failed" };
 const ada = { amount: 5, payer: "ada@example.com" };
@@ -88,6 +89,30 @@ it("warns, refuses only new keys at the limit, and frees them when they expire",
   await world.runFor(14_000);
   expect(follower().status().alarms).toEqual([]);
   expect(await run(Promise.all([..."ag"].map(pay)))).toMatchObject([{ paid: 8 }, { paid: 9 }]);
+});
+
+it("keeps a key that was stored while one wrong clock held the cluster's time back", async () => {
+  const cluster = await startCluster(bank.create);
+  const pay = () => cluster.run(bank.client(cluster.node(1)).pay(ada, key("a")));
+  cluster.getProcess(2).stepWallClock(-2 * dayMs);
+  cluster.crash(3);
+  await cluster.powerCycle([1, 2]);
+  expect(await pay()).toEqual(receipt);
+  await cluster.start(3);
+  await cluster.world.runFor(5_000);
+  expect(await pay()).toEqual(receipt);
+});
+
+it("keeps no key for longer because one clock jumps ahead while a voter is down", async () => {
+  const cluster = await startCluster(defineBank({ retentionMs: 5_000 }).create);
+  const pay = () => cluster.run(bank.client(cluster.leader()).pay(ada, key("a")));
+  await cluster.world.runFor(3_000);
+  cluster.crash(cluster.follower().id);
+  cluster.leaderProcess().stepWallClock(2 * dayMs);
+  await cluster.world.runFor(5_000);
+  expect([await pay(), await pay()]).toEqual([receipt, receipt]);
+  await cluster.world.runFor(6_000);
+  expect(await pay()).toMatchObject({ paid: 10 });
 });
 
 it("keeps the keys through a purge, and nothing that their outcomes quote", async () => {

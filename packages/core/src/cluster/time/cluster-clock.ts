@@ -55,6 +55,11 @@ export class ClusterClock {
   /** The range of offsets that the readings allow. */
   #earliest = -Infinity;
   #latest = Infinity;
+  /**
+   * The latest offset that the reported clocks could still give a majority. Null once the clocks
+   * have agreed on the estimate, until a pause or another member sets it back.
+   */
+  #disputedOffset: number | null = -Infinity;
   /** The monotonic time and the wall time of the last update, and their difference. */
   #updatedAt: number;
   #wallTime = 0;
@@ -82,6 +87,14 @@ export class ClusterClock {
     this.#update();
     const leaderTime = this.#readings.get(this.#group.leaderId)?.clusterTime ?? null;
     return this.#offset !== null && (this.#earliest > -Infinity || leaderTime !== null);
+  }
+
+  /**
+   * How far the estimate may still move forward. If a voter is down and the others' clocks have
+   * never agreed, it starts at the earlier one, which may be the wrong one.
+   */
+  get maxLagMs(): number {
+    return Math.max(0, (this.#disputedOffset ?? -Infinity) - (this.#offset ?? Infinity));
   }
 
   /** Whether more readings could not move the estimate by much. */
@@ -139,6 +152,8 @@ export class ClusterClock {
     const isFollowed = sender === leaderId || (!this.#isConfirmed && voters.includes(sender));
     if (isFollowed && clusterTime !== null) {
       const offset = clusterTime - receivedAt;
+      const isSetBack = (this.#offset ?? offset) > offset + maxDelayMs + toleranceMs;
+      if (isSetBack) this.#disputedOffset ??= -Infinity;
       this.#offset = clamp(this.#offset ?? offset, offset, offset + maxDelayMs);
       this.#isConfirmed = true;
     }
@@ -164,7 +179,10 @@ export class ClusterClock {
     // A pause and a jump of the local clocks look alike, and a jump must not move the estimate.
     // Count only the usual second between two updates. After a real pause, new reports add the
     // rest.
-    if (gapMs > maxGapMs && this.#offset !== null) this.#offset -= gapMs - maxGapMs / 2;
+    if (gapMs > maxGapMs && this.#offset !== null) {
+      this.#offset -= gapMs - maxGapMs / 2;
+      this.#disputedOffset ??= -Infinity;
+    }
     // Date.now() has whole milliseconds, so the offset jitters by one.
     if (hasChanged || isInterrupted || stepMs > 1) {
       this.#wallOffset = wallOffset;
@@ -192,7 +210,14 @@ export class ClusterClock {
     // permanent.
     const offset = clamp(this.#offset ?? -Infinity, this.#earliest, this.#latest);
     if (offset > -Infinity) this.#offset = offset;
-    if (this.#latest - this.#earliest <= toleranceMs) this.#isConfirmed = true;
+    if (this.#latest - this.#earliest <= toleranceMs) {
+      this.#isConfirmed = true;
+      this.#disputedOffset = null;
+    } else if (this.#disputedOffset !== null) {
+      // Unlike `#latest`, this ignores the delays, which are unknown for the first reports.
+      const reported = ranges.map(([one]) => one).filter(Number.isFinite);
+      this.#disputedOffset = reported.sort((a, b) => a - b)[index] ?? this.#disputedOffset;
+    }
   }
 }
 

@@ -66,6 +66,11 @@ export class Timekeeper implements Feature {
     return this.#request !== null || (isLeader && !this.#clock.isCurrent) ? null : time;
   }
 
+  /** See `ClusterClock.maxLagMs`. */
+  get maxLagMs(): number {
+    return this.#clock.maxLagMs;
+  }
+
   /** Whether the cluster time is current, or the application does not need it. */
   isCurrent(): boolean {
     if (this.#context.dependencies.replicatedTime === null) return true;

@@ -78,14 +78,17 @@ export function readOutcome(
   return { rejection: kind === kinds.rejection ? bytes : null };
 }
 
+/** The work area of {@link dropOutcome}. */
+const purged = /* @__PURE__ */ Buffer.concat([new Uint8Array(outcomeOffset + 1), purgedResult]);
+
 /**
  * Keeps only whether the command was applied. A result of one byte, such as none, quotes nothing.
  */
 export function dropOutcome(record: string): string {
   if (record.length <= outcomeOffset + 2) return record;
   const isResult = record.charCodeAt(outcomeOffset) === kinds.result;
-  const outcome = isResult ? [kinds.result, ...purgedResult] : [kinds.purgedRejection];
   // A slice of the old string would keep all of it in memory.
-  const head = Buffer.from(record.slice(0, outcomeOffset), "latin1");
-  return Buffer.concat([head, Uint8Array.from(outcome)]).toString("latin1");
+  for (let at = 0; at < outcomeOffset; at++) purged[at] = record.charCodeAt(at);
+  purged[outcomeOffset] = isResult ? kinds.result : kinds.purgedRejection;
+  return purged.toString("latin1", 0, isResult ? purged.length : outcomeOffset + 1);
 }

@@ -32,6 +32,7 @@ export class KeyTable implements IdempotencyKeys {
   nextExpiry: number = Number.POSITIVE_INFINITY;
   readonly maxBytes: number;
   getTime: IdempotencyKeys["getTime"] = () => systemClock.wallTime();
+  getMaxLagMs: IdempotencyKeys["getMaxLagMs"] = () => 0;
   readonly #records = new Map<string, string>();
   /** The hashes of the keys, by the end of their period. A key that was used again is in two. */
   readonly #buckets = new Map<number, string[]>();
@@ -45,7 +46,9 @@ export class KeyTable implements IdempotencyKeys {
   }
 
   set({ hash, record }: KeyedRecord): void {
-    this.#replace(hash, record);
+    const replaced = this.#records.get(hash);
+    this.bytes += getRecordCost(record) - (replaced === undefined ? 0 : getRecordCost(replaced));
+    this.#records.set(hash, record);
     const end = getBucketEnd(record);
     const bucket = this.#buckets.get(end);
     if (bucket === undefined) this.#buckets.set(end, [hash]);
@@ -71,7 +74,13 @@ export class KeyTable implements IdempotencyKeys {
   }
 
   dropResults(): void {
-    for (const [hash, record] of this.#records) this.#replace(hash, dropOutcome(record));
+    // This blocks every node at once, and the purge of each node repeats it, so avoid lookups.
+    this.#records.forEach((record, hash) => {
+      const dropped = dropOutcome(record);
+      if (dropped.length === record.length) return;
+      this.bytes -= record.length - dropped.length;
+      this.#records.set(hash, dropped);
+    });
   }
 
   /**
@@ -88,12 +97,6 @@ export class KeyTable implements IdempotencyKeys {
     this.#buckets.clear();
     this.bytes = 0;
     this.nextExpiry = Number.POSITIVE_INFINITY;
-  }
-
-  #replace(hash: string, record: string): void {
-    const replaced = this.#records.get(hash);
-    this.bytes += getRecordCost(record) - (replaced === undefined ? 0 : getRecordCost(replaced));
-    this.#records.set(hash, record);
   }
 }
 

@@ -44,7 +44,8 @@ export function runWithKey({ keys, pending }: ReplicatedState, call: KeyedCall):
   }
   const { entry, result, root } = call.run();
   if (result !== undefined && isFailure(result)) return new PendingEntry(entry, result, root);
-  const stamp = encodeKeyStamp(hash, fingerprint, Math.ceil(now + call.retentionMs));
+  const expiresAt = Math.ceil(now + keys.getMaxLagMs() + call.retentionMs);
+  const stamp = encodeKeyStamp(hash, fingerprint, expiresAt);
   const stamped = new PendingEntry(addKeyStamp(entry, stamp), result, root);
   if (stamped.entry.length > call.maxEntryBytes) {
     const message = `The entry with the changes, the result and the key of ${call.name}() exceeds maxEntryBytes (${call.maxEntryBytes}). Change or return less, or raise the limit on every node.`;

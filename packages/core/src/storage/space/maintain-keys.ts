@@ -10,16 +10,17 @@ const clearedShare = 0.7;
 
 /**
  * Gives a typed machine's idempotency keys the cluster's time, logs their expiry on the leader, and
- * raises `keysNearLimit`. One wrong clock does not move that time, so it cannot drop a key early.
- * @param getTime - Returns null while the cluster's time is not known.
+ * raises `keysNearLimit`. One wrong clock cannot drop a key early: it never moves that time ahead,
+ * and if it may be holding the time back, a new key is kept for that much longer.
  */
 export function maintainKeys(
   group: RaftGroup,
   keys: IdempotencyKeys,
-  getTime: () => number | null,
+  timekeeper: { now(): number | null; readonly maxLagMs: number },
 ): Feature {
+  keys.getMaxLagMs = () => timekeeper.maxLagMs;
   keys.getTime = () => {
-    const time = group.addressBook.version.current >= orderVersion ? getTime() : null;
+    const time = group.addressBook.version.current >= orderVersion ? timekeeper.now() : null;
     if (time !== null) return time;
     const message = `An idempotency key needs the cluster's time and cluster version ${orderVersion}, and the leader does not have both yet. Retry shortly.`;
     throw new CoreError("OCTOPII_UNAVAILABLE", message);
