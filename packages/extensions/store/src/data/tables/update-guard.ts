@@ -16,13 +16,14 @@ const isRecord = (value: unknown): value is Fields =>
 export class UpdateGuard {
   /** The rows that the command has read, with the fields that they had then. */
   #rows: Map<unknown, string[]> | undefined;
+  /** The latest of those. Adding to a Map is slow, and many commands never call `update`. */
+  readonly #unindexed: [row: unknown, fields: string[]][] = [];
   /** The values that the input's schema has added, by the name of their field. */
   #defaults: Map<string, Set<unknown>> | undefined;
 
   addRow(row: unknown): void {
-    if (!isRecord(row)) return;
-    this.#rows ??= new Map();
-    this.#rows.set(row, Object.keys(row));
+    if (typeof row === "object" && row !== null && Object.getPrototypeOf(row) === Object.prototype)
+      this.#unindexed.push([row, Object.keys(row)]);
   }
 
   /** Call it before the handler, which may add fields of its own to `parsed`. */
@@ -42,8 +43,11 @@ export class UpdateGuard {
 
   /** @throws {StoreError} `INVALID_VALUE`. */
   check(table: string, stored: Fields, changes: Fields): void {
+    this.#rows ??= new Map();
+    for (const [row, fields] of this.#unindexed) this.#rows.set(row, fields);
+    this.#unindexed.length = 0;
     const removed = this.#rows
-      ?.get(changes)
+      .get(changes)
       ?.find((name) => changes[name] === undefined && stored[name] !== undefined);
     if (removed !== undefined) {
       const message = `update() of table ${table} got a row from which the command has removed ${removed}, and would keep the stored value. To remove that field, call set() or pass \`missing\` for it. To keep it, pass only the changed fields.`;
