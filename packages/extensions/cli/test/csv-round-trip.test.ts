@@ -106,3 +106,15 @@ it("imports the same rows from a CSV export if the options state the types", asy
   });
   await fc.assert(property, settings);
 });
+
+it.each([
+  ["converts fields", { coerce: true, samples: [] }, "--types id=number,admin=boolean if"],
+  ["may ignore a stored field", { samples: [{ admin: true }] }, "--types admin=boolean if"],
+])("asks for types that a schema cannot decide if it %s", async (_, table, advice) => {
+  writeFileSync(path, "id,admin,credits\n1,false,10\n");
+  const mapping = { table: "t", key: ["id"] };
+  const input = { path, format: "csv", start: 0, name: "rows.csv", mapping } as const;
+  const header = await readCsvHeader(input, mapping);
+  const checked = requireTypes(input, mapping, header, { hasSchema: true, ...table });
+  await expect(checked).rejects.toThrow(advice);
+});

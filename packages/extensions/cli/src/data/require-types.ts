@@ -13,7 +13,10 @@ import { SplitError } from "./split-file.js";
 
 /** What is known about the table of an import. */
 export interface TargetTable {
+  /** Whether a schema validates the import. */
   readonly hasSchema: boolean;
+  /** Whether that schema may convert the fields. */
+  readonly coerce?: boolean | undefined;
   /** The values of some of its rows. */
   readonly samples: readonly Record<string, unknown>[];
 }
@@ -32,18 +35,23 @@ export async function requireTypes(
   input: ImportInput,
   mapping: RecordMapping,
   header: CsvHeader | undefined,
-  { hasSchema, samples }: TargetTable,
+  { hasSchema, coerce = false, samples }: TargetTable,
 ): Promise<void> {
   const { key, types = [], omit = [] } = mapping;
   if (header?.mayBeExport) await validateExport(input, mapping, header);
+  const stored = findStoredTypes(samples);
+  for (const name of omit) stored.delete(name);
+  const isUnvalidated = !hasSchema || header?.mayBeExport === true;
   const isChecked = (name: string): boolean => {
     if (types.some(([field]) => field === name)) return false;
     // A schema does not see the key, and may accept several types for a field of an export.
     if (omit.includes(name)) return key.includes(name);
-    return !hasSchema || header?.mayBeExport === true;
+    // A loose schema accepts any text in a field that it does not name.
+    return isUnvalidated || coerce || stored.has(name);
   };
-  const stored = findStoredTypes(samples);
-  for (const name of omit) stored.delete(name);
+  // A schema converts neither the key nor "false", which is truthy for JavaScript's Boolean().
+  const isConverted = (name: string, type: FieldType): boolean =>
+    coerce && !isUnvalidated && !key.includes(name) && type !== "boolean";
   if (!(header?.columns ?? [...stored.keys()]).some((name) => name !== null && isChecked(name)))
     return;
   // For each field, the number of texts that look like each type.
@@ -55,6 +63,7 @@ export async function requireTypes(
       if (text !== null && typeof text !== "string") mixed.add(name);
       if (typeof text !== "string" || !isChecked(name)) continue;
       const type = stored.get(name) ?? (header === undefined ? "string" : findAppearance(text));
+      if (isConverted(name, type)) continue;
       const count = counts.get(name) ?? new Map<FieldType, number>();
       counts.set(name, count.set(type, (count.get(type) ?? 0) + 1));
     }
