@@ -68,8 +68,8 @@ export const raftNodeMutants: readonly Mutant[] = [
     file: "packages/raft/src/node/calls/reads.ts",
     patches: [
       {
-        find: "else if (read.index <= readableIndex) waiter.resolve(read.index);",
-        replace: "else if (read.index >= 0) waiter.resolve(read.index);",
+        find: "if (index <= readableIndex) waiter.resolve(index);",
+        replace: "if (index >= 0) waiter.resolve(index);",
       },
     ],
     tests: ["fuzz/node", "node"],

@@ -88,5 +88,10 @@ it.each(unclear)("refuses the destination %s, wherever it is set", async (destin
     await expectRefusal("node", "--config", configure("node", { backup }));
   onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv("OCTOPII_BACKUP", destination);
-  await expectRefusal("node", "--config", configure("node", {}));
+  // Quotes around any variable are refused before its value is validated.
+  const cause = /^["']/.test(destination) ? "OCTOPII_BACKUP_DESTINATION is in quotes" : problem;
+  expect(await octopii("node", "--config", configure("node", {}))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(cause),
+  });
 });
