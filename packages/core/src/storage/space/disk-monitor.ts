@@ -10,8 +10,8 @@ import { CoreError } from "../../types/errors.js";
 import { roundMs } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
 import { applicationFolder } from "../directory/application-folder.js";
+import { DiskGauge, type DiskSpace } from "./disk-gauge.js";
 import { getMinFreeBytes } from "./expect-space.js";
-import { type DiskSpace, findFullestDisk } from "./find-fullest-disk.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
 
 /** A report expires, so that a voter that is down does not block writes. */
@@ -50,6 +50,7 @@ export class DiskMonitor {
   readonly #context: Context;
   readonly #parts: Parts;
   readonly #reclaimer: SpaceReclaimer;
+  readonly #gauge: DiskGauge;
   /** The other voters that are low on space, with the rounds until their reports expire. */
   readonly #lowVoters = new Map<NodeId, number>();
   #isLow = false;
@@ -64,6 +65,9 @@ export class DiskMonitor {
     this.#parts = parts;
     const { rpc, group, walrus } = parts;
     this.#reclaimer = new SpaceReclaimer(group.raft, walrus);
+    const folders = [walrus === null ? "custom-log" : "log", "snapshots"];
+    if (context.dependencies.stateMachine.persistence !== undefined) folders.push("state");
+    this.#gauge = new DiskGauge(context, folders);
     rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
       // Ignore clients and nodes of other clusters. `cluster` is null only if the transport has no
       // cluster names, so there is nothing to compare.
@@ -150,12 +154,11 @@ export class DiskMonitor {
   async #measure(): Promise<{ usage: DiskUsage; disk: DiskSpace | null }> {
     const { directory, maxDataBytes } = this.#context.config;
     const { fileSystem, stateMachine } = this.#context.dependencies;
+    const isListingDue = this.#isListingDue();
     const directoryBytes =
-      (this.#isListingDue() ? undefined : this.usage?.directoryBytes) ??
+      (isListingDue ? undefined : this.usage?.directoryBytes) ??
       (await measureDirectory(fileSystem, directory));
-    const folders = [this.#parts.walrus === null ? "custom-log" : "log", "snapshots"];
-    if (stateMachine.persistence !== undefined) folders.push("state");
-    const disk = await findFullestDisk(this.#context, folders);
+    const disk = await this.#gauge.findFullest(!isListingDue);
     const { freeBytes = null, totalBytes = null, freeInodes = null } = disk ?? {};
     const dataBytes = stateMachine.getDataBytes?.() ?? null;
     const usage = { directoryBytes, freeBytes, totalBytes, freeInodes, dataBytes, maxDataBytes };
