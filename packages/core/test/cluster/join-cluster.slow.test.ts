@@ -111,22 +111,30 @@ describe("a joining node with a seed address", () => {
     const cluster = await startCluster(keyValueStore, { seed: 101 });
     const { world, leader, follower } = cluster;
     const seedNode = follower().id;
+    await world.runUntil(() => follower().status().appliedIndex > 0);
     const others = members.filter(({ id }) => id !== seedNode).map(({ id }) => `n${id}`);
     const cutOff = world.network.partition([`n${seedNode}`], [...others, "n4"]);
     const { node } = createJoiningNode(cluster, 4);
     await world.runUntilSettled(node.start());
     await world.runUntilSettled(leader().addLearner(4, address(4)));
-    // The node has log entries but does not know the commit index yet.
+    // The node has the leader's snapshot, but not the later entry that added it.
     await world.runUntil(() => node.status().lastIndex > 0);
-    expect(node.membership()).toEqual([]);
+    const isolated = world.network.isolate("n4");
+    await world.runFor(20);
+    expect(node.membership().map(({ id }) => id)).toEqual([1, 2, 3]);
     const process = world.process("n4");
     process.crash();
+    isolated.heal();
     cutOff.heal();
     const alone = world.network.partition([`n${seedNode}`, "n4"], others);
     const { logger, warnings } = createRecordingLogger();
     const options = { join: address(seedNode), members: listForJoin(4) };
     const again = createTestNode(process.restart(), 4, keyValueStore(), [], options, { logger });
     await world.runUntilSettled(again.start());
+    // The seed still trusts its leader, and has applied all that the node has.
+    const { leaderId, appliedIndex } = cluster.nodes[seedNode - 1]?.status() ?? {};
+    expect(leaderId).toBe(leader().id);
+    expect(again.status().lastIndex).toBe(appliedIndex);
     await world.runFor(5_000);
     alone.heal();
     await world.runUntil(() => again.membership().length === 4, { withinMs: 30_000 });
@@ -324,9 +332,11 @@ it("does not warn while the joining node receives a slow snapshot", async () => 
 
 it("trusts a busy seed once it has applied the commit index of the previous poll", () => {
   const busy = { members: [], leaderId: 1, appliedIndex: 990, commitIndex: 1_000 };
-  const removed = { lastIndex: 500, leaderId: 0 };
+  const removed = { lastIndex: 500, leaderId: 0, isRemoved: true };
   expect(getJoinState(busy, null, 4, removed)).toBe("unknown");
   expect(getJoinState(busy, 980, 4, removed)).toBe("removed");
   expect(getJoinState({ ...busy, leaderId: 0 }, 980, 4, removed)).toBe("unknown");
-  expect(getJoinState(busy, 980, 4, { lastIndex: 0, leaderId: 0 })).toBe("absent");
+  const added = { ...removed, isRemoved: false };
+  expect(getJoinState(busy, 980, 4, added)).toBe("unknown");
+  expect(getJoinState(busy, 980, 4, { ...added, lastIndex: 0 })).toBe("absent");
 });

@@ -45,7 +45,7 @@ export async function joinCluster(
 ): Promise<void> {
   const { config, dependencies } = context;
   const { logger } = dependencies;
-  const { raft } = running.group;
+  const { raft, addressBook } = running.group;
   const client = createNodeClient(context, running, seedAddress);
   let listings = 0;
   let inconclusivePolls = 0;
@@ -65,7 +65,8 @@ export async function joinCluster(
         if (status.halted !== null && !wasHalted)
           logger.warn({ seedAddress }, describeHaltedSeed(seedAddress, status.halted));
         wasHalted = status.halted !== null;
-        let state = getJoinState(status, committed, config.id, raft.status());
+        const isRemoved = addressBook.standings.isRemoved(config.id);
+        let state = getJoinState(status, committed, config.id, { ...raft.status(), isRemoved });
         committed = status.commitIndex;
         if (state === "absent") {
           await client.addLearner(config.id, config.address, { signal });
@@ -135,6 +136,7 @@ export function createNodeClient(
  * - `removed`: it was a member and has been removed.
  * - `unknown`: the seed's status may be stale.
  * @param committed - The seed's commit index in its previous response; null on the first poll.
+ * @param own - This node's status, and whether it has applied its own removal.
  */
 export function getJoinState(
   {
@@ -145,7 +147,7 @@ export function getJoinState(
   }: Pick<NodeStatus, "members" | "leaderId" | "appliedIndex" | "commitIndex">,
   committed: number | null,
   id: NodeId,
-  own: Pick<RaftStatus, "lastIndex" | "leaderId">,
+  own: Pick<RaftStatus, "lastIndex" | "leaderId"> & { readonly isRemoved: boolean },
 ): "member" | "listed" | "removed" | "absent" | "unknown" {
   // A seed that has just started or is partitioned has an old member list, from which this node
   // could wrongly conclude that it was removed. Trust the list only if the seed has a leader and
@@ -158,8 +160,11 @@ export function getJoinState(
     return isCurrent ? "listed" : "unknown";
   }
   if (own.lastIndex === 0) return "absent";
-  // Only members receive log entries, so this node was a member.
-  return isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
+  // Only members receive log entries, so this node was added. Its log may still end before that
+  // entry, as it does after the first snapshot, and a seed that is equally far behind does not list
+  // it. Only the node's own record therefore shows a removal. If the node has missed that entry,
+  // the seed reports the removal by refusing the call.
+  return own.isRemoved && isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
 }
 
 function removedMessage({ id, address }: Member): string {
