@@ -124,7 +124,8 @@ async function startCoreNode(options: Options, system: System, state: State): Pr
 export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess) => OpenLog) {
   const world = createSimulation({ seed: 1 });
   const openState = (_id: number): State => ({ count: 0 });
-  const settings = { kind, createLog, bootstrap: true, openState };
+  const onInfo = (_message: string): void => undefined;
+  const settings = { kind, createLog, bootstrap: true, openState, onInfo };
   const processes = new Map<number, SimulatedProcess>();
   const running = new Map<number, Running>();
   /** The addresses that lead to another one, as after a change in DNS. */
@@ -144,7 +145,8 @@ export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess
       processes.get(id)?.restart() ?? world.process(`n${id}`, { identity: asNode(nodeId) });
     processes.set(id, host);
     const log = (_: object, message: string): void => void logs.push(`${id} ${message}`);
-    const logger = { ...noopLogger, warn: log, error: log };
+    const info = (_: object, message: string): void => settings.onInfo(message);
+    const logger = { ...noopLogger, info, warn: log, error: log };
     const { fileSystem, clock, scheduler, random } = host;
     const transport: System["transport"] = {
       connect: (address, options) =>

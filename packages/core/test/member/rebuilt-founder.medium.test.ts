@@ -6,6 +6,13 @@ const contested = {
   message: expect.stringMatching(/node [23] belongs to another cluster/),
 };
 
+it.each(kinds)("a new single node of %s can write as soon as it has started", async (kind) => {
+  const { world, run, node, start } = createMembers(kind);
+  await start(1, [1]);
+  await world.runUntil(() => node(1).isLeader(), { withinMs: 50 });
+  expect(await run(node(1).increment())).toBe(1);
+});
+
 describe.each(kinds)("a founder of %s that is rebuilt with its list of one", (kind) => {
   async function wipeFounder() {
     const cluster = createMembers(kind);
@@ -28,11 +35,16 @@ describe.each(kinds)("a founder of %s that is rebuilt with its list of one", (ki
   }
 
   it.each([0, 10_000])("creates no cluster, even if it is paused for %i ms", async (pauseMs) => {
-    const { world, node, start, findLeaders, write } = await wipeFounder();
+    const { world, settings, node, start, findLeaders, write } = await wipeFounder();
+    let pauses = 0;
+    settings.onInfo = (message) => {
+      if (!message.startsWith("Listening for an existing cluster")) return;
+      pauses++;
+      world.scheduler().setTimer(0, () => world.process("n1").pause());
+      world.scheduler().setTimer(pauseMs, () => world.process("n1").resume());
+    };
     await start(1, [1]);
-    world.process("n1").pause();
-    await world.runFor(pauseMs);
-    world.process("n1").resume();
+    expect(pauses).toBe(1);
     await world.runUntil(() => node(1).isLeader() || node(1).isStopped());
     expect(node(1).isLeader()).toBe(false);
     expect(await findLeaders()).not.toContain(1);

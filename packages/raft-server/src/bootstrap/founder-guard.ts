@@ -11,6 +11,8 @@ interface Host {
   readonly raft: Pick<RaftNode<unknown>, "status" | "fail">;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+  /** Called when `hasListened()` becomes true. */
+  onListened(): void;
 }
 
 const maxListenMs = 3_000;
@@ -38,6 +40,8 @@ export class FounderGuard {
   readonly #host: Host;
   #listening: "notStarted" | "running" | "passed" = "notStarted";
   #timer: Timer | null = null;
+  /** The callers of `finishListening()`. Null once they have been released. */
+  #waiters: (() => void)[] | null = [];
 
   constructor(host: Host) {
     this.#host = host;
@@ -54,6 +58,18 @@ export class FounderGuard {
   hasListened(): boolean {
     if (this.#listening === "notStarted") this.#listen();
     return this.#listening === "passed";
+  }
+
+  /** Resolves when the node stops listening or `releaseWaiters()` is called. */
+  async finishListening(): Promise<void> {
+    if (this.#listening === "running" && this.#waiters !== null)
+      await new Promise<void>((resolve) => this.#waiters?.push(resolve));
+  }
+
+  /** Call this when the node has found an existing cluster, and so will create none. */
+  releaseWaiters(): void {
+    for (const resolve of this.#waiters ?? []) resolve();
+    this.#waiters = null;
   }
 
   /** Call this when the node has created its cluster. */
@@ -75,6 +91,7 @@ export class FounderGuard {
 
   close(): void {
     this.#timer?.cancel();
+    this.releaseWaiters();
   }
 
   /** The flag precedes the cluster, so the node may have found an existing one instead. */
@@ -93,12 +110,14 @@ export class FounderGuard {
     this.#listening = "running";
     logger.info({ durationMs }, "Listening for an existing cluster before creating one");
     this.#countDown(listenSteps, durationMs / listenSteps, () => {
-      directory.update({ isOnProbation: true }).then(
-        () => {
-          this.#listening = "passed";
-        },
-        (error: unknown) => raft.fail(error),
-      );
+      const pass = (): void => {
+        this.#listening = "passed";
+        this.#host.onListened();
+      };
+      void directory
+        .update({ isOnProbation: true })
+        .then(pass, (error: unknown) => raft.fail(error))
+        .finally(() => this.releaseWaiters());
     });
   }
 
