@@ -45,6 +45,20 @@ it.for(["typed", "store", "lmdb"])(
       await cluster.verify();
     }
 
+    /**
+     * Kills a leader while both clients and a follower have many commands in flight. Returns the
+     * positions of the commands of the new client and of the follower, each in call order.
+     */
+    async function crashDuringBursts(leader: number, follower: number): Promise<number[][]> {
+      const callers = [oldClient, newClient, cluster.getNode(follower)];
+      // The bursts queue behind these commands, so the first response arrives in the midst of them.
+      const firsts = callers.map((caller) => load.append(caller));
+      const bursts = Promise.all(callers.map((caller) => load.appendEach(caller, 200)));
+      const crash = Promise.race(firsts).then(() => cluster.stop(leader, "kill"));
+      const [positions] = await Promise.all([bursts, crash, ...firsts]);
+      return positions.slice(1);
+    }
+
     async function expectRestore(backup: string, rows: number): Promise<void> {
       const target = await createRealCluster({ size: 1 });
       const directory = join(target.root, "data");
@@ -94,7 +108,7 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("new leads and crashes, and old receives the resent calls", async () => {
       await cluster.lead(1);
       await cluster.verify();
-      await cluster.stop(1, "kill");
+      await crashDuringBursts(1, 2);
       await cluster.start(1, newRelease);
     });
     await runPhase("node 2 is upgraded while it leads", async () => {
@@ -106,7 +120,7 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("old leads and crashes, and new receives its calls and directory", async () => {
       await cluster.lead(3);
       await cluster.verify();
-      await cluster.stop(3, "kill");
+      await crashDuringBursts(3, 1);
       // The leader checks the versions four times a second.
       await sleep(1_000);
       expect(await cluster.listVersions()).toEqual([1, 1]);
@@ -117,13 +131,9 @@ it.for(["typed", "store", "lmdb"])(
     );
     await runPhase("a leader of the new version crashes under both clients", async () => {
       await cluster.lead(2);
-      const [first, second] = await Promise.all([
-        load.appendEach(newClient, 200),
-        load.appendEach(cluster.getNode(1), 200),
-        cluster.stop(2, "kill"),
-      ]);
+      const bursts = await crashDuringBursts(2, 1);
       // A store does not order concurrent commands.
-      for (const positions of kind === "typed" ? [first, second] : [])
+      for (const positions of kind === "typed" ? bursts : [])
         expect(positions).toEqual(positions.toSorted((a, b) => a - b));
       await cluster.start(2, newRelease);
     });
