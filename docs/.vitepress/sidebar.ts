@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { DefaultTheme } from "vitepress";
 
@@ -6,7 +6,6 @@ const docs = join(import.meta.dirname, "..");
 
 /** Lists the pages of a folder: those in `first`, then the others by name. */
 function listFolder(folder: string, ...first: string[]): string[] {
-  if (!existsSync(join(docs, folder))) return [];
   const names = readdirSync(join(docs, folder)).map((file) => file.replace(/\.md$/, ""));
   return [...new Set([...first, ...names.sort()])].map((name) => `${folder}/${name}`);
 }
