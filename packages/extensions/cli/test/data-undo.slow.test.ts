@@ -112,13 +112,14 @@ it("refuses a bound of another type than the keys", async () => {
   await write("counts", [500]);
 });
 
-it("diffs mixed keys if the only key of the bound's type is outside the range", async () => {
+it("refuses to diff mixed keys, although one of them has the bound's type", async () => {
   const keys = [1, "z"].map((part) => ["mixed", part]);
   const added = await client.edit(keys.map((key) => ({ table: "things", key, value: 1 })));
   const range = '--prefix ["mixed"] --lt ["mixed","a"]';
   const result = await data(`diff things ${range} --at-revision ${added - 1}`);
   await client.edit(keys.map((key) => ({ table: "things", key })));
-  expect(result).toMatchObject({ code: 0, stdout: 'added ["mixed",1] 1\n' });
+  expect(result).toMatchObject({ code: 2, stdout: "" });
+  expect(result.stderr).toMatch(/has a string for .*, where the rows have a number/);
 });
 
 it("does not bring back a row that was created and deleted again later", async () => {
