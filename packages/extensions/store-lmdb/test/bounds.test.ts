@@ -28,8 +28,9 @@ it("checks a bound's type against buffered and stored rows", { timeout: 120_000 
   await node.cluster.snapshot();
   await expect(node.queries.since("2024")).rejects.toThrow("the rows have a date");
   expect(await node.queries.since(new Date(2))).toEqual([2, 3]);
-  // With mixed types, the check opens a second cursor in the middle of the scan.
+  // With mixed types, a bound of either type would select the other's rows wrongly.
   await node.commands.add([4, "2023"]);
   await node.cluster.snapshot();
-  expect(await node.queries.since("2024")).toEqual([1, 2, 3]);
+  await expect(node.queries.since("2024")).rejects.toThrow("the rows have a date");
+  await expect(node.queries.since(new Date(2))).rejects.toThrow("the rows have a string");
 });
