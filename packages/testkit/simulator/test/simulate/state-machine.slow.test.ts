@@ -33,7 +33,7 @@ function run(
   };
   const workload = { next: bankWorkload.next, call: bankWorkload.call };
   return simulate({
-    seed: 1,
+    seed: 3,
     nodes: 3,
     operations: 60,
     faults: ["kill"],
@@ -92,7 +92,7 @@ describe("concurrent runs", () => {
       run(() => ({ reset: () => sometimes("tidied up") })),
     ]);
     expect(stray.failure?.message).toMatch(
-      /^unhandled rejection: seed 1: TypeError: oops\n.*state-machine\.slow\.test/,
+      /^unhandled rejection: seed 3: TypeError: oops\n.*state-machine\.slow\.test/,
     );
     expect(stray.reached["tidied up"]).toBeUndefined();
     expect(marked.failure).toBeNull();
