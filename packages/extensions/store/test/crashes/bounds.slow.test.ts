@@ -116,7 +116,7 @@ it.each([1, 10])(
 
 describe.each([
   { how: "exit", calls: 1, timers: 1, attempts: 3, elections: 1, steps: 0 },
-  { how: "abort", calls: 2, timers: 11, attempts: 10, elections: 10, steps: 10 },
+  { how: "abort", calls: 2, timers: 11, attempts: 10, elections: 10, steps: 11 },
 ] as const)("a handler that calls $how()", ({ how, calls, timers, attempts, elections, steps }) => {
   const code = how === "exit" ? "OCTOPII_HANDLER_FAILED" : "OCTOPII_UNAVAILABLE";
 
@@ -163,6 +163,7 @@ describe.each([
     });
     await deploy(() => defineStore({ ...parts, migrations: { 2: () => null } }));
     await world.runFor(2_000);
+    // The first upgraded follower runs the step in its trial, and then ten leaders run it.
     expect([await run(queries.notes()), state.deaths]).toEqual([[], steps]);
   });
 });
