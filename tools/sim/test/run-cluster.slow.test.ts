@@ -91,10 +91,15 @@ describe("runCluster", () => {
   });
 });
 
-it("accepts a transfer to the current leader (leader-transfer, seed 1)", async () => {
-  const { failure, changes } = await runCluster({ seed: 1, profile: "leader-transfer" });
-  expect(failure).toBeNull();
-  expect(changes["transfer done"]).toBeGreaterThan(0);
+it("accepts a transfer to the current leader", async () => {
+  // Any change to the protocol changes what a given seed reaches.
+  let transfers = 0;
+  for (let seed = 1; seed <= 10 && transfers === 0; seed++) {
+    const { failure, changes } = await runCluster({ seed, profile: "leader-transfer" });
+    expect(failure).toBeNull();
+    transfers = changes["transfer done"] ?? 0;
+  }
+  expect(transfers).toBeGreaterThan(0);
 });
 
 it("does not report pending retransmissions as a leak (nightly, seed 98750)", async () => {

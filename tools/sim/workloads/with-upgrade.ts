@@ -93,6 +93,8 @@ class Upgrade implements SideTask {
     const { fleet, world } = this.#run;
     const isRaised = (): boolean =>
       fleet.members.some(({ node }) => (node as Node | null)?.status().clusterVersion === newer);
+    // The version waits for every member, and a member that has lost its data never starts again.
+    if (fleet.members.some(({ outOfService }) => outOfService === "dataLost")) return;
     while (!isRaised()) await sleep(world.scheduler(), 100);
   }
 }
