@@ -23,9 +23,14 @@ it.for(["core", "raft-server"])(
     const deposit = { name: "Ada", amount: 1 };
 
     let leader = await start(1, { isSnapshotBroken: true, members: members.slice(0, 1) });
+    // Commands wait for the first snapshot, so this one times out. It may be applied after the
+    // restart, and then finds no account.
+    expect(await leader.call("add", deposit)).toMatch(/was not sent|before the entry was/);
+    await leader.kill();
+    leader = await start(1);
     expect(await leader.call("open", { name: "Ada" })).toEqual([]);
     await leader.kill();
-    // The first of these starts has no snapshot and resets. The second restores the first snapshot.
+    // Both of these starts restore the first snapshot.
     for (const balance of [1, 2]) {
       leader = await start(1);
       expect(await leader.call("add", deposit)).toEqual([{ balance }]);
