@@ -3,6 +3,20 @@ type Table = Record<string, Record<string, string>>;
 
 /** The tables of docs/benchmarks.md, by their headings. Octopii has default options in all. */
 const tables: Record<string, Table> = {
+  "Calls from request handlers": {
+    "`defineStateMachine`": {
+      "calls/client/put": "write one of 100,000 rows from a client, 64 at a time",
+      "calls/follower/put": "write a row on a follower, 64 at a time",
+      "calls/follower/put-one-at-a-time": "write a row on a follower, one at a time",
+      "calls/leader/put": "write a row on the leader, 64 at a time",
+      "calls/client/put-64KiB": "write 64 KiB from a client, 64 at a time",
+      "calls/client/get": "read a row from a client, 64 at a time",
+      "calls/client/page-of-20": "read 20 rows from a client, 64 at a time",
+    },
+    "Hand-written `StateMachine`": {
+      "calls/leader/hand-written-put": "write a row on the leader, 64 at a time",
+    },
+  },
   "Replicated writes": {
     "`defineStateMachine`": {
       "libraries/typed/100-items/one-at-a-time": "map of 100 items, one write at a time",
@@ -30,7 +44,8 @@ const tables: Record<string, Table> = {
     "`defineStateMachine`": {
       "typed/scan/command-sweeps-map": "scan 100,000 rows in a command",
       "typed/scan/command-reads-nested": "scan 100,000 rows and their nested objects in a command",
-      "typed/scan/query-for-of-map": "scan 100,000 rows in a query",
+      "typed/scan/query-sums-field": "scan 100,000 rows in a query",
+      "typed/scan/query-for-of-map": "scan 100,000 rows and their nested objects in a query",
       "typed/heap-per-row": "heap for each of a million rows",
       "typed/longest-block-snapshot": "longest pause in a snapshot of a million rows",
       "typed/longest-block-backup": "longest pause in a backup",
@@ -141,7 +156,7 @@ export const pageRows: readonly PageRow[] = Object.entries(tables).flatMap(([hea
 );
 
 const readmeNames = [
-  "libraries/typed/100000-items/64-in-flight",
+  "calls/client/put",
   "cluster/typed/put-map-of-100-vs-etcd",
   "walrus/append-one-at-a-time",
   "rpc/unary-64B-64-in-flight",
