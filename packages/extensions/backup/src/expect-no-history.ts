@@ -20,6 +20,6 @@ export async function expectNoHistory(
   const source = describeDestination(options);
   throw new RaftServerError(
     "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
-    `The node has no data, but ${source} has a backup of cluster ${newest.cluster}. Check that the data volume is mounted. If the data is lost, empty the directory, except for the folder "files", and run "octopii restore" with that destination. For a new cluster, choose another destination.`,
+    `The node has no data, but ${source} has a backup of cluster ${newest.cluster}. Check that the data volume is mounted. If the data is lost, empty the directory and run "octopii restore" with that destination. For a new cluster, choose another destination.`,
   );
 }

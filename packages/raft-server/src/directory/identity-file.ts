@@ -74,7 +74,7 @@ export async function readIdentity(
   if (text === null) return null;
   if (text === unfinishedRestoreText)
     throw mismatchError(
-      `A restore into ${directory} has not finished, so this node could create an empty cluster. If the restore failed, empty the directory, except for the folder "files", and restore again. To start without the backup, delete ${path}.`,
+      `A restore into ${directory} has not finished, so this node could create an empty cluster. If the restore failed, empty the directory and restore again. To start without the backup, delete ${path}.`,
     );
   const { checksum, ...value } = parse(text) ?? {};
   // Verify the checksum first, so that a flipped bit is not mistaken for another owner or format.

@@ -208,7 +208,7 @@ export class StateRepairer {
   #stopRepairing(): void {
     this.#isExhausted = true;
     const { alarms, stateMachine } = this.#parts.group;
-    const message = `The node serves no calls, because ${stateMachine.damage.description}. It made ${maxAttempts} repairs within an hour, and makes no more. Check its disk and memory, then empty its data directory, except for the folder "files", and restart it. If it is the only node, restart it on its own directory.`;
+    const message = `The node serves no calls, because ${stateMachine.damage.description}. It made ${maxAttempts} repairs within an hour, and makes no more. Check its disk and memory, then empty its data directory and restart it. If it is the only node, restart it on its own directory.`;
     alarms.raise({ type: "stateDamaged", message });
   }
 }

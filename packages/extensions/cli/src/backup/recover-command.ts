@@ -60,7 +60,7 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
   const rejoin =
     discovery === undefined
       ? "To add nodes, list it and all of them in members, on this node and on each new one. Start it, and have them join with empty directories and new IDs"
-      : 'Stop every other replica, even if it was just replaced, and empty its directory, except for the folder "files". Then start all replicas';
+      : "Stop every other replica, even if it was just replaced, and empty its directory. Then start all replicas";
   const claim = backup
     ? ' It uploads no backup, and raises an alarm, until you run "octopii backup claim".'
     : "";
@@ -97,7 +97,7 @@ async function compareWithBackup(
     return 'The continuous backup has lost its head, or belongs to another cluster, which may have replaced this one. Look at it with "octopii backup list".';
   // Entries that are not known to be committed may differ from those that the backup has.
   if (end.index <= Math.min(lastIndex, commitIndex)) return null;
-  return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. Use another survivor, or run "octopii restore" with an empty directory. The folder "files" may stay in it.`;
+  return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. Use another survivor, or run "octopii restore" with an empty directory.`;
 }
 
 function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): string {

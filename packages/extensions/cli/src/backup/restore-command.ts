@@ -12,8 +12,7 @@ backup and an empty data directory, then start the nodes. Their names, IDs and
 addresses may differ from the old ones. The new cluster rejects the old nodes.
 The whole backup is verified before any data is written. After a failure, the
 node refuses to start until a restore succeeds. A store that runs as a single
-node needs only OCTOPII_DIRECTORY. The application's folder "files" may stay in
-the data directory. It is not part of a backup.
+node needs only OCTOPII_DIRECTORY.
 
 Examples:
   octopii restore today.backup --config node-1.json
