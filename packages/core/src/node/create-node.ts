@@ -7,8 +7,9 @@ import {
 import { resolveNodeOptions } from "../options/resolve-options.js";
 import { configurationError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";
-import { ClusterNode } from "./cluster-node.js";
+import { EmbeddedClusterNode } from "./embedded-cluster-node.js";
 import type { EmbeddedNode, Node } from "./node.js";
+import { NodeLifecycle } from "./node-lifecycle.js";
 
 /**
  * Creates a node. It performs no I/O until {@link Node.start} is called.
@@ -31,7 +32,8 @@ export function createEmbeddedNode(
   validateDependencies(dependencies, options?.maxDataBytes !== undefined);
   const given = resolveNodeOptions(options, dependencies.transport !== undefined);
   const config = { ...given, directory: resolvePath(given.directory, dependencies.fileSystem) };
-  if (options.backup === undefined) return new ClusterNode(config, dependencies);
+  if (options.backup === undefined)
+    return new EmbeddedClusterNode(new NodeLifecycle(config, dependencies));
   const { stateMachine, continuousBackup, fileSystem } = dependencies;
   if (stateMachine.snapshot === undefined)
     throw configurationError(["backup needs a state machine with snapshot() and restore()"]);
@@ -40,5 +42,5 @@ export function createEmbeddedNode(
       'backup needs the dependency continuousBackup. Run "npm install @octopii/backup", and pass its export of that name beside the stateMachine',
     ]);
   const backup = continuousBackup.configure(options.backup, config.directory, fileSystem);
-  return new ClusterNode({ ...config, backup }, dependencies);
+  return new EmbeddedClusterNode(new NodeLifecycle({ ...config, backup }, dependencies));
 }
