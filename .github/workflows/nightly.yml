@@ -67,13 +67,10 @@ jobs:
           - upgrade
           - model
           - windows
-          - etcd-api
           - mutation-1
           - mutation-2
           - mutation-3
           - mutation-4
-          - mutation-5
-          - mutation-6
     steps:
       - uses: actions/checkout@v6
         with:

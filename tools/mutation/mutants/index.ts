@@ -1,8 +1,5 @@
 import type { Mutant } from "../mutant.js";
-import { backupMutants } from "./backup.js";
-import { coreMutants } from "./core.js";
 import { coreRecoveryMutants } from "./core-recovery.js";
-import { coreTypedMutants } from "./core-typed.js";
 import { raftElectionsMutants } from "./raft-elections.js";
 import { raftExtensionsMutants } from "./raft-extensions.js";
 import { raftLogMutants } from "./raft-log.js";
@@ -11,11 +8,10 @@ import { raftNodeMutants } from "./raft-node.js";
 import { raftPausesMutants } from "./raft-pauses.js";
 import { raftReadsMutants } from "./raft-reads.js";
 import { raftRecoveryMutants } from "./raft-recovery.js";
-import { rpcMutants } from "./rpc.js";
-import { shippingLaneMutants } from "./shipping-lane.js";
+import { raftServerMutants } from "./raft-server.js";
+import { sessionMutants } from "./sessions.js";
 import { singleNodeRulesMutants } from "./single-node-rules.js";
 import { storageIdMutants } from "./storage-ids.js";
-import { storeMutants } from "./store.js";
 import { walrusMutants } from "./walrus.js";
 
 /** All mutants. */
@@ -31,11 +27,7 @@ export const mutants: readonly Mutant[] = [
   ...singleNodeRulesMutants,
   ...storageIdMutants,
   ...walrusMutants,
-  ...coreMutants,
+  ...raftServerMutants,
   ...coreRecoveryMutants,
-  ...coreTypedMutants,
-  ...rpcMutants,
-  ...shippingLaneMutants,
-  ...storeMutants,
-  ...backupMutants,
+  ...sessionMutants,
 ];
