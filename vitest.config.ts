@@ -2,6 +2,7 @@ import { realpathSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
+import "./packages/internal/system/generate-thread-source.mjs";
 import { listPackages } from "./tools/shared/workspace.js";
 import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.js";
 

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { spawn } from "cross-spawn";
+import "../../packages/internal/system/generate-thread-source.mjs";
 import { repositoryRoot } from "../shared/root.js";
 import { createToolEnvironment } from "../shared/run.js";
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { build } from "tsup";
+import "../../packages/internal/system/generate-thread-source.mjs";
 
 /**
  * Bundles program.ts with the current sources of the packages, and returns the bundle's path.

@@ -1,6 +1,5 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
-import { build } from "esbuild";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { type FileJob, type FileStep, runSteps } from "../src/file-system/file-steps.js";
 import { FileThread } from "../src/file-system/file-thread.js";
@@ -137,33 +136,4 @@ it("runs the jobs of other directories while a thread hangs", async () => {
   expect(onDone).not.toHaveBeenCalled();
   fs.writeFileSync(`${job.root}/released`, "");
   await hung;
-});
-
-it("embeds the current program of the thread (regenerate it with vitest's --update)", async () => {
-  const { outputFiles } = await build({
-    absWorkingDir: `${import.meta.dirname}/..`,
-    entryPoints: ["src/file-system/file-thread-main.ts"],
-    alias: { "@octopii/common": "../common/src/index.ts" },
-    external: ["@octopii/interfaces"],
-    bundle: true,
-    platform: "node",
-    format: "esm",
-    target: "node20",
-    write: false,
-  });
-  // An evaluated worker is a script, so it cannot have import statements.
-  const script = (outputFiles[0]?.text ?? "")
-    .replace(/^import (\{[^}]*\}) from ("node:.*");/gm, (_, names: string, module: string) => {
-      const pattern = names.replaceAll(" as ", ": ").replace(/\s+/g, " ");
-      return `const ${pattern} = process.getBuiltinModule(${module});`;
-    })
-    .replace(/^import .*;\n/gm, "")
-    .replace(/^ *(\/\/.*|\/\*\*[\s\S]*?\*\/)?\n/gm, "");
-  await expect(`/**
- * Generated from file-thread-main.ts by running test/file-job.test.ts with --update. It is a
- * string, so that an application's bundler can neither omit nor rewrite it.
- */
-export const fileThreadSource = \`"use strict";
-${script.replace(/[\\`]|\$\{/g, "\\$&")}\`;
-`).toMatchFileSnapshot("../src/file-system/file-thread-source.ts");
 });
