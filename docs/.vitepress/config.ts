@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { defineConfig, type MarkdownRenderer } from "vitepress";
-import { inspectSite } from "../../tools/docs/inspect-site.js";
 import { linkToSourcePages, writeSourcePages } from "../../tools/docs/source-pages.js";
 import { toAnchor } from "../../tools/lint/documents.js";
 import { sidebar } from "./sidebar.js";
@@ -50,7 +49,7 @@ export default defineConfig({
   head: [["link", { rel: "icon", href: "data:," }]],
   cacheDir: "../.cache/vitepress",
   metaChunk: true,
-  // `buildEnd` checks the links, including their anchors.
+  // `pnpm check:conventions` checks the links of all Markdown files, including their anchors.
   ignoreDeadLinks: true,
   markdown: { anchor: { slugify: toAnchor }, config: adaptMarkdown },
   vite: {
@@ -76,9 +75,5 @@ export default defineConfig({
         miniSearch: { searchOptions: { boostDocument, processTerm } },
       },
     },
-  },
-  buildEnd({ outDir, site }) {
-    const problems = inspectSite(outDir, site.base);
-    if (problems.length > 0) throw new Error(`The site is broken:\n${problems.join("\n")}`);
   },
 });

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { parse } from "yaml";
+import { listEntries, listPublicPackages } from "../shared/workspace.js";
 import { listProseLines, maxLineColumns } from "./markdown.js";
 
 const codeSpan = /(`+)[^`].*?\1/g;
@@ -62,10 +63,15 @@ function checkLink(root: string, path: string, text: string, target: string): st
   if (linked.startsWith("docs/api/")) return "is not in git; link to FILE.ts#PACKAGE:NAME";
   const absolute = join(root, linked);
   if (decoded !== "" && !existsSync(absolute)) return "does not exist";
-  const name = parseApiLink(target)?.name;
-  if (name !== undefined) {
+  const api = parseApiLink(target);
+  if (api !== undefined) {
+    const { page, name } = api;
     const declaration = new RegExp(`^[a-z ]*(class|const|function|interface|type) ${name}\\b`, "m");
-    return declaration.test(readFileSync(absolute, "utf8")) ? null : `does not declare ${name}`;
+    if (!declaration.test(readFileSync(absolute, "utf8"))) return `does not declare ${name}`;
+    const pages = listPublicPackages(root)
+      .flatMap(({ manifest }) => listEntries(manifest))
+      .map(({ specifier }) => specifier.replace("@octopii/", "").replaceAll("/", "."));
+    return pages.includes(page) ? null : `names ${page}, which is not a page of the API`;
   }
   if (anchor === undefined || !linked.endsWith(".md")) return null;
   const content = decoded === "" ? text : readFileSync(absolute, "utf8");
