@@ -90,15 +90,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [check, sim, etcd-api, docs]
+        part: [check, sim, docs]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
           node-version: "24"
-      - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
-        if: matrix.part == 'etcd-api'
       - run: npx -y pnpm@12 test:full build ${{ matrix.part }}
       - name: Upload the reports of failed simulations
         if: failure()

@@ -17,7 +17,7 @@ const names = parts.map(({ name }) => name);
 const { positionals } = parseCommandLine(
   `Usage: pnpm test [PART...]        the fast tests and checks
        pnpm test:full [PART...]   the slow remainder; needs the npm registry
-       pnpm test:long [PART...]   long fuzz tests, mutants, simulations and the tests that need Go
+       pnpm test:long [PART...]   long fuzz tests, mutants, simulations and containers
        pnpm check                 all static checks
 
 Runs the named parts, or all of them: ${names.join(", ")}.

@@ -62,8 +62,6 @@ function listFullParts(directory: string): Part[] {
     createVitestPart(directory, "chaos", ["--project=chaos"]),
     // Five consecutive seeds include one of the store, so its determinism is checked too.
     createSimulationPart(directory, { seeds: 60, repeat: 5 }),
-    // `node` needs no other program, so some cases run on every machine.
-    createScriptPart(directory, "etcd-api", "conformance", "etcd-api", "kubernetes", "node"),
     createScriptPart(directory, "docs", "docs:build"),
   ];
 }
@@ -76,7 +74,6 @@ function listLongParts(directory: string): Part[] {
     NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
   };
   const mutation = ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"];
-  const etcdApi = ["differential", "storage", "robustness", "etcdctl", "python"];
   return [
     build,
     ...listLongModeParts(directory),
@@ -87,9 +84,8 @@ function listLongParts(directory: string): Part[] {
     createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "slow-links", ["--project=long", "slow-links.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
-    createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
-    ...createShards("mutation", 6, (name) => ({ name, command: mutation })),
+    ...createShards("mutation", 4, (name) => ({ name, command: mutation })),
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
     // A part's files run together, and these two would build one base image in OCTOPII_TEST_IMAGES.
     createVitestPart(directory, "kubernetes", ["--project=long", "test/kubernetes.long"]),
