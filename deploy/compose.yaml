@@ -1,4 +1,4 @@
-# Three nodes on one host. docs/operations/deploy.md shows how to build the image and start them.
+# Three nodes on one host. docs/operate/run.md shows how to build the image and start them.
 name: octopii
 
 x-node: &node

@@ -1,5 +1,6 @@
-# docs/operations/kubernetes.md shows how to use this chart. The release "shop" has the
-# pods shop-0, shop-1 and so on, which clients reach at shop-0.shop.NAMESPACE.svc:7001.
+# docs/operate/run.md#run-on-kubernetes shows how to use this chart.
+# The release "shop" has the pods shop-0, shop-1 and so on, which clients reach at
+# shop-0.shop.NAMESPACE.svc:7001.
 
 # Required. The image of deploy/Dockerfile or of your application, with its tag. The pods run its
 # default command as userId, and can write only to /var/lib/octopii and /tmp.
@@ -22,7 +23,7 @@ certificates:
   # RELEASE-admin, in which to run the CLI.
   adminSecretName: ""
 
-# 1, 3, 5 or 7. To change it, follow docs/operations/scale-release.md.
+# 1, 3, 5 or 7. To change it, follow docs/operate/members.md#change-the-number-of-replicas.
 replicas: 3
 
 # Whether empty replicas may create a cluster. Set it to false once the first rollout has finished,
@@ -90,7 +91,7 @@ monitoring:
   # The labels by which your Prometheus selects both.
   labels: {}
 
-# Runs the pods without a node, for docs/operations/recover-replicas.md.
+# Runs the pods without a node, for docs/operate/recover.md#restore-or-recover-on-kubernetes.
 maintenance: false
 
 # More variables, such as { OCTOPII_MAX_DATA_BYTES: 1000000000 }.

@@ -1,5 +1,5 @@
 # Alert rules for Octopii. Add this file to `rule_files` in prometheus.yml.
-# docs/operations has a runbook entry for each alert.
+# docs/operate/alerts.md has a runbook entry for each alert.
 # Rules that aggregate keep `namespace`: staging and production may share a cluster name, and an
 # AlertmanagerConfig routes by that label. Outside Kubernetes, set it on the scrape targets.
 groups:
@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has no leader.
-          runbook: docs/operations/alerts-availability.md#octopiinoleader
+          runbook: docs/operate/alerts.md#octopiinoleader
 
       - alert: OctopiiClusterMissing
         expr: |
@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: >-
             No node of {{ $labels.cluster }} can be scraped.
-          runbook: docs/operations/alerts-availability.md#octopiiclustermissing
+          runbook: docs/operate/alerts.md#octopiiclustermissing
 
       - alert: OctopiiNodeDown
         expr: |
@@ -38,7 +38,7 @@ groups:
         annotations:
           summary: >-
             The node at {{ $labels.instance }} is not running.
-          runbook: docs/operations/alerts-availability.md#octopiinodedown
+          runbook: docs/operate/alerts.md#octopiinodedown
 
       - alert: OctopiiPeerUnreachable
         expr: octopii_peer_connected == 0
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot reach node {{ $labels.peer }}.
-          runbook: docs/operations/alerts-availability.md#octopiipeerunreachable
+          runbook: docs/operate/alerts.md#octopiipeerunreachable
 
       - alert: OctopiiFrequentElections
         expr: increase(octopii_raft_leader_changes_total[15m]) > 5
@@ -57,7 +57,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} sees frequent leader changes.
-          runbook: docs/operations/alerts-slow.md#octopiifrequentelections
+          runbook: docs/operate/alerts.md#octopiifrequentelections
 
       - alert: OctopiiFollowerLagging
         expr: octopii_peer_lag_entries > 1000 and octopii_peer_connected == 1
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.peer }} of {{ $labels.cluster }} trails the leader.
-          runbook: docs/operations/alerts-slow.md#octopiifollowerlagging
+          runbook: docs/operate/alerts.md#octopiifollowerlagging
 
       - alert: OctopiiNodeRecovering
         expr: octopii_node_recovering == 1
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} does not vote.
-          runbook: docs/operations/alerts-availability.md#octopiinoderecovering
+          runbook: docs/operate/alerts.md#octopiinoderecovering
 
       - alert: OctopiiStateMachineHalted
         expr: octopii_node_halted == 1
@@ -86,7 +86,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has stopped applying entries.
-          runbook: docs/operations/alerts-state.md#octopiistatemachinehalted
+          runbook: docs/operate/alerts.md#octopiistatemachinehalted
 
       - alert: OctopiiReplicaDiverged
         expr: octopii_alarm_active{type=~"logDiverged|stateDamaged|stateDiverged"} == 1
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
-          runbook: docs/operations/alerts-state.md#octopiireplicadiverged
+          runbook: docs/operate/alerts.md#octopiireplicadiverged
 
       - alert: OctopiiOtherCluster
         expr: octopii_alarm_active{type="otherCluster"} == 1
@@ -104,7 +104,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} has detected a second cluster named {{ $labels.cluster }}.
-          runbook: docs/operations/alerts-identity.md#octopiiothercluster
+          runbook: docs/operate/alerts.md#octopiiothercluster
 
       - alert: OctopiiDuplicateNode
         expr: octopii_alarm_active{type="duplicateNode"} == 1
@@ -113,7 +113,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has detected two processes with one ID.
-          runbook: docs/operations/alerts-identity.md#octopiiduplicatenode
+          runbook: docs/operate/alerts.md#octopiiduplicatenode
 
       - alert: OctopiiRotationUnfinished
         expr: octopii_alarm_active{type="rotationUnfinished"} == 1
@@ -123,7 +123,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} still accepts a second secret.
-          runbook: docs/operations/alerts-identity.md#octopiirotationunfinished
+          runbook: docs/operate/alerts.md#octopiirotationunfinished
 
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
@@ -133,7 +133,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot compute its state digest.
-          runbook: docs/operations/alerts-state.md#octopiidigestfailed
+          runbook: docs/operate/alerts.md#octopiidigestfailed
 
       - alert: OctopiiClockSkew
         expr: octopii_alarm_active{type="clockSkew"} == 1
@@ -143,7 +143,7 @@ groups:
         annotations:
           summary: >-
             The clock of node {{ $labels.node }} differs from the rest of {{ $labels.cluster }}.
-          runbook: docs/operations/alerts-clocks.md#octopiiclockskew
+          runbook: docs/operate/alerts.md#octopiiclockskew
 
       - alert: OctopiiTimeAhead
         expr: octopii_alarm_active{type="timeAhead"} == 1
@@ -153,7 +153,7 @@ groups:
         annotations:
           summary: >-
             The store's time on node {{ $labels.node }} of {{ $labels.cluster }} is ahead.
-          runbook: docs/operations/alerts-clocks.md#octopiitimeahead
+          runbook: docs/operate/alerts.md#octopiitimeahead
 
       - alert: OctopiiQuotaExceeded
         expr: octopii_alarm_active{type="quotaExceeded"} == 1
@@ -162,7 +162,7 @@ groups:
         annotations:
           summary: >-
             The data of {{ $labels.cluster }} has reached its quota.
-          runbook: docs/operations/alerts-space.md#octopiiquotaexceeded
+          runbook: docs/operate/alerts.md#octopiiquotaexceeded
 
       - alert: OctopiiDiskLow
         expr: octopii_alarm_active{type="diskLow"} == 1
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes.
-          runbook: docs/operations/alerts-space.md#octopiidisklow
+          runbook: docs/operate/alerts.md#octopiidisklow
 
       - alert: OctopiiOverloaded
         expr: octopii_alarm_active{type="overloaded"} == 1
@@ -181,7 +181,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} receives more calls than it can run.
-          runbook: docs/operations/alerts-slow.md#octopiioverloaded
+          runbook: docs/operate/alerts.md#octopiioverloaded
 
       - alert: OctopiiMemoryLow
         expr: octopii_alarm_active{type="memoryLow"} == 1
@@ -190,7 +190,7 @@ groups:
         annotations:
           summary: >-
             The data of node {{ $labels.node }} of {{ $labels.cluster }} is filling its memory.
-          runbook: docs/operations/alerts-space.md#octopiimemorylow
+          runbook: docs/operate/alerts.md#octopiimemorylow
 
       - alert: OctopiiKeysNearLimit
         expr: octopii_alarm_active{type="keysNearLimit"} == 1
@@ -199,7 +199,7 @@ groups:
         annotations:
           summary: >-
             The idempotency keys of {{ $labels.cluster }} are close to their limit.
-          runbook: docs/operations/alerts-space.md#octopiikeysnearlimit
+          runbook: docs/operate/alerts.md#octopiikeysnearlimit
 
       - alert: OctopiiSpaceRunningOut
         expr: |
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is close to its quota or to a full disk.
-          runbook: docs/operations/alerts-space.md#octopiispacerunningout
+          runbook: docs/operate/alerts.md#octopiispacerunningout
 
       - alert: OctopiiSlowFsync
         expr: histogram_quantile(0.99, rate(octopii_wal_fsync_duration_seconds_bucket[5m])) > 0.25
@@ -221,7 +221,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has a slow disk.
-          runbook: docs/operations/alerts-slow.md#octopiislowfsync
+          runbook: docs/operate/alerts.md#octopiislowfsync
 
       - alert: OctopiiNodeStalled
         # The alarm lasts as long as the stall. The counter adds stalls between two scrapes.
@@ -235,7 +235,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is stalled, or was recently.
-          runbook: docs/operations/alerts-availability.md#octopiinodestalled
+          runbook: docs/operate/alerts.md#octopiinodestalled
 
       - alert: OctopiiEventLoopBlocked
         expr: |
@@ -247,7 +247,7 @@ groups:
         annotations:
           summary: >-
             The event loop at {{ $labels.instance }} is often blocked.
-          runbook: docs/operations/alerts-slow.md#octopiieventloopblocked
+          runbook: docs/operate/alerts.md#octopiieventloopblocked
 
       - alert: OctopiiSnapshotsFailing
         expr: increase(octopii_raft_snapshots_total{phase="failed"}[30m]) > 0
@@ -256,7 +256,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} failed to take a snapshot.
-          runbook: docs/operations/alerts-space.md#octopiisnapshotsfailing
+          runbook: docs/operate/alerts.md#octopiisnapshotsfailing
 
       - alert: OctopiiReplicaImpaired
         expr: octopii_alarm_active{type=~"snapshotSlow|logUnreadable"} == 1
@@ -265,7 +265,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
-          runbook: docs/operations/alerts-availability.md#octopiireplicaimpaired
+          runbook: docs/operate/alerts.md#octopiireplicaimpaired
 
       - alert: OctopiiCertificateExpiring
         expr: |
@@ -276,7 +276,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} needs a new {{ $labels.kind }} certificate.
-          runbook: docs/operations/alerts-identity.md#octopiicertificateexpiring
+          runbook: docs/operate/alerts.md#octopiicertificateexpiring
 
       - alert: OctopiiBackupOverdue
         expr: octopii_alarm_active{type="backupLate"} == 1
@@ -286,7 +286,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} reports that the backup is behind.
-          runbook: docs/operations/alerts-space.md#octopiibackupoverdue
+          runbook: docs/operate/alerts.md#octopiibackupoverdue
 
       - alert: OctopiiIndexFailed
         expr: max by (namespace, cluster) (octopii_alarm_active{type="indexFailed"}) == 1
@@ -296,7 +296,7 @@ groups:
         annotations:
           summary: >-
             An index of {{ $labels.cluster }} cannot be built.
-          runbook: docs/operations/alerts-store.md#octopiiindexfailed
+          runbook: docs/operate/alerts.md#octopiiindexfailed
 
       - alert: OctopiiLeaderTaskStuck
         expr: max by (namespace, cluster) (octopii_alarm_active{type="leaderTaskStuck"}) == 1
@@ -306,7 +306,7 @@ groups:
         annotations:
           summary: >-
             The leader of {{ $labels.cluster }} cannot start a task.
-          runbook: docs/operations/alerts-store.md#octopiileadertaskstuck
+          runbook: docs/operate/alerts.md#octopiileadertaskstuck
 
       - alert: OctopiiDeployStuck
         expr: max by (namespace, cluster) (octopii_alarm_active{type="deployStuck"}) == 1
@@ -316,7 +316,7 @@ groups:
         annotations:
           summary: >-
             A deploy of {{ $labels.cluster }} is not finishing.
-          runbook: docs/operations/alerts-store.md#octopiideploystuck
+          runbook: docs/operate/alerts.md#octopiideploystuck
 
       - alert: OctopiiHandlerFailing
         expr: |
@@ -331,7 +331,7 @@ groups:
         annotations:
           summary: >-
             The handler {{ $labels.name }} of {{ $labels.cluster }} is failing.
-          runbook: docs/operations/alerts-store.md#octopiihandlerfailing
+          runbook: docs/operate/alerts.md#octopiihandlerfailing
 
       - alert: OctopiiJobsFailing
         expr: max by (namespace, cluster) (octopii_alarm_active{type="jobsFailing"}) == 1
@@ -341,7 +341,7 @@ groups:
         annotations:
           summary: >-
             Jobs of {{ $labels.cluster }} are failing.
-          runbook: docs/operations/alerts-store.md#octopiijobsfailing
+          runbook: docs/operate/alerts.md#octopiijobsfailing
 
       - alert: OctopiiJobsOverdue
         expr: max by (namespace, cluster) (octopii_alarm_active{type="jobsOverdue"}) == 1
@@ -351,7 +351,7 @@ groups:
         annotations:
           summary: >-
             Jobs of {{ $labels.cluster }} are due, but do not start.
-          runbook: docs/operations/alerts-store.md#octopiijobsoverdue
+          runbook: docs/operate/alerts.md#octopiijobsoverdue
 
       - alert: OctopiiDeadLetters
         expr: max by (namespace, cluster) (octopii_store_dead_letters) > 0
@@ -361,4 +361,4 @@ groups:
         annotations:
           summary: >-
             Timers or jobs of {{ $labels.cluster }} failed permanently.
-          runbook: docs/operations/alerts-store.md#octopiideadletters
+          runbook: docs/operate/alerts.md#octopiideadletters

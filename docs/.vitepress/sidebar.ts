@@ -20,7 +20,6 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
 }
 
 const linkToTutorials = (...names: string[]) => linkTo(...names.map((name) => `tutorial/${name}`));
-const linkToGuides = (...names: string[]) => linkTo(...names.map((name) => `guides/${name}`));
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install") },
@@ -34,18 +33,13 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     ),
   },
   { text: "Parts", items: linkTo(...listFolder("parts")) },
-  { text: "Operate", items: linkTo(...listFolder("operate")) },
+  {
+    text: "Operate",
+    items: linkTo(...listFolder("operate", "run", "members", "backup", "recover")),
+  },
   {
     text: "The store",
     items: linkTo(...listFolder("store", "tutorial", "data", "jobs", "live-queries")),
-  },
-  {
-    text: "Run in production",
-    items: [
-      { text: "Operations", collapsed: true, items: linkTo(...listFolder("operations", "index")) },
-      ...linkTo("security"),
-      ...linkToGuides("docker"),
-    ],
   },
   {
     text: "Concepts",
@@ -55,8 +49,8 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
         collapsed: true,
         items: linkTo(...listFolder("guarantees", "index")),
       },
-      ...linkTo("known-limits"),
-      ...linkTo("comparison", "scaling", "benchmarks", "compatibility", "bundling"),
+      ...linkTo("known-limits", "security"),
+      ...linkTo("comparison", "scaling", "benchmarks", "bundling"),
     ],
   },
   {

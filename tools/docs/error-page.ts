@@ -52,7 +52,7 @@ An error's \`outcome\` says whether a retry is safe. After \`failed\`, the call 
 \`unknown\`, it may have had one, so retry it only if it is idempotent.
 
 An [alarm](#alarms) stays in \`octopii status\` until its cause is gone. The
-[runbooks](../operations/index.md#by-alarm) have the longer procedures.`;
+[runbooks](../operate/alerts.md) have the longer procedures.`;
 
 /** An error code or an alarm, and the file that documents it. */
 interface Entry {

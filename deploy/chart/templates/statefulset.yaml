@@ -100,7 +100,7 @@ spec:
         # A rollback or an applied manifest can lower "replicas" without the chart's checks. That
         # would stop voters that are still members, and could lose the quorum. Claim templates are
         # immutable, so this annotation makes the API server refuse the whole change. For the steps
-        # to take, see docs/operations/scale-release.md.
+        # to take, see docs/operate/members.md#change-the-number-of-replicas.
         annotations:
           octopii/replicas: {{ quote .Values.replicas }}
       spec:

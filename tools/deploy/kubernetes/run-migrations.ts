@@ -18,8 +18,10 @@ if (process.env.OCTOPII_TEST_ISOLATED === undefined)
 process.chdir(directory);
 const shell = await startKubernetes(archives);
 
-const runbook = readFileSync(join(repositoryRoot, "docs/operations/stuck-rollout.md"), "utf8");
-const blocks = [...runbook.matchAll(/```sh\n(.*?)```/gs)].map(([, code]) => code);
+const runbook = readFileSync(join(repositoryRoot, "docs/operate/recover.md"), "utf8");
+const blocks = [...runbook.matchAll(/migrations-kubernetes.*?```sh\n(.*?)```/gs)].map(
+  ([, code]) => code,
+);
 strictEqual(blocks.length, 2);
 const [findCause = "", deployCorrection = ""] = blocks;
 const upgrade = "helm upgrade shop deploy/chart --reuse-values --set image=$NEW_IMAGE";

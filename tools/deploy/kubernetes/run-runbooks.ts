@@ -1,5 +1,5 @@
 /**
- * Runs the Kubernetes commands of docs/operations under a real kubelet, and prints one line per
+ * Runs the Kubernetes commands of docs/operate under a real kubelet, and prints one line per
  * step. test/kubernetes.long.test.ts runs it as `isolate.sh run-runbooks.ts DIRECTORY ARCHIVE...`.
  */
 import { deepStrictEqual, match, ok, rejects, strictEqual } from "node:assert";
@@ -15,7 +15,7 @@ if (process.env.OCTOPII_TEST_ISOLATED === undefined)
 process.chdir(directory);
 const shell = await startKubernetes(archives);
 
-const folder = join(repositoryRoot, "docs/operations");
+const folder = join(repositoryRoot, "docs/operate");
 const guide = readdirSync(folder)
   .map((page) => readFileSync(join(folder, page), "utf8"))
   .join("\n");

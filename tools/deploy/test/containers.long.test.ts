@@ -25,9 +25,14 @@ const curl = (args: string) => shell(`curl -fsS --noproxy '*' --retry 6 ${args}`
 const waitUntilHealthy = (node: string) =>
   vi.waitFor(() => runIn(node, "octopii status"), { timeout: 120_000, interval: 3_000 });
 
-/** Runs the block of the Docker guide that contains `text`. */
+/** The parts of docs/operate that follow a comment with this test's name. */
+const guide = ["run", "members", "recover"]
+  .map((page) => readFileSync(join(repositoryRoot, `docs/operate/${page}.md`), "utf8"))
+  .flatMap((page) => page.match(/containers\.long\.test\.ts -->.*?\n## /gs) ?? [])
+  .join("\n");
+
+/** Runs the block of the guide that contains `text`. */
 function followGuide(text: string): Promise<string> {
-  const guide = readFileSync(join(repositoryRoot, "docs/guides/docker.md"), "utf8");
   const blocks = guide.match(/(?<=```sh\n)[^`]+/g)?.filter((block) => block.includes(text));
   expect(blocks).toHaveLength(1);
   return shell(String(blocks));
@@ -158,7 +163,6 @@ describe("the starter's compose.yaml", () => {
   });
 
   it("checks a change and deploys it one node at a time, with a continuous backup", async () => {
-    const guide = readFileSync(join(repositoryRoot, "docs/guides/docker.md"), "utf8");
     const override = String(guide.match(/(?<=```yaml\n)[^`]+/));
     writeFileSync(join(project, "compose.override.yaml"), override);
     await editStore("build: 2", "build: 3");
@@ -192,7 +196,7 @@ describe("the starter's compose.yaml", () => {
   });
 
   it("replaces a node's volume", async () => {
-    await followGuide("rm -r");
+    await followGuide("stop app-2");
     expect(await readBalance()).toBe(7);
     await waitUntilHealthy("app-2");
   });

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect } from "vitest";
+import { toAnchor } from "../../lint/documents.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 
@@ -9,19 +10,20 @@ const listCodeSpans = (text: string): string[] =>
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
-/** Returns the sections of docs/operate that have a check, by names such as `backup#restore`. */
-export function readTaskSections(): Map<string, string> {
-  const tasks = new Map<string, string>();
-  for (const file of readdirSync(join(repositoryRoot, "docs/operate")))
-    for (const section of read(`docs/operate/${file}`).split(/^(?=## )/m)) {
-      if (!section.includes("\n### Check the result\n")) continue;
-      const anchor = section.slice(3, section.indexOf("\n")).toLowerCase().replaceAll(" ", "-");
-      tasks.set(`${basename(file, ".md")}#${anchor}`, section);
+/** Returns the sections of docs/operate, by names such as `backup#restore`. */
+export function readSections(): Map<string, string> {
+  const sections = new Map<string, string>();
+  for (const file of readdirSync(join(repositoryRoot, "docs/operate"))) {
+    const [, ...texts] = read(`docs/operate/${file}`).split(/^(?=## )/m);
+    for (const text of texts) {
+      const anchor = toAnchor(text.slice("## ".length, text.indexOf("\n")));
+      sections.set(`${basename(file, ".md")}#${anchor}`, text);
     }
-  return tasks;
+  }
+  return sections;
 }
 
-/** The commands of a page in docs/operations, or of a section from {@link readTaskSections}. */
+/** The commands of a section from {@link readSections}. */
 export class TaskPage {
   readonly text: string;
   /** The blocks and the final checks that a test must still run. */
@@ -30,13 +32,10 @@ export class TaskPage {
   readonly #checks: readonly string[];
 
   constructor(name: string) {
-    this.text = readTaskSections().get(name) ?? read(`docs/operations/${name}.md`);
-    const lines = this.text.split("\n");
-    const blocks = parseCodeBlocks(name, this.text);
-    const required = blocks.filter(
-      ({ language, line }) => language === "sh" && !lines[line - 3]?.startsWith("<!-- tested in"),
-    );
-    this.#blocks = blocks.map(({ code }) => code);
+    this.text = readSections().get(name) ?? expect.fail(`docs/operate has no section ${name}.`);
+    const [runHere = ""] = this.text.split(/<!-- (?:tested in|not run)/);
+    const required = parseCodeBlocks(name, runHere).filter(({ language }) => language === "sh");
+    this.#blocks = parseCodeBlocks(name, this.text).map(({ code }) => code);
     const [, result = ""] = this.text.split("## Check the result");
     this.#checks = listCodeSpans(result).filter((code) => /^(octopii|kubectl) /.test(code));
     this.unused = new Set([...required.map(({ code }) => code), ...this.#checks]);

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { descriptions } from "../../src/metrics/descriptions.js";
@@ -113,11 +113,9 @@ function toInput([selector, values]: [string, number | string], namespace: strin
 }
 
 test("has a runbook entry and a test case for each alert", () => {
-  const entries = readdirSync(join(root, "docs/operations")).flatMap((page) => {
-    const path = `docs/operations/${page}`;
-    const names = findAll(readFileSync(join(root, path), "utf8"), /(?<=^## )Octopii\w+$/gm);
-    return names.map((name) => `${path}#${name.toLowerCase()}`);
-  });
+  const path = "docs/operate/alerts.md";
+  const names = findAll(readFileSync(join(root, path), "utf8"), /(?<=^### )Octopii\w+$/gm);
+  const entries = names.map((name) => `${path}#${name.toLowerCase()}`);
   const links = findAll(rules, /(?<=runbook: )\S+/g);
   expect(entries.sort()).toEqual(links.toSorted());
   expect(links.map((link) => link.split("#")[1])).toEqual(alerts.map((a) => a.toLowerCase()));
