@@ -56,8 +56,8 @@ export interface MethodCodecs<Request, Response> {
 /** The options of {@link defineMethod}. */
 export interface MethodOptions<Request, Response> extends MethodCodecs<Request, Response> {
   /**
-   * While other calls are pending on the connection, sends the requests of one event loop turn in
-   * one write, at the end of that turn. That saves a system call for each request that starts in a
+   * While the calls on a connection overlap, sends the requests of one event loop turn in one
+   * write, at the end of that turn. That saves a system call for each request that starts in a
    * callback of its own. Default: false, so a request is written in a microtask.
    */
   readonly gather?: boolean;

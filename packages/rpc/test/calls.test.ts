@@ -108,6 +108,30 @@ describe("calls", () => {
     expect(far.streams[0]?.written).toHaveLength(1);
   });
 
+  it("gathers a whole burst that follows another, and never delays a sequence of calls", async () => {
+    const { client, server, near, time } = createHarness();
+    const echo = defineMethod("echo", { request: textCodec, response: textCodec, gather: true });
+    server.router.handle(echo, (request) => request);
+    /** Returns the writes before the end of the turn, and all writes. */
+    const burst = async (count: number) => {
+      const countWrites = () => near.streams[0]?.written.length ?? 0;
+      const before = countWrites();
+      const calls = [];
+      for (let i = 0; i < count; i++) {
+        calls.push(client.call(echo, "a"));
+        await Promise.resolve();
+      }
+      const early = countWrites() - before;
+      await time.settle();
+      await Promise.all(calls);
+      return [early, countWrites() - before];
+    };
+    expect(await burst(8)).toEqual([1, 2]);
+    expect(await burst(8)).toEqual([0, 1]);
+    expect(await burst(1)).toEqual([0, 1]);
+    expect(await burst(1)).toEqual([1, 1]);
+  });
+
   it("writes a large payload that its codec allocated in fragments, without copying", async () => {
     const { client, server, near, time } = createHarness();
     server.router.handle(bytesMethod("size"), (payload) =>
