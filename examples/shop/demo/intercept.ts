@@ -2,13 +2,14 @@
 // supervises the nodes, so it responds even while all of them are stopped. The nodes never load
 // this folder, so a deployed shop has no controls.
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { DevCluster } from "@octopii/cli";
 import { getMimeType } from "hono/utils/mime";
 
+const publicFolder = new URL("../public/", import.meta.url);
 /** The page must load while no node can serve it, so that the visitor can start one. */
-const pageFiles = ["index.html", "page.js", "panel.js", "style.css", "icon.svg"];
+const pageFiles = readdirSync(publicFolder).filter((name) => name.includes("."));
 
 const headers = {
   // Another site could hide this page in a frame, and lead the visitor to click its buttons. Those
@@ -61,7 +62,7 @@ function findContent(path: string, cluster: DevCluster) {
     return { type: "application/json", body: JSON.stringify(listNodes(cluster)) };
   const file = path === "/" ? "index.html" : path.slice(1);
   if (!pageFiles.includes(file)) return undefined;
-  const body = readFileSync(new URL(`../public/${file}`, import.meta.url));
+  const body = readFileSync(new URL(file, publicFolder));
   return { type: getMimeType(file), body };
 }
 

@@ -1,55 +1,46 @@
-export const byId = (id) => document.getElementById(id);
+import { byId, isBusy, isRepeat, run, say } from "./controls.js";
+import { follow } from "./follow.js";
+
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const money = (cents) => (cents / 100).toLocaleString("en", { style: "currency", currency: "USD" });
 const rejections = { SOLD_OUT: "Not enough is left in stock." };
 
-export function say(text, { isError = false } = {}) {
-  byId("message").textContent = text;
-  byId("message").classList.toggle("failed", isError);
-}
-
 /**
  * Sends a request until a node accepts or refuses it. Repeating is safe: an order has a key, and a
- * second upload of a photo stores the same file.
+ * second upload of a photo replaces the first.
  */
-async function send(method, path, body, key) {
-  const request = { method, body, headers: { "Idempotency-Key": key } };
+async function send(control, path, { key, timeoutMs, ...request }) {
+  const headers = { "Idempotency-Key": key };
   for (;;) {
-    const response = await fetch(path, request).catch(() => Response.error());
+    const signal = AbortSignal.timeout(timeoutMs);
+    const response = await fetch(path, { ...request, headers, signal }).catch(Response.error);
     const result = await response.json().catch(() => null);
     if (response.ok && result) return result;
     const isRefused = response.status >= 400 && response.status < 500;
     if (isRefused) throw new Error(rejections[result?.code] ?? result?.message ?? "Refused.");
-    say("The shop has not confirmed that yet. Retrying…");
+    say(control, "Not confirmed yet. Retrying…");
     await sleep(500);
   }
 }
 
-/** Disables a button while `action` runs, and shows its error. */
-async function run(button, action) {
-  button.disabled = true;
-  await action().catch((error) => say(error.message, { isError: true }));
-  button.disabled = false;
-}
+/** The timeout is short, because a waiting order takes one of the browser's six connections. */
+const placeOrder = (control, body, key) =>
+  send(control, "/api/orders", { method: "POST", body, key, timeoutMs: 2_000 });
 
-async function placeOrder(order, key) {
-  const { number, isRepeat } = await send("POST", "/api/orders", JSON.stringify(order), key);
-  say(`Order ${number} ${isRepeat ? "arrived twice, and was placed once" : "is placed"}.`);
-}
-
-async function uploadPhoto(product, file) {
+async function uploadPhoto(button, product, file) {
   // The server enforces this limit too. Checking here saves sending a file that it would refuse.
   if (file.size > 10_000_000) throw new Error("The file is too large. The limit is 10 MB.");
   // The server checks only the first bytes, so only the browser can notice a damaged image.
   const image = await createImageBitmap(file).catch(() => null);
   if (image === null) throw new Error("The file is not a PNG, JPEG or WebP image.");
   image.close();
-  say(`Copying ${(file.size / 1e6).toFixed(1)} MB to a second node…`);
+  say(button, `Copying ${(file.size / 1e6).toFixed(1)} MB to a second node…`);
   // Read the file now. If it changed on disk, every retry would fail.
   const bytes = await file.arrayBuffer();
   const path = `/api/products/${product}/photo`;
-  const { nodeId } = await send("PUT", path, bytes, crypto.randomUUID());
-  say(`The photo is on node ${nodeId} and on a second node.`);
+  const request = { method: "PUT", body: bytes, key: crypto.randomUUID(), timeoutMs: 60_000 };
+  await send(button, path, request);
+  say(button, "The photo is on at least two nodes.");
 }
 
 function addProduct(name) {
@@ -59,10 +50,12 @@ function addProduct(name) {
   const button = card.querySelector("button");
   const input = card.querySelector("input");
   button.setAttribute("aria-label", `Upload photo of ${name}`);
-  button.onclick = () => input.click();
+  button.onclick = (event) => {
+    if (!isBusy(button) && event.detail < 2) input.click();
+  };
   input.onchange = async () => {
     const [file] = input.files;
-    if (file) await run(button, () => uploadPhoto(name, file));
+    if (file) await run(button, () => uploadPhoto(button, name, file));
     input.value = "";
   };
   // Loading fails if the node that serves the picture is stopped. Another node then serves it.
@@ -91,50 +84,60 @@ function showOrder({ number, customer, product, quantity, shippedBy }, products)
   // `append` turns a string into a text node, so no customer's name is parsed as HTML.
   for (const content of [number, customer, `${quantity} × ${product}`, total, badge])
     row.insertCell().append(content);
+  row.cells[1].title = customer; // The cell cuts a long name short.
 }
 
-/** Follows the live query. If its node stops, the next connection reaches another. */
-function follow() {
-  const events = new EventSource("/api/live");
-  events.onmessage = ({ data }) => {
-    const { products, orders } = JSON.parse(data);
-    byId("live").textContent = "live";
-    for (const [name, product] of Object.entries(products)) showProduct(name, product);
-    byId("orders").replaceChildren();
-    for (const order of orders) showOrder(order, products);
-  };
-  // An EventSource reconnects by itself only after some seconds, and never after a status of 502.
-  events.onerror = () => {
-    byId("live").textContent = "reconnecting";
-    events.close();
-    setTimeout(follow, 300);
-  };
+function showPage({ page, isLive }) {
+  byId("live").textContent = isLive ? "live" : "connecting";
+  if (page === undefined) return;
+  const { products, orders, orderCount } = page;
+  for (const placeholder of document.querySelectorAll(".unknown")) placeholder.remove();
+  for (const [name, product] of Object.entries(products)) showProduct(name, product);
+  const shown = orders.length < orderCount ? `, newest ${orders.length} shown` : "";
+  byId("count").textContent = `${orderCount.toLocaleString("en")} in total${shown}`;
+  byId("orders").replaceChildren();
+  for (const order of orders) showOrder(order, products);
 }
 
 async function keepOrdering() {
-  if (byId("keep-ordering").checked) {
-    const order = { customer: "Robot", product: "tea", quantity: 1 };
-    await placeOrder(order, crypto.randomUUID()).catch(({ message }) =>
-      say(message, { isError: true }),
-    );
+  const checkbox = byId("keep-ordering");
+  const label = checkbox.parentElement;
+  if (checkbox.checked) {
+    const body = JSON.stringify({ customer: "Robot", product: "tea", quantity: 1 });
+    // Most orders take milliseconds, so a message for each would only flicker.
+    const slow = setTimeout(() => say(label, "Waiting for the nodes…"), 300);
+    try {
+      const { number } = await placeOrder(label, body, crypto.randomUUID());
+      say(label, `Order ${number} is placed.`);
+    } catch (error) {
+      say(label, error.message, { isError: true });
+    }
+    clearTimeout(slow);
   }
   setTimeout(() => void keepOrdering(), 1_000);
 }
 
-// The cluster can respond between the two clicks of a double click. `detail` counts the clicks, so
-// the second one keeps the key of the first, and the shop recognizes the order.
-let orderKey = crypto.randomUUID();
+// A repeated click or Enter sends the same key again, so the shop returns the same order.
+let previous;
 const orderButton = byId("order").querySelector("button");
-orderButton.onclick = ({ detail }) => {
-  if (detail < 2) orderKey = crypto.randomUUID();
+orderButton.onclick = (event) => {
+  if (!isBusy(orderButton) && !isRepeat(event)) previous = undefined;
 };
 byId("order").onsubmit = (event) => {
   event.preventDefault();
   const { customer, product, quantity } = Object.fromEntries(new FormData(event.target));
-  void run(orderButton, () =>
-    placeOrder({ customer, product, quantity: Number(quantity) }, orderKey),
-  );
+  const body = JSON.stringify({ customer, product, quantity: Number(quantity) });
+  void run(orderButton, async () => {
+    const isSame = previous?.body === body;
+    if (!isSame) previous = { body, key: crypto.randomUUID() };
+    say(orderButton, "Waiting for two nodes to store the order…");
+    const { number } = await placeOrder(orderButton, body, previous.key);
+    say(
+      orderButton,
+      `Order ${number} ${isSame ? "was sent twice, and placed once" : "is placed"}.`,
+    );
+  });
 };
 
-follow();
+follow("/api/live", showPage);
 void keepOrdering();

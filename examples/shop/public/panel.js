@@ -1,5 +1,5 @@
 // The panel of nodes. Its routes under /demo are in demo/intercept.ts.
-import { byId, say } from "./page.js";
+import { byId, isRepeat, run, say } from "./controls.js";
 
 /** Leaves equal text alone, so that a screen reader does not announce it after every poll. */
 function setText(element, text) {
@@ -17,7 +17,7 @@ function describeCluster(nodes) {
   }
   const leader = nodes.find((node) => node.isLeader);
   if (!leader) return { outage: "no leader", summary: `${count}. They are electing a leader…` };
-  const rule = `An order or a photo is confirmed once it is on ${quorum} of their disks.`;
+  const rule = `A write is confirmed once it is on ${quorum} disks.`;
   return { summary: `${count}, and node ${leader.id} leads. ${rule}` };
 }
 
@@ -29,10 +29,11 @@ function describeRole(node, outage) {
   return node.isLeader ? "leader" : "follower";
 }
 
-async function controlNode(id, action) {
+async function controlNode(button, id, action) {
+  say(button, "");
   const url = `/demo/nodes/${id}/${action}`;
   const response = await fetch(url, { method: "POST" }).catch(() => Response.error());
-  if (!response.ok) say(`Node ${id} did not ${action}. See the terminal.`, { isError: true });
+  if (!response.ok) throw new Error(`Node ${id} did not ${action}. See the terminal.`);
 }
 
 function addCard(id) {
@@ -58,7 +59,10 @@ function showNode(node, outage) {
   const label = node.isRunning ? "Stop" : "Start";
   setText(button, label);
   button.setAttribute("aria-label", `${label} node ${node.id}`);
-  button.onclick = () => controlNode(node.id, label.toLowerCase());
+  // The first click turns Start into Stop, so the second of a double click would undo it.
+  button.onclick = (event) => {
+    if (!isRepeat(event)) void run(button, () => controlNode(button, node.id, label.toLowerCase()));
+  };
 }
 
 /** Shows a bar for each photo that the node has or is fetching. */

@@ -36,8 +36,13 @@ app.use(bodyLimit({ maxSize: 10_000_000, onError: () => refuse(413, "The limit i
 app.get("/api/live", () => toEventStream(shop.live(node, "getPage")));
 
 app.post("/api/orders", async (c) => {
-  const order = { ...(await c.req.json()), key: c.req.header("Idempotency-Key") };
-  return c.json(await client.placeOrder(order));
+  const body = await c.req.text();
+  // Parsing megabytes of JSON would block the node, and no valid order is that long.
+  if (body.length > 2_000) return refuse(400, "An order has at most 2,000 characters.");
+  // A double click or a retry repeats the key, and gets the first result from any node.
+  const idempotencyKey = c.req.header("Idempotency-Key");
+  if (!idempotencyKey) return refuse(400, "An order needs the header Idempotency-Key.");
+  return c.json(await client.placeOrder(JSON.parse(body), { idempotencyKey }));
 });
 
 app.put("/api/products/:product/photo", async (c) => {

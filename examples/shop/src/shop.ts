@@ -20,23 +20,17 @@ export const shop = defineStateMachine({
       [3, { customer: "Barbara", product: "tea", quantity: 4 }],
     ]),
     unshipped: new Set([1, 2, 3]),
-    numberByKey: new Map<string, number>(),
   },
 
   // Commands run one at a time, and resolve once two of the three nodes have the change on disk.
   commands: {
     placeOrder: {
       input: z.object({
-        key: z.uuid(),
-        customer: z.string().min(1).max(80),
+        customer: z.string().trim().min(1).max(80),
         product: z.string(),
         quantity: z.int().min(1).max(99),
       }),
-      run({ products, orders, unshipped, numberByKey }, { key, ...order }) {
-        // A double click or an HTTP retry repeats the key, on whichever node it arrives.
-        const earlier = numberByKey.get(key);
-        if (earlier !== undefined) return { number: earlier, isRepeat: true };
-
+      run({ products, orders, unshipped }, order) {
         const product = findProduct(products, order.product);
         if (product.stock < order.quantity)
           throw new Rejection("The stock is too low.", { code: "SOLD_OUT" });
@@ -44,8 +38,7 @@ export const shop = defineStateMachine({
         const number = orders.size + 1;
         orders.set(number, order);
         unshipped.add(number);
-        numberByKey.set(key, number);
-        return { number, isRepeat: false };
+        return { number };
       },
     },
     ship: {
@@ -70,9 +63,10 @@ export const shop = defineStateMachine({
 
   queries: {
     getPage({ products, orders }) {
-      const newest = listKeys(orders, { reverse: true, limit: 6 });
+      const newest = listKeys(orders, { reverse: true, limit: 50 });
       return {
         products: Object.fromEntries(products),
+        orderCount: orders.size,
         orders: newest.map((number) => ({ number, ...orders.get(number) })),
       };
     },

@@ -28,7 +28,7 @@ test("places an order once, although each node receives it, and ships it", async
   const requests = nodeIds.map((id) => read(postOrder(shop.getNodeUrl(id), { quantity: 5 }, key)));
   const responses = await Promise.all(requests);
   expect(responses).toMatchObject(nodeIds.map(() => ({ status: 200, number: 4 })));
-  expect(responses.filter((one) => "isRepeat" in one && !one.isRepeat)).toHaveLength(1);
+  expect((await postOrder(shop.url, { quantity: 6 }, key)).status).toBe(400);
   expect((await readPage(shop.url)).products.tea?.stock).toBe(9_995);
   await expect
     .poll(async () => (await readPage(shop.url)).orders, waitLimit)
@@ -40,13 +40,24 @@ test("refuses an order that is invalid or exceeds the stock, and changes nothing
   const order = (fields: object, key?: string) => read(postOrder(shop.url, fields, key));
   expect(await order({ product: "cocoa", quantity: 4 })).toEqual({ status: 409, code: "SOLD_OUT" });
   expect(await order({ product: "gin" })).toEqual({ status: 404, code: "NO_SUCH_PRODUCT" });
-  for (const fields of [{ quantity: -1 }, { quantity: "1" }, { customer: "" }])
+  for (const fields of [{ quantity: -1 }, { quantity: "1" }, { customer: " " }])
     expect(await order(fields)).toMatchObject({ status: 400 });
   expect(await order({}, "")).toMatchObject({
     status: 400,
-    message: expect.stringContaining("key"),
+    message: expect.stringContaining("Idempotency-Key"),
   });
   expect((await readPage(shop.url)).products).toEqual(products);
+});
+
+test("refuses a body that is no order, and a long one without parsing it", async () => {
+  const headers = { "Idempotency-Key": randomUUID() };
+  const post = (body: string) =>
+    read(fetch(`${shop.url}/api/orders`, { method: "POST", headers, body }));
+  const nest = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
+  for (const body of ["", "{", "null", "1", '"tea"', "[]", '{"__proto__":{}}', nest(900)])
+    expect(await post(body), body).toMatchObject({ status: 400 });
+  for (const body of [`"${"a".repeat(2e6)}"`, `[${"0,".repeat(1e6)}0]`, nest(1e6)])
+    expect(await post(body)).toEqual({ status: 400, message: expect.stringContaining("2,000") });
 });
 
 test.each([

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { delimiter, join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { example, hash, startShop, waitLimit } from "./start-shop.js";
+import { example, postOrder, readPage, startShop, waitLimit } from "./start-shop.js";
 
 const cache = join(example, "../../.cache");
 const executablePath = [...(process.env.PATH ?? "").split(delimiter), join(cache, "tools/bin")]
@@ -51,6 +51,18 @@ async function expectControlsToBeLocal(url: string, attacker: Page): Promise<voi
   await attacker.close();
 }
 
+/** Expects all of each element to be on the screen, and the page to need no sideways scrolling. */
+async function expectOnScreen(page: Page, ...selectors: string[]): Promise<void> {
+  const { width = 0, height = 0 } = page.viewportSize() ?? {};
+  expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(width);
+  for (const selector of selectors) {
+    const box = (await page.locator(selector).boundingBox()) ?? expect.fail(`No ${selector}.`);
+    expect(Math.min(box.x, box.y), selector).toBeGreaterThanOrEqual(0);
+    expect(box.x + box.width, selector).toBeLessThanOrEqual(width);
+    expect(box.y + box.height, selector).toBeLessThanOrEqual(height);
+  }
+}
+
 /** Returns the picture of a product as a PNG of some megabytes, with the grain of a photo. */
 async function takePhoto(page: Page, product: string): Promise<Buffer> {
   const url = await page.evaluate<string>(`{
@@ -76,7 +88,7 @@ test("takes orders and photos in a browser, and only its own page stops and star
   onTestFinished(() => shop.close());
   const browser = await chromium.launch({ executablePath });
   onTestFinished(() => browser.close());
-  const context = await browser.newContext({ viewport: { width: 960, height: 880 } });
+  const context = await browser.newContext({ viewport: { width: 1280, height: 800 } });
   context.setDefaultTimeout(waitLimit.timeout);
   const page = await context.newPage();
   const pageErrors: Error[] = [];
@@ -84,7 +96,13 @@ test("takes orders and photos in a browser, and only its own page stops and star
   const click = (name: string) => page.getByRole("button", { name }).click();
   const waitForText = (text: string) => page.getByText(text).first().waitFor();
   const waitForOrders = (count: number) =>
-    expect.poll(() => page.locator("#orders tr").count(), waitLimit).toBe(count);
+    page.locator("#count", { hasText: new RegExp(`^${count} in total`) }).waitFor();
+  const waitForMessage = (parent: string, hasText: string | RegExp) =>
+    page.locator(`${parent} .message`, { hasText }).waitFor();
+  const readFocus = () =>
+    page.evaluate("document.activeElement.ariaLabel ?? document.activeElement.textContent");
+  const screenshot = (name: string, fullPage = false) =>
+    page.screenshot({ path: join(cache, `screenshots/${name}.png`), fullPage });
   const waitForPictures = () =>
     expect
       .poll(() => page.evaluate("[...document.images].every((one) => one.naturalWidth)"), waitLimit)
@@ -93,6 +111,8 @@ test("takes orders and photos in a browser, and only its own page stops and star
   const upload = (buffer: Buffer) =>
     page.setInputFiles("#product-tea input", { name: "a.png", mimeType: "image/png", buffer });
 
+  // The page tells a double Enter from a later one by `Date`, which the test therefore controls.
+  await page.clock.setFixedTime(10_000);
   await page.goto(shop.url);
   await waitForOrders(3);
   await waitForPictures();
@@ -109,37 +129,23 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await dashboard.close();
 
   // The second click of this double click follows the response to the first.
+  const clickAgain = async () => {
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+  };
   await click("Place order");
-  await waitForText("Order 4 is placed.");
-  await page.mouse.down({ clickCount: 2 });
-  await page.mouse.up({ clickCount: 2 });
-  await waitForText("Order 4 arrived twice, and was placed once.");
+  await waitForMessage("#order", "Order 4 is placed.");
+  await clickAgain();
+  await waitForMessage("#order", "Order 4 was sent twice, and placed once.");
   await page.locator("#orders tr:first-child", { hasText: "shipped by node" }).waitFor();
 
-  await upload(Buffer.alloc(10_000_001));
-  await waitForText("The file is too large.");
-  await upload(Buffer.from('<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>'));
-  await waitForText("The file is not a PNG, JPEG or WebP image.");
-
-  // On a busy machine, the leader can change before the click. No step below depends on that.
-  const leaderName = await page.textContent("[data-role=leader] strong");
-  const first = Number(leaderName?.replace("Node ", ""));
-  const second = (first % 3) + 1;
-  const third = (second % 3) + 1;
-  await click(`Stop node ${first}`);
-  await waitForText("2 of 3 nodes up, and node");
-  const appliedAtStop = await readApplied(first);
-  await click("Place order");
-  await waitForOrders(5);
-  await expect.poll(() => readApplied(second), waitLimit).toBeGreaterThan(appliedAtStop);
-
-  const photo = await takePhoto(page, "tea");
-  await upload(photo);
-  await page.locator('progress[value^="0."]').first().waitFor();
-  await page.screenshot({ path: join(cache, "screenshots/demo.png") });
-  await waitForText("and on a second node.");
-  await page.locator(`#product-tea img[src$="${hash(photo)}"]`).waitFor();
-  await waitForPictures();
+  // A later Enter is a new order, but a second one right after it is not.
+  await page.clock.setFixedTime(20_000);
+  await page.keyboard.press("Enter");
+  await waitForMessage("#order", "Order 5 is placed.");
+  expect(await readFocus()).toBe("Place order");
+  await page.press("#order [name=customer]", "Enter");
+  await waitForMessage("#order", "Order 5 was sent twice, and placed once.");
 
   // The response to this order is lost, so the page sends it again.
   await page.route(
@@ -150,32 +156,107 @@ test("takes orders and photos in a browser, and only its own page stops and star
     },
     { times: 1 },
   );
-  const markup = "<img src=x onerror=alert(1)>";
-  await page.fill("#order [name=customer]", markup);
+  const longName = "<img src=x onerror=alert(1)>".padEnd(80, "W");
+  await page.fill("#order [name=customer]", longName);
   await click("Place order");
-  await waitForText("Order 6 arrived twice, and was placed once.");
-  await page.locator("#orders tr:first-child", { hasText: markup }).waitFor();
+  await waitForMessage("#order", "Order 6 is placed.");
+  await page.locator("#orders tr:first-child", { hasText: longName }).waitFor();
+  await expectOnScreen(page, "#nodes", "#order", "#orders tr:first-child .badge");
+  await page.fill("#order [name=customer]", "Ada");
 
-  await page.setViewportSize({ width: 360, height: 740 });
+  await page.setViewportSize({ width: 390, height: 740 });
+  await expectOnScreen(page, "#nodes", "#robot");
+  await upload(Buffer.alloc(10_000_001));
+  await waitForMessage("#product-tea", "The file is too large.");
+  await expectOnScreen(page, "#product-tea button", "#product-tea .message");
+  await upload(Buffer.from('<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>'));
+  await waitForMessage("#product-tea", "The file is not a PNG, JPEG or WebP image.");
+  await page.selectOption("#order select", "cocoa");
+  await page.fill("#order [name=quantity]", "4");
+  await click("Place order");
+  await waitForMessage("#order", "Not enough is left in stock.");
+  await expectOnScreen(page, "#order button", "#order .message");
+  await screenshot("phone", true);
+  await page.setViewportSize({ width: 1280, height: 800 });
+
+  // Seven tabs share one event stream, and another takes it over when the first tab leaves.
+  const tabs = await Promise.all(Array.from({ length: 6 }, () => context.newPage()));
+  for (const tab of tabs) await tab.goto(shop.url);
+  for (const tab of tabs) await tab.getByText("6 in total").waitFor();
+  await page.reload();
+  await Promise.all(Array.from({ length: 50 }, () => postOrder(shop.url, {})));
+  for (const tab of [page, ...tabs]) await tab.getByText("56 in total, newest 50 shown").waitFor();
+  for (const tab of tabs) await tab.close();
+
+  // The robot's orders continue in view while the leader stops, and leave the visitor's error.
+  await page.selectOption("#order select", "cocoa");
+  await page.fill("#order [name=quantity]", "4");
+  await click("Place order");
+  await waitForMessage("#order", "Not enough is left in stock.");
+  await page.check("#keep-ordering");
+  await waitForMessage("#robot", "is placed.");
+  // On a busy machine, the leader can change before the click. No step below depends on that.
+  const leaderName = await page.textContent("[data-role=leader] strong");
+  const first = Number(leaderName?.replace("Node ", ""));
+  const second = (first % 3) + 1;
+  const third = (second % 3) + 1;
+  const controls: string[] = [];
+  page.on("request", (request) => controls.push(...(request.url().match(/\d\/st\w+$/) ?? [])));
+  const waitForButton = (name: string) =>
+    page.getByRole("button", { name, disabled: false }).waitFor();
+  await click(`Stop node ${first}`);
+  await waitForButton(`Start node ${first}`);
+  await page.keyboard.press("Enter");
+  expect(await readFocus()).toBe(`Start node ${first}`);
+  await waitForText("2 of 3 nodes up, and node");
+  const appliedAtStop = await readApplied(first);
+  const readCount = async () => Number.parseInt(String(await page.textContent("#count")), 10);
+  await expect.poll(readCount, waitLimit).toBeGreaterThan(await readCount());
+  await expect.poll(() => readApplied(second), waitLimit).toBeGreaterThan(appliedAtStop);
+  await expectOnScreen(page, "#nodes", "#count", "#orders tr:nth-child(8)");
+  expect(await page.textContent("#order .message")).toBe("Not enough is left in stock.");
+
+  await page.fill("#order [name=quantity]", "1");
+  await click("Place order");
+  await waitForMessage("#order", "is placed.");
+  await upload(await takePhoto(page, "tea"));
+  await page.locator('progress[value^="0."]').first().waitFor();
+  await screenshot("demo");
+  await page.uncheck("#keep-ordering");
+  await waitForMessage("#product-tea", "The photo is on at least two nodes.");
+  const { photo } = (await readPage(shop.url)).products.tea ?? {};
+  await page.locator(`#product-tea img[src$="${photo}"]`).waitFor();
+  await waitForPictures();
+
+  // An order that waits for a quorum replaces the confirmation of the one before it.
   await click(`Stop node ${second}`);
   await page.locator("#outage", { hasText: "no quorum" }).waitFor();
   expect(await page.isVisible("#live")).toBe(false);
-  expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(360);
-  await page.screenshot({ path: join(cache, "screenshots/demo-phone.png"), fullPage: true });
+  await click("Place order");
+  expect(await page.textContent("#order .message")).toMatch(/^Waiting|^Not confirmed/);
+  await screenshot("no-quorum");
 
   // The page loads without any node, and the orders return with the quorum.
   await click(`Stop node ${third}`);
   await waitForText("No quorum: 0 of 3");
   await page.reload();
-  await click(`Start node ${first}`);
+  await waitForText("The products are unknown");
+  await waitForText("The orders are unknown");
+  await page.locator(`#node-${third}`, { hasText: "Photos unknown" }).waitFor();
+  await page.setViewportSize({ width: 390, height: 740 });
+  await screenshot("phone-unknown", true);
   await click(`Start node ${second}`);
-  await waitForOrders(6);
-  await waitForPictures();
+  await click(`Start node ${first}`);
+  await waitForButton(`Stop node ${first}`);
+  await clickAgain();
   await page.locator("#live", { hasText: "live" }).waitFor();
+  await waitForPictures();
+  expect(await page.locator(".unknown").count()).toBe(0);
   await page.locator(`#node-${first} progress[value="1"]`).waitFor();
   await expect.poll(() => readApplied(first), waitLimit).toBeGreaterThan(appliedAtStop);
 
-  await page.check("#keep-ordering");
-  await waitForText("Order 8 is placed.");
+  // Neither the second Enter on Stop nor the second click on Start has sent a request.
+  const stops = [first, second, third].map((id) => `${id}/stop`);
+  expect(controls).toEqual([...stops, `${second}/start`, `${first}/start`]);
   expect(pageErrors).toEqual([]);
 });
