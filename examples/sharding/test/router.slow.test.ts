@@ -1,27 +1,26 @@
-import { rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect, startNode } from "@octopii/store";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { connect, startNode } from "../../../packages/extensions/store/src/index.js";
-import { compileExample } from "../example.js";
-import { runExample } from "../run-example.js";
-import { loadExample } from "./load-example.js";
+import { directory } from "../src/directory.js";
+import { createRouter } from "../src/router.js";
+import { shop } from "../src/shop.js";
 
-const page = "docs/scaling.md";
 const outage = { code: expect.stringMatching(/^OCTOPII_(UNAVAILABLE|TIMEOUT)$/) };
 
-/** Loads the page's code, and starts one node for each of its releases. */
+/** Starts one node for each cluster. */
 async function deploy() {
-  const example = loadExample(page, "// router.ts");
-  const { createRouter } = await import(compileExample(example));
-  const { directory } = await import(join(example.directory, "directory.js"));
-  const { shop } = await import(join(example.directory, "shop.js"));
-  const identity = { dev: true, certificates: join(example.directory, "certificates") };
+  const root = mkdtempSync(join(tmpdir(), "sharding-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const identity = { dev: true, certificates: join(root, "certificates") };
 
   async function install(name: string) {
     const listenAddress = `127.0.0.1:${await reservePort()}`;
-    const options = { ...identity, listenAddress, directory: join(example.directory, name) };
-    const start = () => startNode(name === "directory" ? directory : shop, options);
+    const options = { ...identity, listenAddress, directory: join(root, name) };
+    const start = () =>
+      name === "directory" ? startNode(directory, options) : startNode(shop, options);
     let node = await start();
     onTestFinished(() => node.close());
     const client = { ...identity, addresses: [listenAddress], requestTimeoutMs: 600_000 };
@@ -40,27 +39,32 @@ async function deploy() {
       },
     };
   }
-  const releases = {
+  const stores = {
     directory: await install("directory"),
     "shop-a": await install("shop-a"),
     "shop-b": await install("shop-b"),
   };
-  type Name = keyof typeof releases;
+  type Name = keyof typeof stores;
 
-  function open(name: Name) {
-    const client = connect({ ...releases[name].client });
+  function closeLater<Client extends { close(): Promise<void> }>(client: Client): Client {
     onTestFinished(() => client.close());
     return client;
   }
 
   function startRouter(openCluster: string, names: Name[] = ["shop-a", "shop-b"]) {
-    const clusters = new Map(names.map((name) => [name, open(name)]));
-    const router = createRouter({ directory: open("directory"), clusters, openCluster });
+    const clusters = new Map(
+      names.map((name) => [name, closeLater(connect<typeof shop>({ ...stores[name].client }))]),
+    );
+    const router = createRouter({
+      directory: closeLater(connect<typeof directory>({ ...stores.directory.client })),
+      clusters,
+      openCluster,
+    });
     const getName = (client: unknown) => names.find((name) => clusters.get(name) === client);
     return {
       assign: router.assign,
       locate: async (tenant: string) => getName(await router.find(tenant)),
-      order: async (tenant: string) => (await router.find(tenant)).commands.order(tenant),
+      order: async (tenant: string) => (await router.find(tenant))?.commands.order(tenant),
       async signUp(tenant: string, owner = "ada") {
         const cluster = await router.assign(tenant);
         await cluster.commands.createTenant({ tenant, owner });
@@ -68,10 +72,10 @@ async function deploy() {
       },
     };
   }
-  return { releases, startRouter };
+  return { stores, startRouter };
 }
 
-describe("the guide to several clusters", () => {
+describe("the router", () => {
   it("sends only new tenants to a new cluster", async () => {
     const { startRouter } = await deploy();
     const old = startRouter("shop-a", ["shop-a"]);
@@ -97,30 +101,30 @@ describe("the guide to several clusters", () => {
   });
 
   it("serves known tenants from a new router while other stores are down", async () => {
-    const { releases, startRouter } = await deploy();
+    const { stores, startRouter } = await deploy();
     await startRouter("shop-b").signUp("acme");
-    await releases.directory.stop(100);
+    await stores.directory.stop(100);
     expect(await startRouter("shop-b").order("acme")).toBe(1);
     await expect(startRouter("shop-b").signUp("new")).rejects.toMatchObject(outage);
     // This exceeds the test's timeout, so the router must not wait for the stopped cluster.
-    await releases["shop-a"].stop(600_000);
+    await stores["shop-a"].stop(600_000);
     expect(await startRouter("shop-b").order("acme")).toBe(2);
   });
 
   it("never reassigns a tenant that the directory has lost", async () => {
-    const { releases, startRouter } = await deploy();
+    const { stores, startRouter } = await deploy();
     await startRouter("shop-a").signUp("acme");
-    await releases.directory.wipe();
+    await stores.directory.wipe();
     expect(await startRouter("shop-b").signUp("acme")).toBe("shop-a");
     expect(await startRouter("shop-b").signUp("new")).toBe("shop-b");
-    await releases["shop-a"].stop(100);
+    await stores["shop-a"].stop(100);
     await expect(startRouter("shop-b").signUp("acme")).rejects.toMatchObject(outage);
   });
 
   it("keeps the assignment of a tenant that its cluster has lost", async () => {
-    const { releases, startRouter } = await deploy();
+    const { stores, startRouter } = await deploy();
     await startRouter("shop-a").signUp("acme");
-    await releases["shop-a"].wipe();
+    await stores["shop-a"].wipe();
     const router = startRouter("shop-b");
     expect(await router.locate("acme")).toBeUndefined();
     const cluster = await router.assign("acme");
@@ -130,38 +134,22 @@ describe("the guide to several clusters", () => {
   });
 
   it("ignores its cache when it assigns a tenant that all stores have lost", async () => {
-    const { createRouter } = await import(compileExample(loadExample(page, "// router.ts")));
     const restored = { queries: { hasTenant: vi.fn().mockReturnValueOnce(true) } };
     const open = { queries: { hasTenant: () => false } };
     const router = createRouter({
       directory: { commands: { assign: () => "open" } },
       clusters: new Map(Object.entries({ restored, open })),
       openCluster: "open",
-    });
+    } as never);
     expect(await router.find("acme")).toBe(restored);
     expect(await router.assign("acme")).toBe(open);
   });
 
   it("caches only the recently used tenants, and queries no invalid name", async () => {
-    const { createRouter } = await import(compileExample(loadExample(page, "// router.ts")));
     const hasTenant = vi.fn((tenant: string) => tenant !== "x");
     const clusters = new Map([["shop-a", { queries: { hasTenant } }]]);
-    const router = createRouter({ clusters, openCluster: "shop-a", maxCachedTenants: 2 });
+    const router = createRouter({ clusters, openCluster: "shop-a", maxCachedTenants: 2 } as never);
     for (const tenant of [..."abxxacab", "", "y".repeat(64)]) await router.find(tenant);
     expect(hasTenant.mock.calls.join("")).toBe("abxxcb");
-  });
-
-  it("runs the web server's module in its own process", async () => {
-    const { releases, startRouter } = await deploy();
-    const lastLine = "  return cluster?.commands.order(tenant);\n}";
-    const example = loadExample(page, "// tenants.ts", {
-      "`,\n});\n\nconst releases": `\`, ...${JSON.stringify(releases)}[release].client });\nconst releases`,
-      [lastLine]: `${lastLine}
-        await signUp("acme", "ada");
-        const results = [await order("acme"), await order("unknown")];
-        process.stdout.write(JSON.stringify(results), () => process.exit());`,
-    });
-    expect(await runExample({ ...example, expectedOutput: "[1,null]" }, 100_000)).toBeNull();
-    expect(await startRouter("shop-a").locate("acme")).toBe("shop-b");
   });
 });
