@@ -19,6 +19,8 @@ export const liveRouter = t.router({
   notes: t.procedure.subscription(({ ctx }) => store.live.notes(ctx.session)),
 });
 
+// Unlike a Server Action, a mutation keeps its address in the next build, so an open page keeps
+// working after a deploy.
 export const apiRouter = t.router({
   signIn: t.procedure
     .input(z.object({ user: z.string().min(1).max(100), password: z.string().min(8).max(200) }))
