@@ -1,3 +1,19 @@
+/**
+ * Replays etcd's own files, and compares every line, including log lines.
+ *
+ * Our core differs from etcd's in three ways, in which the replay emulates etcd:
+ * - A candidate sends vote requests only after its own vote is durable.
+ * - Vote requests and responses carry the sender's commit index, which is not printed.
+ * - With leases, a node neither campaigns nor votes for an election timeout after it starts.
+ *
+ * Some of etcd's output has no equivalent in our core. The replay synthesizes it from the core's
+ * output and trace, so these parts test the replay rather than the core:
+ * - Messages between a node and its storage threads, a leader's acknowledgement to itself, and the
+ *   related log lines.
+ * - The timing and batching of applied entries.
+ * - Proposal forwarding, which `@octopii/raft` leaves to its caller.
+ * - The empty entry that etcd appends in place of a rejected membership change.
+ */
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import type { Directive } from "./data-driven.js";

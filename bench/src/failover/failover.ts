@@ -10,7 +10,7 @@ import type { EventName, Series } from "./series.js";
 import type { Outage } from "./writer.js";
 
 const goals: Readonly<Record<EventName, Pick<Figure, "goal" | "goalRatio">>> = {
-  // Not a ratio, because etcd's own time ranges from 13 to 252 ms.
+  // Not a ratio, because etcd's own time varies more than tenfold between runs.
   rolling: { goal: 100 },
   sigkill: { goalRatio: 0.5 },
   partitioned: { goalRatio: 1 },

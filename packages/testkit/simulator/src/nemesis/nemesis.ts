@@ -35,7 +35,36 @@ const maxArmed = 2;
 /** The virtual time after which no further fault delays the first commit. */
 const bootstrapFaultsMs = 2_000;
 
-/** Injects faults at random times and undoes them later. */
+/**
+ * Injects faults at random times and undoes them later. Most last 5 ms to 1.5 s.
+ *
+ * A fault is withheld where a correct cluster could fail the checks, so a passing run says nothing
+ * about these situations:
+ * - Any: Once the fault phase has ended. Also after two virtual seconds without a first commit,
+ *   until that commit, except for a run's first fault.
+ * - Data loss and `wipe`: Before the first commit, and until every initial member is admitted.
+ *   Beyond a minority of the voters, so three voters never lose a second disk while a vote moves to
+ *   a new one.
+ * - Data loss: In `simulateDeploy`. In a run with membership changes, other than adding the plan's
+ *   `learners` or replacing a lost member. On a member that was added later. A repaired member
+ *   counts toward the minority for the rest of the run.
+ * - Repairable data loss: Without a leader, and on a member that is starting or recovering. Only
+ *   `lostLog` and `wipedDisk` damage the leader's disk.
+ * - A vote after [undetected data loss](../../docs/parts/raft.md#what-remains-undetectable):
+ *   Always. After permanent data loss, a member restarts without contact to its peers. After
+ *   `rollback`, `lostTail`, `corruptFile` or `lostSegment`, it reaches only the leader until it
+ *   reports the loss.
+ * - `wipe`: During a membership change. Nor does a change start until the wiped member is repaired.
+ * - `wipe` and edited options: If every node of one `members` list would be empty, so that a second
+ *   cluster can form.
+ * - `rotOnRead`, `rotAtRest`, `misdirectedWrite`, `rowRot`, `duplicateNode`: While the node starts.
+ * - `swappedDisks`: Until both disks have an identity.
+ * - `wrongClock`: Beyond a fixed minority, before the leader has applied ten entries, and in a run
+ *   that may change or replace members.
+ * - `wallStep` and `wrongClock`: With a store's `timeJumpMs`.
+ * - `suspend`, and `skew` beyond what `maxClockDrift` allows: With `leaseReads`.
+ * - `resetStream`: With the code of an oversized frame.
+ */
 export class Nemesis {
   /** Faults that took effect, by kind. */
   readonly counts: Record<string, number> = {};

@@ -1,15 +1,15 @@
 /** Faults of processes and machines. */
 export const processFaults = [
-  "power",
+  "power", // A power failure
   "kill",
   "close",
   "pause",
-  "slowTurns",
-  "blackout",
-  "powerAtCommit",
+  "slowTurns", // Turns of up to 500 ms, on one node or all
+  "blackout", // All machines lose power
+  "powerAtCommit", // These three strike at that instant, and lose all unsynced data
   "powerAtElection",
   "powerAtRestore",
-  "crashLoop",
+  "crashLoop", // Repeated crashes during recovery
 ] as const;
 
 /** Network faults. */
@@ -23,20 +23,22 @@ export const networkFaults = [
   "majorityRing",
   "clog",
   "swizzleClog",
-  "lateLeader",
+  "lateLeader", // Delays the leader's traffic until its successor has committed
   "loss",
   "duplication",
-  "mtuBlackhole",
+  "mtuBlackhole", // Drops only large packets
   "resetStream",
   "halfOpen",
-  "refuseDials",
-  "slowLink",
+  "refuseDials", // On one link
+  "slowLink", // Little bandwidth with a queue, or a long round trip
 ] as const;
 
 /** Faults of one protocol. In a run that has them, members send bulk traffic over TCP. */
 export const protocolFaults = ["blockTcp"] as const;
 
-/** Clock faults. */
+/**
+ * Clock faults. `wrongClock` is wrong by days, and `suspend` is a pause that also stops the clock.
+ */
 export const clockFaults = ["skew", "wallStep", "wrongClock", "suspend"] as const;
 
 /** Disk faults that a node recovers from, at the latest by restarting. */
@@ -44,7 +46,7 @@ export const diskFaults = [
   "slowDisk",
   "latency",
   "ioError",
-  "failedSync",
+  "failedSync", // Drops the dirty pages, and the next fsync succeeds
   "shortWrite",
   "diskFull",
   "tooManyFiles",
@@ -56,22 +58,28 @@ export const dataLossFaults = ["rotAtRest", "misdirectedWrite"] as const;
 
 /** Data loss that a member must detect and repair. `FaultAtlas` limits it to a minority too. */
 export const repairableFaults = [
-  "rollback",
+  "rollback", // An older copy of the directory
   "lostTail",
-  "corruptFile",
-  "corruptTail",
+  "corruptFile", // A flipped bit in the log, the hard state or a snapshot
+  "corruptTail", // A flipped bit in a follower's last record
   "lostSegment",
   "lostLog",
   "wipedDisk",
 ] as const;
 
-/** Operator mistakes. */
+/**
+ * Operator mistakes. After `swappedDisks`, or `duplicateNode` on the same disk, the node must fail
+ * to start and leave the disk unchanged.
+ */
 export const operatorFaults = ["staleBackup", "swappedDisks", "duplicateNode"] as const;
 
 /** Sequences of precisely timed faults. */
 export const targetedFaults = ["lostResponse", "splitAtJoint", "leaseRace", "staleTail"] as const;
 
-/** Faults that only the nodes of a store have. They are not among `faultKinds`. */
+/**
+ * Faults that only the nodes of a store have: a row fails its checksum, or a bit flips on its way
+ * into a snapshot. They are not among `faultKinds`.
+ */
 export const storeFaults = ["rowRot"] as const;
 
 /** Faults that only a standalone Raft server has. They are not among `faultKinds`. */
@@ -106,7 +114,11 @@ export const faultKinds: readonly FaultKind[] = [
 /** Admin requests that do not change the membership. */
 export const nonMembershipChanges = ["transfer", "campaign", "snapshot"] as const;
 
-/** Operator steps that restart a node with other options or no data. Not among `changeKinds`. */
+/**
+ * Operator steps that restart a node, usually behind a partition: with an empty disk, with the
+ * current `members` and no `join`, with options that it had earlier, or without `join`. If the node
+ * refuses its options, the operator corrects them. Not among `changeKinds`.
+ */
 export const restartKinds = ["wipe", "updateOptions", "revertOptions", "omitJoin"] as const;
 
 export type RestartKind = (typeof restartKinds)[number];
