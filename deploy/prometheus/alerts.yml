@@ -267,6 +267,26 @@ groups:
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
           runbook: docs/operate/alerts.md#octopiireplicaimpaired
 
+      - alert: OctopiiFilesMissing
+        expr: octopii_alarm_active{type="filesMissing"} == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} lacks replicated files.
+          runbook: docs/operate/alerts.md#octopiifilesmissing
+
+      - alert: OctopiiFilesLost
+        expr: max by (namespace, cluster) (octopii_files_lost) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.cluster }} has files of which no member has a copy.
+          runbook: docs/operate/alerts.md#octopiifileslost
+
       - alert: OctopiiCertificateExpiring
         expr: |
           octopii_certificate_expiration_timestamp_seconds - time()

@@ -88,6 +88,10 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_disk_size_bytes: "The size of the data directory's file system.",
   octopii_data_size_bytes: "The size of the data that counts towards the quota.",
   octopii_data_quota_bytes: "The storage quota, maxDataBytes.",
+  octopii_files: "The replicated files.",
+  octopii_files_size_bytes: "The total size of the replicated files.",
+  octopii_files_missing: "The files that this node lacks, including those that are arriving.",
+  octopii_files_lost: "The files that no member has.",
   octopii_backup_last_success_timestamp_seconds:
     "The newest moment that the continuous backup can restore, or 0.",
   octopii_certificate_expiration_timestamp_seconds: "When the certificate expires.",
