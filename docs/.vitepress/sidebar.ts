@@ -43,15 +43,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   },
   {
     text: "Concepts",
-    items: [
-      {
-        text: "Guarantees",
-        collapsed: true,
-        items: linkTo(...listFolder("guarantees", "index")),
-      },
-      ...linkTo("known-limits", "security"),
-      ...linkTo("comparison", "scaling", "benchmarks", "bundling"),
-    ],
+    items: linkTo("guarantees", "security", "comparison", "benchmarks"),
   },
   {
     text: "Reference",
@@ -62,6 +54,6 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Internals",
     collapsed: true,
-    items: linkTo("architecture", ...listFolder("internals"), "evidence", "dependencies"),
+    items: linkTo("architecture", ...listFolder("internals"), "dependencies"),
   },
 ];

@@ -129,12 +129,20 @@ export function inspectAddresses(path: string, text: string): string[] {
     .flatMap((line, index) => (ownAddress.test(line) ? [`${path}:${index + 1}: ${problem}`] : []));
 }
 
-/** Checks that the pnpm catalog and docs/dependencies.md list the same packages. */
-export function inspectDependencies(workspaceYaml: string, page: string): string[] {
+/**
+ * Checks that docs/dependencies.md has a row for each package of the pnpm catalog that users
+ * install, and none for a package outside the catalog.
+ */
+export function inspectDependencies(
+  workspaceYaml: string,
+  installed: readonly string[],
+  page: string,
+): string[] {
   const catalog = Object.keys(parse(workspaceYaml).catalog);
   const rows: string[] = page.match(/(?<=^\| `)[^`]+(?=` \| .{10,} \|$)/gm) ?? [];
+  const missing = catalog.filter((name) => installed.includes(name) && !rows.includes(name));
   return [
-    ...catalog.filter((name) => !rows.includes(name)).map((name) => `add a row for ${name}`),
+    ...missing.map((name) => `add a row for ${name}`),
     ...rows.filter((name) => !catalog.includes(name)).map((name) => `remove the row of ${name}`),
   ].map((problem) => `docs/dependencies.md: ${problem}`);
 }

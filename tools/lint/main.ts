@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
+import { listPackages } from "../shared/workspace.js";
 import {
   inspectAddresses,
   inspectDependencies,
@@ -19,6 +20,10 @@ const keepComments = (text: string) => text.replace(/^(?!\s*(\/\/|\/?\*)).*$/gm,
 const isText = (path: string) =>
   /\.([cm]?[jt]sx?|md|json|ya?ml|toml|html|service|sh|go|mod)$|Dockerfile$|^\.ci\//.test(path);
 
+const installed = listPackages(root).flatMap(({ manifest }) =>
+  Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }),
+);
+
 const problems = [
   ...listFiles(root, ".", isText).flatMap((path) => inspectAddresses(path, read(path))),
   ...listFiles(root, ".", isTypeScript).flatMap((path) => [
@@ -31,7 +36,7 @@ const problems = [
     ...inspectWidth(path, read(path)),
   ]),
   ...inspectPackages(root),
-  ...inspectDependencies(read("pnpm-workspace.yaml"), read("docs/dependencies.md")),
+  ...inspectDependencies(read("pnpm-workspace.yaml"), installed, read("docs/dependencies.md")),
 ];
 for (const problem of problems) console.error(problem);
 console.log(`${problems.length} problems`);

@@ -39,7 +39,7 @@ const entryPeers: Readonly<Record<string, readonly string[]>> = {
 /** How many packages the install command of a README may add to an empty project. */
 const maxPackages: Readonly<Record<string, number>> = { "@octopii/rpc": 8 };
 
-/** The options that docs/bundling.md prescribes. */
+/** The options that docs/install.md#bundle prescribes. */
 const externals: Readonly<Record<string, string>> = {
   "@octopii/cli": "@octopii/cli",
   "@octopii/store-lmdb": "lmdb",

@@ -14,8 +14,9 @@ import { resolveThirdParty } from "../vendor-packages.js";
 
 const timeout = 900_000;
 const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
-const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
-const blocks = parseCodeBlocks("README.md", readme);
+const blocks = ["README.md", "packages/walrus/README.md", "packages/rpc/README.md"].flatMap(
+  (page) => parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8")),
+);
 
 /** Commits the working tree to a new repository, because this copy may have no `.git`. */
 async function commitSource(cwd: string): Promise<void> {
@@ -70,7 +71,7 @@ it("runs the README's examples after its install line", { timeout }, async ({ sk
     expect(result.code, result.output).toBe(0);
     outputs.push(result.stdout.trim());
   }
-  expect(outputs).toEqual(["2", "tea", "Hello, Ada"]);
+  expect(outputs).toEqual(["2", "1 tea\n2 coffee", "Hello, Ada"]);
 
   const names = listPublicPackages(repositoryRoot).map(({ manifest }) => listEntries(manifest)[0]);
   const imports = names.map((entry) => `import "${entry?.specifier}";`).join("\n");

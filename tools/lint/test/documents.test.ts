@@ -56,8 +56,9 @@ it("rejects wide prose, which formatMarkdown wraps without padding tables", asyn
   expect(await formatMarkdown(text)).toBe(text.replace(" x", "\nx"));
 });
 
-it("requires the catalog and the page of dependencies to match", () => {
-  expect(inspectDependencies("catalog: { a: 1 }", "| `b` | The reason for it. |")).toEqual([
+it("requires a row for each dependency that users install", () => {
+  const page = "| `b` | The reason for it. |";
+  expect(inspectDependencies("catalog: { a: 1, linter: 1 }", ["a"], page)).toEqual([
     "docs/dependencies.md: add a row for a",
     "docs/dependencies.md: remove the row of b",
   ]);

@@ -61,11 +61,22 @@ function readExamples(page: string) {
 it("runs the README's examples and the store's, and runs them again on their data", async () => {
   const examples = [
     ...readExamples("README.md"),
+    ...readExamples("packages/walrus/README.md"),
+    ...readExamples("packages/rpc/README.md"),
     ...readExamples("packages/extensions/store/README.md"),
   ];
   const outputs: string[] = [];
   for (const { code } of [...examples, ...examples]) outputs.push(await runScript(code));
-  const lines = [/^2$/m, /^tea$/m, /Hello, Ada/, /^1$/m, /^4$/m, /^tea$/m, /Hello, Ada/, /^2$/m];
+  const lines = [
+    /^2$/m,
+    /^1 tea$/m,
+    /Hello, Ada/,
+    /^1$/m,
+    /^4$/m,
+    /^3 tea$/m,
+    /Hello, Ada/,
+    /^2$/m,
+  ];
   expect(outputs).toEqual(lines.map((line) => expect.stringMatching(line)));
 });
 
