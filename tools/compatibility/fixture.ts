@@ -28,6 +28,8 @@ export function readFiles(directory: string): Files {
   return new Map(paths.map((path) => [path, new Uint8Array(readFileSync(join(directory, path)))]));
 }
 
+export const readFixture = (path: string): Files => readFiles(join(fixturesDirectory, path));
+
 export function writeFiles(directory: string, files: Files): void {
   for (const [path, bytes] of files) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });

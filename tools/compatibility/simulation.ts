@@ -1,4 +1,16 @@
 import {
+  type Client,
+  createClient,
+  type Node,
+  type NodeOptions,
+} from "../../packages/core/src/index.js";
+import { createEmbeddedNode } from "../../packages/core/src/node/create-node.js";
+import type { EmbeddedNodeDependencies } from "../../packages/core/src/options/dependencies.js";
+import { noopLogger } from "../../packages/internal/common/src/index.js";
+import { systemScheduler } from "../../packages/internal/system/src/index.js";
+import {
+  createMemoryNetwork,
+  createMemoryTransport,
   createSimulation,
   type SimulatedProcess,
   type World,
@@ -60,3 +72,25 @@ export const getNodeOptions = (id: number, size: number) => ({
   tuning: { logSegmentBytes: 16_384 },
   tickMs: 20,
 });
+
+export async function startNode(
+  process: SimulatedProcess,
+  options: NodeOptions,
+  dependencies: EmbeddedNodeDependencies,
+): Promise<Node> {
+  const all = { ...getDependencies(process), logger: noopLogger, ...dependencies };
+  const node = createEmbeddedNode(options, all);
+  await node.start();
+  return node;
+}
+
+/** Connects an administrator to node 1. */
+export const connect = (world: World): Client =>
+  createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
+
+/** Returns a transport for node 1 that runs in real time, as a node with LMDB must. */
+export const createRealTimeTransport = () =>
+  createMemoryTransport(createMemoryNetwork(systemScheduler), {
+    identity: { name: "n1", cluster: "test", nodeId: 1 },
+    host: "n1",
+  });

@@ -1,42 +1,32 @@
 /** The data directories of a key-value cluster with sessions, a revocation and a learner. */
 import assert from "node:assert/strict";
-import {
-  createClient,
-  createNode,
-  keyValueClient,
-  keyValueStore,
-  type Node,
-} from "../../../packages/core/src/index.js";
+import { keyValueClient, keyValueStore, type Node } from "../../../packages/core/src/index.js";
 import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
 import { encodeSessionCommand } from "../../../packages/core/src/protocol/envelope.js";
 import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import {
+  connect,
   copyDisk,
-  getDependencies,
   getNodeOptions,
   simulate,
   sleep,
   spawn,
+  startNode,
 } from "../simulation.js";
 
 /** The key that each session writes. The first is in the snapshot, and the second in the log. */
 const keys = ["snapshot", "log"];
 
 async function start(processes: readonly SimulatedProcess[]) {
-  const nodes = processes.map((process, at) =>
-    createNode(getNodeOptions(at + 1, 2), {
-      ...getDependencies(process),
-      stateMachine: keyValueStore(),
-    }),
+  const nodes = await Promise.all(
+    processes.map((process, at) =>
+      startNode(process, getNodeOptions(at + 1, 2), { stateMachine: keyValueStore() }),
+    ),
   );
-  await Promise.all(nodes.map((node) => node.start()));
   return nodes as [Node, Node];
 }
-
-const connect = (world: World) =>
-  createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
 
 export const coreDirectories: Format = {
   record: () =>

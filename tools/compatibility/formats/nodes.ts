@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import {
-  createNode,
   defineStateMachine,
   type Node,
   Rejection,
@@ -15,7 +14,6 @@ import {
   listBackups,
   replayBackup,
 } from "../../../packages/extensions/backup/src/index.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
 import { MemoryDestination } from "../../test-helpers/src/memory-destination.js";
 import {
@@ -28,12 +26,12 @@ import {
 } from "../fixture.js";
 import {
   copyDisk,
-  getDependencies,
   getNodeOptions,
   getSystem,
   simulate,
   sleep,
   spawn,
+  startNode,
 } from "../simulation.js";
 
 /** A state machine that holds rows. Add values if needed, but do not change any. */
@@ -100,22 +98,13 @@ type Rows = [string, unknown][];
 
 const options = getNodeOptions(1, 1);
 
-export async function startTable(
+export function startTable(
   table: Table,
   process: SimulatedProcess,
   backup?: Destination,
 ): Promise<Node> {
-  const node = createNode(
-    { ...options, ...(backup !== undefined && { backup: { destination: backup } }) },
-    {
-      ...getDependencies(process),
-      stateMachine: table.create(),
-      continuousBackup,
-      logger: noopLogger,
-    },
-  );
-  await node.start();
-  return node;
+  const all = { ...options, ...(backup !== undefined && { backup: { destination: backup } }) };
+  return startNode(process, all, { stateMachine: table.create(), continuousBackup });
 }
 
 /**

@@ -3,19 +3,19 @@
  * apply, and every replay must give the outcomes that the clients received.
  */
 import assert from "node:assert/strict";
-import { createClient, createNode, type Node } from "../../../packages/core/src/index.js";
+import type { Node } from "../../../packages/core/src/index.js";
 import { encodeSessionCommand } from "../../../packages/core/src/protocol/envelope.js";
 import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import {
+  connect,
   copyDisk,
-  getDependencies,
   getNodeOptions,
   simulate,
   sleep,
   spawn,
+  startNode,
 } from "../simulation.js";
 
 const mebibyte = 1024 * 1024;
@@ -30,7 +30,7 @@ const commands = [
 ] as const;
 
 /** Starts a node that lists the commands that it has applied. It takes no snapshots. */
-async function start(process: SimulatedProcess, id: number): Promise<Node> {
+function start(process: SimulatedProcess, id: number): Promise<Node> {
   const applied: string[] = [];
   const stateMachine = {
     apply(command: Uint8Array) {
@@ -39,10 +39,7 @@ async function start(process: SimulatedProcess, id: number): Promise<Node> {
     },
     query: () => encodeText(applied.join("\n")),
   };
-  const dependencies = { ...getDependencies(process), stateMachine, logger: noopLogger };
-  const node = createNode(getNodeOptions(id, 3), dependencies);
-  await node.start();
-  return node;
+  return startNode(process, getNodeOptions(id, 3), { stateMachine });
 }
 
 const startAll = (processes: readonly SimulatedProcess[]): Promise<Node[]> =>
@@ -55,7 +52,7 @@ export const sessionLimits: Format = {
     simulate(async (world) => {
       const processes = [1, 2, 3].map((id) => spawn(world, id));
       const nodes = await startAll(processes);
-      const client = createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
+      const client = connect(world);
       const sessions = [(await client.openSession()).id, (await client.openSession()).id];
       await sleep(world, 1_000);
       // Node 3 receives the commands only from the next release.
@@ -85,7 +82,7 @@ export const sessionLimits: Format = {
       for (const node of nodes) assert.equal(await read(node), applied);
 
       // A new session has today's limits, although the old ones are still open.
-      const client = createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
+      const client = connect(world);
       const { id: session } = await client.openSession();
       const command = encodeText("[2,2000,0]");
       const request = { session, sequence: 2_000, lowestPendingSequence: 1, command };

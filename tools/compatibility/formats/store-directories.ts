@@ -14,13 +14,8 @@ import {
 } from "../../../packages/extensions/store/src/index.js";
 import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
 import { noopLogger } from "../../../packages/internal/common/src/index.js";
-import { systemClock, systemScheduler } from "../../../packages/internal/system/src/index.js";
-import {
-  createMemoryNetwork,
-  createMemoryTransport,
-  type SimulatedProcess,
-  type World,
-} from "../../../packages/testkit/testing/src/index.js";
+import { systemClock } from "../../../packages/internal/system/src/index.js";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
 import {
   type Files,
   type Format,
@@ -32,6 +27,7 @@ import {
 import { defineLedger, richValue, rowKeys } from "../ledger.js";
 import {
   copyDisk,
+  createRealTimeTransport,
   getDependencies,
   getNodeOptions,
   getSystem,
@@ -224,16 +220,11 @@ async function useLmdb(
       restores++;
       return restore(rows);
     };
-    const identity = { name: "n1", cluster: "test", nodeId: 1 };
-    const transport = createMemoryTransport(createMemoryNetwork(systemScheduler), {
-      identity,
-      host: "n1",
-    });
     const clock = { ...systemClock, wallTime: () => Date.UTC(2026, 0, 1) };
     const node = createStoreNode(
       idleLedger,
       { ...options, directory, engine, minFreeBytes: 0 },
-      { transport, clock },
+      { transport: createRealTimeTransport(), clock },
     );
     try {
       await node.start();

@@ -1,8 +1,5 @@
-// The first start raises the format of a directory, and converts the backup that it continues.
-import { join } from "node:path";
 import { expect, it } from "vitest";
 import {
-  createNode,
   keyValueClient,
   keyValueStore,
   type Node,
@@ -11,25 +8,18 @@ import {
 import { continuousBackup, replayBackup } from "../../../packages/extensions/backup/src/index.js";
 import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
 import { inspectWalrus } from "../../../packages/walrus/src/tools/index.js";
-import {
-  decodeText,
-  encodeText,
-  type Files,
-  fixturesDirectory,
-  readFiles,
-  unpackMessages,
-} from "../fixture.js";
+import { decodeText, encodeText, type Files, readFixture, unpackMessages } from "../fixture.js";
 import { handWrittenTable, listRecordedRows, startTable, typedTable } from "../formats/nodes.js";
 import { startLedger, verifyRows } from "../formats/store-directories.js";
 import { openLog } from "../formats/wal.js";
 import {
   copyDisk,
-  getDependencies,
   getNodeOptions,
   getSystem,
   simulate,
   sleep,
   spawn,
+  startNode,
 } from "../simulation.js";
 
 const changes = /^(open|write|sync|truncate|rename|remove|makeDirectory|syncDirectory)$/;
@@ -90,7 +80,7 @@ it.each([
 ] as const)(
   "keeps %s through a crash at any file operation",
   async (name, format, table, backup) => {
-    const recorded = readFiles(join(fixturesDirectory, name));
+    const recorded = readFixture(name);
     const files = new Map([...recorded, ...(backup ? unpackMessages(recorded) : [])]);
     const rows = listRecordedRows(table, files);
     const formats = new Set<unknown>();
@@ -128,7 +118,7 @@ it.each([
 ])("keeps a store of %s through a crash at any file operation", async (commit, format) => {
   const formats = new Set<number>();
   await crashAtEachOperation(
-    readFiles(join(fixturesDirectory, commit, "store-directory")),
+    readFixture(`${commit}/store-directory`),
     async (world, process) => waitForNewVersion(world, (await startLedger(process)).cluster),
     async (crashed) => {
       formats.add(readFormat(crashed));
@@ -139,7 +129,7 @@ it.each([
 });
 
 it("keeps a log through a crash at any file operation of its first ack record", async () => {
-  const files = readFiles(join(fixturesDirectory, "7c2178c4/wal"));
+  const files = readFixture("7c2178c4/wal");
   const orders = await simulate(async (world) =>
     (await openLog(spawn(world, 1, files))).read("orders", 3),
   );
@@ -170,18 +160,16 @@ it("keeps a log through a crash at any file operation of its first ack record", 
 // 7c2178c4 reads only format 1, and would restore a state without the newer kinds of entries.
 it("raises the format of a backup's log objects with the cluster's version", () =>
   simulate(async (world) => {
-    const recorded = readFiles(
-      join(fixturesDirectory, "7c2178c4/hand-written-node-with-directory"),
-    );
+    const recorded = readFixture("7c2178c4/hand-written-node-with-directory");
     let process = spawn(world, 1, new Map([...recorded, ...unpackMessages(recorded)]));
     for (const maxClusterVersion of [1, 2]) {
       process = process.restart();
       const stateMachine = handWrittenTable.create();
-      const node = createNode(
+      const node = await startNode(
+        process,
         { ...getNodeOptions(1, 1), backup: { destination: "/backup" } },
-        { ...getDependencies(process), stateMachine, continuousBackup, maxClusterVersion },
+        { stateMachine, continuousBackup, maxClusterVersion },
       );
-      await node.start();
       await sleep(world, 5_000);
       await handWrittenTable.put(node, "new", maxClusterVersion);
       await node.close();
@@ -193,12 +181,10 @@ it("raises the format of a backup's log objects with the cluster's version", () 
 
 it("rejects a peer of format 1, and serves once that is converted too", () =>
   simulate(async (world) => {
-    const files = readFiles(join(fixturesDirectory, "7c840acd/core-directories"));
+    const files = readFixture("7c840acd/core-directories");
     const start = async (id: number, process: SimulatedProcess, more = {}) => {
-      const dependencies = { ...getDependencies(process), stateMachine: keyValueStore(), ...more };
-      const node = createNode(getNodeOptions(id, 2), dependencies);
-      await node.start();
-      return keyValueClient(node);
+      const dependencies = { stateMachine: keyValueStore(), ...more };
+      return keyValueClient(await startNode(process, getNodeOptions(id, 2), dependencies));
     };
     const client = await start(1, spawn(world, 1, files));
     // Like the old build, this node announces no version above 1.
@@ -214,12 +200,11 @@ it("rejects a peer of format 1, and serves once that is converted too", () =>
 
 it("keeps the initial members of a directory that recorded only their number", () =>
   simulate(async (world) => {
-    const files = readFiles(join(fixturesDirectory, "f45181ee/core-directories"));
+    const files = readFixture("f45181ee/core-directories");
     const identities = [];
     for (const id of [1, 2]) {
       const process = spawn(world, id, files);
-      const dependencies = { ...getDependencies(process), stateMachine: keyValueStore() };
-      await createNode(getNodeOptions(id, 2), dependencies).start();
+      await startNode(process, getNodeOptions(id, 2), { stateMachine: keyValueStore() });
       identities.push(JSON.parse(decodeText(copyDisk(process).get(`n${id}/node.json`))));
     }
     expect(identities).toMatchObject([{ bootstrapIds: [1, 2] }, { bootstrapSize: 2 }]);

@@ -3,51 +3,32 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import {
-  createNode,
-  keyValueStore,
-  recoverCluster,
-  restoreBackup,
-} from "../../../packages/core/src/index.js";
+import { keyValueStore, recoverCluster, restoreBackup } from "../../../packages/core/src/index.js";
 import { createStoreNode } from "../../../packages/extensions/store/src/index.js";
 import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
-import { systemScheduler } from "../../../packages/internal/system/src/index.js";
 import { startRaftServer } from "../../../packages/raft-server/src/index.js";
-import {
-  createMemoryNetwork,
-  createMemoryTransport,
-  type SimulatedProcess,
-} from "../../../packages/testkit/testing/src/index.js";
-import {
-  encodeText,
-  type Files,
-  fixturesDirectory,
-  hashFiles,
-  readFiles,
-  writeFiles,
-} from "../fixture.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
+import { encodeText, type Files, hashFiles, readFixture, writeFiles } from "../fixture.js";
 import { startTable, typedTable } from "../formats/nodes.js";
 import { defineLedger } from "../ledger.js";
 import {
   copyDisk,
+  createRealTimeTransport,
   getDependencies,
   getNodeOptions,
   getSystem,
   simulate,
   spawn,
+  startNode,
 } from "../simulation.js";
 
-const read = (path: string): Files => readFiles(join(fixturesDirectory, path));
 const filter = (files: Files, keep: (path: string) => boolean): Files =>
   new Map([...files].filter(([path]) => keep(path)));
 const describeRefusal = (commit: string) =>
   new RegExp(`too old for this release. It is not damaged.*\\(commit ${commit} or earlier\\)`);
 
 const startKeyValue = (process: SimulatedProcess) =>
-  createNode(getNodeOptions(1, 2), {
-    ...getDependencies(process),
-    stateMachine: keyValueStore(),
-  }).start();
+  startNode(process, getNodeOptions(1, 2), { stateMachine: keyValueStore() });
 
 function expectRefusal(files: Files, message: RegExp, use: (process: SimulatedProcess) => unknown) {
   return simulate(async (world) => {
@@ -67,14 +48,22 @@ const snapshots = [
 ];
 
 it.each(snapshots)("refuses a node of %s, and names %s", (commit, named) =>
-  expectRefusal(read(`refused/${commit}/core-directories`), describeRefusal(named), startKeyValue),
+  expectRefusal(
+    readFixture(`refused/${commit}/core-directories`),
+    describeRefusal(named),
+    startKeyValue,
+  ),
 );
 
 it.each(snapshots)("refuses a backup file of %s, and names %s", (commit, named) =>
-  expectRefusal(read(`refused/${commit}/store-backup`), describeRefusal(named), (process) => {
-    const options = { ...getNodeOptions(1, 1), directory: "/restored" };
-    return restoreBackup("/ledger.backup", options, getSystem(process));
-  }),
+  expectRefusal(
+    readFixture(`refused/${commit}/store-backup`),
+    describeRefusal(named),
+    (process) => {
+      const options = { ...getNodeOptions(1, 1), directory: "/restored" };
+      return restoreBackup("/ledger.backup", options, getSystem(process));
+    },
+  ),
 );
 
 it.each([
@@ -87,18 +76,16 @@ it.each([
 ])("refuses an LMDB store of %s by its %s, and names %s", async (commit, part, named) => {
   const directory = mkdtempSync(join(tmpdir(), "octopii-refused-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const files = read(`refused/${commit}/lmdb-directory`);
+  const files = readFixture(`refused/${commit}/lmdb-directory`);
   writeFiles(
     directory,
     filter(files, (path) => part === "snapshots" || !path.startsWith("snapshots/")),
   );
   const before = hashFiles(directory);
-  const identity = { name: "n1", cluster: "test", nodeId: 1 };
-  const network = createMemoryNetwork(systemScheduler);
   const node = createStoreNode(
     defineLedger(async () => undefined),
     { ...getNodeOptions(1, 1), directory, engine: lmdbEngine(), minFreeBytes: 0 },
-    { transport: createMemoryTransport(network, { identity, host: "n1" }) },
+    { transport: createRealTimeTransport() },
   );
   await expect(node.start()).rejects.toThrow(describeRefusal(named));
   expect(hashFiles(directory)).toBe(before);
@@ -108,18 +95,23 @@ it.each(["3d9e9909", "94fda2da"])(
   "refuses the log and snapshot of a typed node of %s",
   async (commit) => {
     for (const name of ["typed-log", "typed-snapshot"])
-      await expectRefusal(read(`refused/${commit}/${name}`), describeRefusal(commit), (process) =>
-        startTable(typedTable, process),
+      await expectRefusal(
+        readFixture(`refused/${commit}/${name}`),
+        describeRefusal(commit),
+        (process) => startTable(typedTable, process),
       );
   },
 );
 
 it.each(["/log", "/"])("refuses a Raft server's log without node.json in %s", (directory) =>
-  expectRefusal(read("refused/f45181ee/raft-server"), describeRefusal("f45181ee"), (process) =>
-    startRaftServer(
-      { cluster: "test", id: 1, directory, members: getNodeOptions(1, 1).members },
-      { ...getDependencies(process), stateMachine: { apply: () => [] } },
-    ),
+  expectRefusal(
+    readFixture("refused/f45181ee/raft-server"),
+    describeRefusal("f45181ee"),
+    (process) =>
+      startRaftServer(
+        { cluster: "test", id: 1, directory, members: getNodeOptions(1, 1).members },
+        { ...getDependencies(process), stateMachine: { apply: () => [] } },
+      ),
   ),
 );
 
@@ -130,13 +122,15 @@ it("refuses the first layout of node.json", () => {
 });
 
 it.each(["log", "snapshots"])("does not quarantine format 1 with damaged %s", (folder) => {
-  const files = read("7c840acd/core-directories");
+  const files = readFixture("7c840acd/core-directories");
   for (const [path, bytes] of files)
     if (path.startsWith(`n1/${folder}/0`)) bytes.fill(255, 300, 310);
   return expectRefusal(files, /Cannot convert \/n1 from format 1.*7c840acd/, startKeyValue);
 });
 
 it("leaves the conversion to a start, and not to a forced recovery", () =>
-  expectRefusal(read("7c840acd/core-directories"), /Start and stop the node once/, (process) =>
-    recoverCluster(getNodeOptions(1, 2), getSystem(process)),
+  expectRefusal(
+    readFixture("7c840acd/core-directories"),
+    /Start and stop the node once/,
+    (process) => recoverCluster(getNodeOptions(1, 2), getSystem(process)),
   ));

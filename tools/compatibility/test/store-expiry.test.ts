@@ -1,8 +1,7 @@
-import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createStoreNode, table } from "../../../packages/extensions/store/src/index.js";
 import { noopLogger } from "../../../packages/internal/common/src/index.js";
-import { fixturesDirectory, readFiles } from "../fixture.js";
+import { readFixture } from "../fixture.js";
 import { defineLedger } from "../ledger.js";
 import { getDependencies, getNodeOptions, simulate, sleep, spawn } from "../simulation.js";
 
@@ -11,7 +10,7 @@ const ledger = defineLedger(async () => undefined);
 /** Opens the store of 7c2178c4 with each TTL in turn, and returns a row's value after each. */
 const deploy = (ttls: number[]) =>
   simulate(async (world) => {
-    let process = spawn(world, 1, readFiles(join(fixturesDirectory, "7c2178c4/store-directory")));
+    let process = spawn(world, 1, readFixture("7c2178c4/store-directory"));
     const totals: unknown[] = [];
     for (const ttlMs of ttls) {
       const tables = { ...ledger.tables, totals: table<number>({ ttlMs }) };
