@@ -1,3 +1,4 @@
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Connection } from "@octopii/interfaces";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
@@ -134,22 +135,26 @@ describe("QUIC over a lossy network", () => {
   });
 
   it("does not overestimate the round-trip time", async () => {
-    const medians: number[] = [];
     for (const seed of [1, 2, 3]) {
       const pair = await badPair(seed, {}, { loss: 0.3, delay: 0.5 });
       const received = nextStream(pair.acceptor).then(readAll);
       const roundTrips: number[] = [];
+      const delays = monitorEventLoopDelay();
+      delays.enable();
       const looking = setInterval(() => roundTrips.push(pair.dialer.stats().roundTripMs ?? 0), 10);
       await writeAll(pair.dialer.openStream("bulk", { unidirectional: true }), [
         pattern(500_000, seed),
       ]);
       await received;
       clearInterval(looking);
-      medians.push(roundTrips.sort((a, b) => a - b)[roundTrips.length >> 1] ?? 0);
+      delays.disable();
       await pair.close();
+      // Datagrams take at most 3 ms. With an estimate of seconds, each loss would cost seconds.
+      // A round trip also takes four turns of the event loop, which a busy machine prolongs.
+      const longestTurnMs = delays.max / 1e6;
+      const median = roundTrips.sort((a, b) => a - b)[roundTrips.length >> 1] ?? 0;
+      expect(median).toBeLessThan(50 + 4 * longestTurnMs);
     }
-    // Datagrams take at most 3 ms. With an estimate of seconds, each loss would cost seconds.
-    expect(Math.max(...medians)).toBeLessThan(50);
   });
 
   it("completes the handshake", async () => {

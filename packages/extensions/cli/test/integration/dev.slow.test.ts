@@ -38,26 +38,28 @@ describe("octopii dev", () => {
   it("serves the other commands and leaves no process after SIGINT", async () => {
     const { run, directory, config, pids } = await dev("serve");
     expect(pids.map(isAlive)).toEqual([true, true, true]);
-    expect(await octopii("kv", "put", "colour", "green", "--config", config)).toMatchObject({
+    // On a busy machine, an election can outlast the default timeout.
+    const kv = (...args: string[]) => octopii("kv", ...args, "--config", config, "--timeout", "60");
+    expect(await kv("put", "colour", "green")).toMatchObject({
       code: 0,
       stdout: "",
       stderr: "",
     });
-    expect(await octopii("kv", "get", "colour", "--config", config)).toMatchObject({
+    expect(await kv("get", "colour")).toMatchObject({
       code: 0,
       stdout: "green",
       stderr: "",
     });
-    expect(await octopii("kv", "keys", "--json", "--config", config)).toMatchObject({
+    expect(await kv("keys", "--json")).toMatchObject({
       code: 0,
       stdout: '{"keys":["colour"]}\n',
       stderr: "",
     });
-    expect(await octopii("kv", "del", "colour", "--config", config)).toMatchObject({
+    expect(await kv("del", "colour")).toMatchObject({
       code: 0,
       stdout: "",
     });
-    const gone = await octopii("kv", "get", "colour", "--config", config);
+    const gone = await kv("get", "colour");
     expect(gone).toMatchObject({
       code: 1,
       stdout: "",
