@@ -1,4 +1,4 @@
-/** A fenced code block of a Markdown file. tools/docs/README.md describes the conventions. */
+/** A fenced code block of a Markdown file. tools/README.md describes the conventions. */
 export interface CodeBlock {
   /** The path of the Markdown file. */
   readonly page: string;

@@ -12,7 +12,7 @@ const { values, positionals } = parseCommandLine(
   `Usage: pnpm docs:check [FILE...] [--at COMMIT] [--json FILE]
 
 Checks the code blocks of the named Markdown files, or of all of them, and runs the blocks that are
-fenced as "ts run". tools/docs/README.md describes the conventions.
+fenced as "ts run". tools/README.md describes the conventions.
 
   --at COMMIT   check that commit's pages against the current packages, to find what a change breaks
   --json FILE   write the counts to FILE
