@@ -12,15 +12,16 @@ export interface Membership {
   /** Adds a non-voting member. An existing voter keeps its vote. */
   addLearner(id: NodeId, address: string, options?: ChangeOptions): Promise<void>;
   /** Adds a voter once it has caught up, or promotes the learner at `address`. */
-  addVoter(id: NodeId, address: string, options?: ChangeOptions): Promise<void>;
+  addVoter(id: NodeId, address: string, options?: VoterOptions): Promise<void>;
   /** Replaces a voter in one joint change. The new node may take over its address. */
-  replaceMember(id: NodeId, newId: NodeId, address: string, options?: ChangeOptions): Promise<void>;
+  replaceMember(id: NodeId, newId: NodeId, address: string, options?: VoterOptions): Promise<void>;
   /** Records that a member has moved. */
   updateAddress(id: NodeId, address: string, options?: ChangeOptions): Promise<void>;
 }
 
 type Node = Omit<RaftNode<unknown>, "propose">;
 type ChangeOptions = NonNullable<Parameters<Node["removeMember"]>[1]>;
+type VoterOptions = Omit<NonNullable<Parameters<Node["addVoter"]>[1]>, "context">;
 
 /** Returns the membership changes of a node whose state includes `book`. */
 export function createMembership(node: Node, book: AddressBook): Membership {
@@ -49,7 +50,7 @@ export function createMembership(node: Node, book: AddressBook): Membership {
    * Returns the options for a node that becomes a voter. An existing member gets no context: its
    * address may change before the promotion, and neither the promotion nor a retry may revert that.
    */
-  function addContext(id: NodeId, address: string, options: ChangeOptions = {}): ChangeOptions {
+  function addContext(id: NodeId, address: string, options: VoterOptions = {}): VoterOptions {
     const { role, configuration } = node.status();
     const current = listMembers(configuration).includes(id) ? book.getAddress(id) : null;
     const withContext = { ...options, context: book.encodeChangeContext(address) };

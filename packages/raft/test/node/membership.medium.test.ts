@@ -42,6 +42,17 @@ describe("a new member", () => {
     await group.close();
   });
 
+  it("stays a learner if onCaughtUp rejects", async () => {
+    const group = await Group.open();
+    const { node } = await group.elect(1);
+    await group.start(4);
+    const options = { onCaughtUp: () => Promise.reject(new Error("It lacks its files.")) };
+    for (const call of [() => node.addVoter(4, options), () => node.replaceMember(3, 4, options)])
+      await expect(group.waitFor(call())).rejects.toThrow("It lacks its files.");
+    expect(node.status().configuration).toMatchObject({ voters: [1, 2, 3], learners: [4] });
+    await group.close();
+  });
+
   it("stays a learner while its catch-up rounds take too long", async () => {
     const group = await Group.open({ options: { catchUpRounds: 2 } });
     const leader = await group.elect(1);

@@ -1,5 +1,6 @@
 import {
   addAbortListener,
+  aFunction,
   anything,
   aSignal,
   boolean,
@@ -13,7 +14,9 @@ import type { Clock } from "@octopii/interfaces";
 import type { Index, Term } from "../../types.js";
 import { findTimeoutError } from "../call-errors.js";
 
-const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions & SnapshotOptions> = {
+const callRules: Rules<
+  ProposeOptions & ReadOptions & LearnerOptions & VoterOptions & SnapshotOptions
+> = {
   signal: aSignal,
   timeoutMs: anything,
   copy: boolean,
@@ -22,6 +25,7 @@ const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions & SnapshotO
   membersOnly: boolean,
   context: anything,
   keepVote: boolean,
+  onCaughtUp: aFunction,
   compact: oneOf("unretained", "previous", "all"),
 };
 
@@ -94,6 +98,17 @@ export interface LearnerOptions extends ChangeOptions {
    * delivered. Default false.
    */
   readonly keepVote?: boolean;
+}
+
+/** Options of `addVoter` and `replaceMember`. */
+export interface VoterOptions extends ChangeOptions {
+  /** Application data, such as the new voter's address. */
+  readonly context?: Uint8Array;
+  /**
+   * Called once the node has caught up as a learner, for example to copy data that is not in the
+   * log. The promotion waits for it. If it rejects, so does the call, and the node stays a learner.
+   */
+  readonly onCaughtUp?: () => Promise<void>;
 }
 
 /** One caller's promise. Only the first resolve or reject takes effect. */
