@@ -71,6 +71,7 @@ it.for(["typed", "store", "lmdb"])(
       await load.expectRows(node, rows);
       expect((await node.getStatus()).clusterVersion).toBe(2);
       expect(await node.call("append", [{}])).toBeGreaterThanOrEqual(rows);
+      if (load.hasKey) await load.appendWithKey(node);
       await node.close();
     }
 
@@ -124,6 +125,11 @@ it.for(["typed", "store", "lmdb"])(
       // The leader checks the versions four times a second.
       await sleep(1_000);
       expect(await cluster.listVersions()).toEqual([1, 1]);
+      // An old member would not record the key.
+      if (kind === "typed")
+        await expect(load.appendWithKey(cluster.getNode(1), 3_000)).rejects.toThrow(
+          "cluster version 2",
+        );
       await cluster.start(3, newRelease);
     });
     await runPhase("the version rises, and the old client continues", () =>
@@ -131,7 +137,9 @@ it.for(["typed", "store", "lmdb"])(
     );
     await runPhase("a leader of the new version crashes under both clients", async () => {
       await cluster.lead(2);
+      if (kind === "typed") await load.appendWithKey(newClient);
       const bursts = await crashDuringBursts(2, 1);
+      if (kind === "typed") await load.appendWithKey(cluster.getNode(1));
       // A store does not order concurrent commands.
       for (const positions of kind === "typed" ? bursts : [])
         expect(positions).toEqual(positions.toSorted((a, b) => a - b));

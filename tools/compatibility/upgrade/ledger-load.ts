@@ -9,6 +9,7 @@ interface Row {
   readonly text: string;
 }
 
+const keyedId = -1;
 const writersPerClient = 4;
 const minCallsPerPhase = 40;
 /** Longer than the deadline of a call, whose error says more than a timeout here. */
@@ -35,6 +36,10 @@ export class LedgerLoad {
     return this.#acknowledged.length;
   }
 
+  get hasKey(): boolean {
+    return this.#acknowledged.some(({ id }) => id === keyedId);
+  }
+
   async append(caller: ReleaseProcess, length = 1): Promise<number> {
     const rows = Array.from({ length }, (_, at) => createRow(this.#nextId + at));
     this.#nextId += length;
@@ -42,6 +47,15 @@ export class LedgerLoad {
     for (const [at, { id }] of rows.entries())
       this.#acknowledged.push({ id, position: first + at });
     return first;
+  }
+
+  /** Sends the same row with the same idempotency key each time, and expects the same position. */
+  async appendWithKey(caller: ReleaseProcess, timeoutMs = 60_000): Promise<void> {
+    const options = { idempotencyKey: "upgrade", timeoutMs };
+    const position = await caller.call<number>("append", [createRow(keyedId)], options);
+    const first = this.#acknowledged.find(({ id }) => id === keyedId);
+    if (first === undefined) this.#acknowledged.push({ id: keyedId, position });
+    else expect(position).toBe(first.position);
   }
 
   /**

@@ -111,6 +111,7 @@ it.each([
       "order: call rejected",
       "order: unknown outcome",
       "order: migrated",
+      "order: key repeated after a restore",
     ],
   ],
   [

@@ -1,5 +1,12 @@
 import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
-import { createClient, isCoreError, type StateMachine } from "../../../packages/core/src/index.js";
+import {
+  createClient,
+  createNode,
+  isCoreError,
+  type Node,
+  restoreBackup,
+  type StateMachine,
+} from "../../../packages/core/src/index.js";
 import type { EmbeddedStateMachine } from "../../../packages/core/src/types/state-machine.js";
 import { listBackups, replayBackup } from "../../../packages/extensions/backup/src/index.js";
 import { connectAdmin, createStoreMachine } from "../../../packages/extensions/store/src/admin.js";
@@ -29,7 +36,14 @@ const dropSystemRows = (digest: string): string =>
     .filter((line) => !line.startsWith("$"))
     .join("\n");
 
-type Service = SimulatedService<unknown, unknown>;
+export interface Service<Input = unknown, Output = unknown>
+  extends SimulatedService<Input, Output> {
+  /**
+   * Checks a new cluster of one node, which `start` creates from the restored backup.
+   * @param index - The last entry that the restore has applied.
+   */
+  checkRestored?(start: (machine: StateMachine) => Promise<Node>, index: number): Promise<void>;
+}
 
 /**
  * Adds a continuous backup to a faulty destination, purges and the expiry of the log to a service.
@@ -62,6 +76,7 @@ class BackupTask implements SideTask {
   #run!: RunContext;
   #operator!: SimulatedProcess;
   #isFaultPhase = true;
+  #restores = 0;
   #steps: Promise<void> | undefined;
 
   constructor(service: Service, random: SeededRandom, purgesHistory: boolean) {
@@ -192,8 +207,40 @@ class BackupTask implements SideTask {
       last?.revision === revision
         ? [last.digest, getDigest()]
         : [dropSystemRows(chosen.digest), dropSystemRows(getDigest())];
-    if (expected === actual) return mark("backup restored");
-    const difference = describeDifference(expected, actual);
-    violate("backup", `a restore to revision ${revision} gives another state${difference}`);
+    if (expected !== actual) {
+      const difference = describeDifference(expected, actual);
+      return violate(
+        "backup",
+        `a restore to revision ${revision} gives another state${difference}`,
+      );
+    }
+    mark("backup restored");
+    let node: Node | undefined;
+    await this.#service.checkRestored?.(async (machine) => {
+      node = await this.#startRestored(machine);
+      return node;
+    }, index);
+    await node?.close();
+  }
+
+  async #startRestored(stateMachine: StateMachine): Promise<Node> {
+    this.#restores++;
+    const name = `restored${this.#restores}`;
+    const identity = { name, cluster: name, nodeId: 1 };
+    const process = this.#run.world.process(name, { identity });
+    const { clock, scheduler, random, transport } = process;
+    const fileSystem = process.mount(this.#operator.disk);
+    const members = [{ id: 1, address: `${name}:7000` }];
+    const options = { cluster: name, id: 1, members, directory: `/${name}` };
+    const dependencies = { clock, scheduler, random, fileSystem, logger: noopLogger };
+    await restoreBackup("/restored", options, dependencies);
+    const node = createNode(options, {
+      ...dependencies,
+      transport,
+      stateMachine,
+      runContained: (run) => run(),
+    });
+    await node.start();
+    return node;
   }
 }

@@ -27,7 +27,7 @@ const operations = {
   createSecret,
   listBackups,
   callNode: (method, ...args) => ledger.node[method](...args),
-  append: (rows) => ledger.append(rows, patient),
+  append: (rows, options) => ledger.append(rows, { ...patient, ...options }),
   count: () => ledger.count(undefined, patient),
 
   /** Returns the rows of this node's own replica, once it has every acknowledged one. */

@@ -1,4 +1,4 @@
-import type { StateMachine } from "../../../../packages/core/src/index.js";
+import { isCoreError, type StateMachine } from "../../../../packages/core/src/index.js";
 import { hashKey } from "../../../../packages/core/src/machines/typed/key-record.js";
 import type { KeyTable } from "../../../../packages/core/src/machines/typed/key-table.js";
 import { getExecutorHooks } from "../../../../packages/core/src/types/executor-hooks.js";
@@ -6,7 +6,7 @@ import { Rollout } from "../../../../packages/testkit/simulator/src/cluster/roll
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
 import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
-import type { SimulatedService } from "../../../../packages/testkit/simulator/src/service/service.js";
+import type { Service } from "../with-backup.js";
 import { handWrittenJournal, typedJournal } from "./journal.js";
 import { OrderChecker } from "./order-checker.js";
 import { keys, OrderedCallers } from "./ordered-callers.js";
@@ -21,7 +21,7 @@ function listKnownKeys(machine: StateMachine): string[] {
  * Creates the service of the profile `order`. Even seeds run a typed machine with idempotency keys
  * and a migration, and odd ones a hand-written machine.
  */
-export function orderService(_plan: ClusterPlan, seed: number): SimulatedService<number, null> {
+export function orderService(_plan: ClusterPlan, seed: number): Service<number, null> {
   const isTyped = seed % 2 === 0;
   const journal = isTyped ? typedJournal : handWrittenJournal;
   const rollout = isTyped ? new Rollout(1, [{ code: 2, nodes: "all" }]) : undefined;
@@ -45,6 +45,23 @@ export function orderService(_plan: ClusterPlan, seed: number): SimulatedService
       const words = journal.read(machine);
       if (words.length > checkedLength) checker.checkOrder(words);
       checkedLength = Math.max(checkedLength, words.length);
+    },
+    async checkRestored(start) {
+      if (!isTyped) return;
+      const machine = journal.create(2);
+      const node = await start(machine);
+      await journal.append(node, { word: "restored" }, {});
+      for (const word of journal.read(machine).filter((one) => keys.includes(one))) {
+        const input = { word, isRejected: false, padding: "" };
+        try {
+          checker.recordResult(word, await journal.append(node, input, { idempotencyKey: word }));
+          sometimes("order: key repeated after a restore");
+        } catch (error) {
+          // A purge drops the results, and keeps the keys.
+          if (!isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED")) throw error;
+        }
+      }
+      checker.checkOrder(journal.read(machine));
     },
     findUnfinished: () => (callers.isIdle ? null : "calls are in flight"),
     checkFinalState(machine) {
