@@ -1,9 +1,9 @@
 import {
-  type CommandOptions,
   defineStateMachine,
   Rejection,
   type Replicated,
   type StateMachine,
+  type TypedCommandOptions,
 } from "../../../../packages/core/src/index.js";
 import { readState } from "../typed/read-state.js";
 
@@ -18,7 +18,7 @@ export interface Append {
 /** A state machine that lists the words of its commands. Each returns the journal's length. */
 export interface Journal {
   create(version: number): StateMachine;
-  append(target: Replicated, input: Append, options: CommandOptions): Promise<number>;
+  append(target: Replicated, input: Append, options: TypedCommandOptions): Promise<number>;
   read(machine: StateMachine): string[];
 }
 
