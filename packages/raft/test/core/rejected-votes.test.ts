@@ -63,7 +63,7 @@ describe("a rejected vote request", () => {
 });
 
 describe("a low-priority leader", () => {
-  // Found by the simulator, seed 1798172037144: whenever the leader's delay expired, the other
+  // Found by the simulator: whenever the leader's delay expired, the other
   // node's term was ahead again.
   it("catches up with the term of a stale member that campaigns without pre-vote", () => {
     const configuration = { ...group([7]), learners: [3] };
@@ -90,7 +90,7 @@ describe("a low-priority leader", () => {
 });
 
 describe("a low-priority candidate", () => {
-  // Found by the simulator, nightly seed 37953: with a long delay, the random part of the timeout
+  // Found by the simulator: with a long delay, the random part of the timeout
   // was too small to change which node campaigned first.
   it.each([[[2, 3, 6]], [[2, 6]]])(
     "wins against a stale voter that keeps voting for itself first (%j)",

@@ -86,7 +86,7 @@ describe("commit index in vote messages (departure from the paper)", () => {
     ]);
   });
 
-  it("commits from an earlier-term pre-vote rejection (stale-membership, seed 232253)", () => {
+  it("commits from an earlier-term pre-vote rejection", () => {
     const replica = withChange();
     replica.receiveAndSync(requestVote({ ...route, term: 7 }, 0, 0));
     replica.step({ campaign: true });

@@ -115,7 +115,7 @@ describe("acknowledgements that no quorum needs", () => {
     );
   });
 
-  it("allows acknowledging an entry covered by a local snapshot (leaders, seed 52482)", () => {
+  it("allows acknowledging an entry covered by a local snapshot", () => {
     const { group } = groupWith(new Set([3]));
     const entries = group.run(2);
     group.append(3, ...entries);

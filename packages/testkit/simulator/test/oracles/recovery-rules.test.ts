@@ -28,6 +28,6 @@ it.each([
   expect(() => respondAfterLoss(before, after)).toThrow(/node 3 did not notice that it lost/);
 });
 
-it("lets a replaced directory catch up without a recovery (data-loss, seed 42)", () => {
+it("lets a replaced directory catch up without a recovery", () => {
   expect(() => respondAfterLoss([7, 8], 7)).not.toThrow();
 });
