@@ -39,7 +39,7 @@ export async function captureInitialState(
  * @param damaged - Fails a read of the live state, which a repair is about to replace.
  */
 export function toRaftSnapshot(
-  head: readonly Uint8Array[],
+  head: Iterable<Uint8Array>,
   source: SnapshotSource,
   persisted: Promise<void> | undefined,
   damaged: AbortSignal,

@@ -1,7 +1,7 @@
 import { ChunkReader, getErrorCode } from "@octopii/common";
 import { type OldDataCheck, OldFormatError } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
-import { skipOwnState } from "../replication/replicated-state-machine.js";
+import { skipOwnState } from "../replication/snapshot-layout.js";
 import { getExecutorHooks } from "../types/executor-hooks.js";
 import type { EmbeddedStateMachine } from "../types/state-machine.js";
 

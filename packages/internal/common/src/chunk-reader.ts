@@ -47,6 +47,12 @@ export class ChunkReader {
     return bytes;
   }
 
+  /** Returns the next byte without consuming it, or undefined at the end of the stream. */
+  async peek(): Promise<number | undefined> {
+    while (this.#rest.length === 0) if (!(await this.#next())) return undefined;
+    return this.#rest[0];
+  }
+
   /** Like {@link read}, but throws at the end of the stream. */
   async expect(length: number): Promise<Uint8Array> {
     const bytes = await this.read(length);

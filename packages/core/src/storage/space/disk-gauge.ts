@@ -1,7 +1,7 @@
 import { getMinFreeBytes, getSpace, type SpaceSettings } from "./expect-space.js";
 
 /** Far more than a node creates in a round. At most a tenth of the file system's inodes. */
-const minFreeInodes = 1_000;
+export const minFreeInodes = 1_000;
 
 /** The free space of the file system that contains `path`. */
 export interface DiskSpace {

@@ -17,8 +17,10 @@ export interface SpaceParts {
 }
 
 /** Returns the `minFreeBytes` option, or its default for a file system of `totalBytes`. */
-export const getMinFreeBytes = (config: SpaceSettings["config"], totalBytes: number): number =>
-  config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
+export const getMinFreeBytes = (
+  config: Pick<SpaceSettings["config"], "minFreeBytes">,
+  totalBytes: number,
+): number => config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
 export async function getSpace(

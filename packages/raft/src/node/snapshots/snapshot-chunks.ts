@@ -29,7 +29,7 @@ export function isSnapshotView(source: unknown): source is Pick<SnapshotView, "r
 export function openChunks(
   call: string,
   chunks: Chunks,
-  head: readonly Uint8Array[] = [],
+  head: Iterable<Uint8Array> = [],
 ): ChunkIterator {
   const iterator = openIterator(call, chunks);
   const close = async (): Promise<Step> => {
@@ -47,7 +47,7 @@ export function openChunks(
   let first: Promise<Step> | null = read();
   // A reader still gets the rejection. This only prevents an unhandled one if there is no reader.
   first.catch(() => undefined);
-  const headChunks = head.values();
+  const headChunks = head[Symbol.iterator]();
   return {
     [Symbol.asyncIterator]() {
       return this;

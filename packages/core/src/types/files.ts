@@ -1,0 +1,120 @@
+import type { Readable } from "node:stream";
+import type { NodeId } from "@octopii/interfaces";
+import type { QueryOptions } from "./call-options.js";
+
+/** Describes a replicated file. */
+export interface FileInfo {
+  readonly name: string;
+  /** The size in bytes. */
+  readonly size: number;
+  /** The SHA-256 of the content, in lowercase hexadecimal. */
+  readonly checksum: string;
+  /** The time of the put, in milliseconds since 1970. */
+  readonly createdAt: number;
+}
+
+/** How much of a put one member has received. */
+export interface PutProgress {
+  readonly member: NodeId;
+  readonly bytes: number;
+  /** The size of the file. Null until the source has ended. */
+  readonly size: number | null;
+  /** Whether the member has verified and fsynced the whole file. */
+  readonly isDurable: boolean;
+}
+
+/** Options of {@link Files.put}. */
+export interface PutOptions {
+  /** Whether to replace a file that has this name and other content. Default: false. */
+  readonly replace?: boolean;
+  /** Rejects the call with the signal's reason. In its last step, the put may still take effect. */
+  readonly signal?: AbortSignal;
+  /**
+   * How long the cluster may make no progress. It limits neither the whole transfer nor the wait
+   * for the source. Default: `requestTimeoutMs` of the node or client.
+   */
+  readonly timeoutMs?: number;
+  /** Called for each voter that copies the file, until the call settles. A throw fails the put. */
+  readonly onProgress?: (progress: PutProgress) => void;
+}
+
+/** Options of the calls that read files. With `stale` consistency, they need no quorum. */
+export type FileReadOptions = Pick<QueryOptions, "signal" | "timeoutMs" | "consistency">;
+
+/** Options of {@link Files.open}. `signal` also destroys the stream. */
+export interface OpenFileOptions extends FileReadOptions {
+  /** The offset of the first byte. Default: 0. */
+  readonly start?: number;
+  /** The offset of the last byte, inclusive. It may be beyond the file. Default: the file's end. */
+  readonly end?: number;
+}
+
+/** Options of {@link Files.list}. */
+export interface ListFilesOptions extends FileReadOptions {
+  readonly prefix?: string;
+  /** Lists the names after this one. Pass the last name of the previous page. */
+  readonly after?: string;
+  /** At most 10,000. Default: 1,000. */
+  readonly limit?: number;
+}
+
+/**
+ * The cluster's replicated files. Every member stores all of them, outside the log and the state.
+ * There may be 1,000,000 files of up to 64 GiB each. A name is any text of 1 to 1,024 bytes in
+ * UTF-8, and is never used as a path.
+ *
+ * Calls are linearizable, and take effect at most once. They are not atomic with commands. A client
+ * needs the nodes' `allowFileClients`. Every call may throw a `CoreError` with a `CallErrorCode`.
+ */
+export interface Files {
+  /**
+   * Stores a file. Resolves once a majority of the voters has fsynced it and its name has
+   * committed. The other members fetch it in the background.
+   * @param source - Bytes, which must not change until the call settles, or an async iterable of
+   *   bytes, such as a Node.js or web stream. The call closes it, and throws its error unchanged.
+   * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, or `NO_SPACE` if this node or too many voters
+   *   would be left with less than twice `minFreeBytes`. Unless `outcome` is `unknown`, nothing has
+   *   changed.
+   */
+  put(
+    name: string,
+    source: Uint8Array | AsyncIterable<Uint8Array>,
+    options?: PutOptions,
+  ): Promise<FileInfo>;
+  /**
+   * Returns a stream of a file's bytes. Each block is verified first, and comes from another member
+   * if it is missing or damaged here. Read the stream to its end or destroy it, because it keeps
+   * the file on the disk. If the file is deleted or replaced meanwhile, the stream continues with
+   * the old content, or fails with `FILE_NOT_FOUND` if it depends on another member.
+   * @throws {CoreError} `FILE_NOT_FOUND` or `FILE_LOST`.
+   */
+  open(name: string, options?: OpenFileOptions): Promise<Readable>;
+  /** Describes a file. Resolves with undefined if there is none. */
+  stat(name: string, options?: FileReadOptions): Promise<FileInfo | undefined>;
+  /** Returns a page of files, sorted by the UTF-16 code units of their names. */
+  list(options?: ListFilesOptions): Promise<FileInfo[]>;
+  /**
+   * Deletes a file. The members free its space once their readers and the backup are done with it.
+   * @returns Whether there was a file. During a failover, two concurrent calls may both return
+   * true.
+   */
+  delete(name: string, options?: Omit<FileReadOptions, "consistency">): Promise<boolean>;
+}
+
+/** The replicated files, as one node sees them. */
+export interface FilesStatus {
+  readonly count: number;
+  /** The total size of the files. */
+  readonly bytes: number;
+  /** The files of which this node has no intact copy, including those of running puts. */
+  readonly missingCount: number;
+  /** How much of those files this node has yet to receive. */
+  readonly missingBytes: number;
+  /** How many of those files no member could deliver, although all responded. */
+  readonly lostCount: number;
+  /**
+   * False from a start, or from the discovery of a damaged copy, until the node holds every file
+   * that it may have acknowledged. A file may be on less than a majority meanwhile.
+   */
+  readonly isComplete: boolean;
+}
