@@ -99,6 +99,9 @@ const onlyHarmfulCommands: Partial<Profile> = {
   fixed: { ...noBackgroundFaults, maxClockSkew: 0, mixed: false, meanMsBetweenShipments: 0 },
 };
 
+// Grows a cluster, and wipes disks and edits options during partitions. A run fails as soon as a
+// node campaigns in a second cluster. The operator avoids only what nodes cannot tell from their
+// first start: every node of one list is empty.
 const operator: ServiceProfile = {
   ...everything,
   name: "operator",
@@ -120,6 +123,10 @@ const operator: ServiceProfile = {
   },
 };
 
+// Counts each election, commit, read, lease and check-quorum by directory. Afterwards, the recorded
+// directories must serve clients, and one more lost disk must be repaired without a command. These
+// runs have no fault before the bootstrap, no disk errors and no added or removed members. They
+// ignore a plan's `faults`, `changes` and `clients`, and do not run the check `events`.
 const directories: ServiceProfile = {
   ...everything,
   name: "directories",
@@ -133,7 +140,10 @@ const directories: ServiceProfile = {
   fixed: { valueBytes: 0, lossPerMillion: 0, spares: 0, learners: 0, ...withoutCore },
 };
 
-/** Every profile, by name. */
+/**
+ * Every profile, by name. In most that run core, one seed in six also runs a continuous backup
+ * whose requests are slow or fail. A restore to a random revision must give that revision's state.
+ */
 export const profiles: Readonly<Record<string, ServiceProfile>> = {
   swarm: everything,
   nightly: {
@@ -149,6 +159,8 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     isAsync: true,
     vary: (seed) => ({ tuning: drawApplyTuning(seed) }),
   },
+  // Clients call the servers in-process, and find the leader themselves. Only this profile injects
+  // announced pauses.
   server: {
     ...everything,
     name: "server",
@@ -307,6 +319,9 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     tuning: { snapshotThreshold: 3, snapshotBytesPerSecond: 64 * 1024 * 1024 },
     fixed: { keys: 5, valueBytes: 100_000, streamWindowBytes: 256 * 1024 },
   },
+  // A third of the writes have a short deadline, and are retried with `again`. About half of the
+  // seeds have writes that kill or block their process. A fatal write may end two processes, and
+  // more only after a restart or a membership change.
   typed: {
     ...everything,
     name: "typed",
@@ -318,6 +333,8 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     fixed: { meanMsBetweenShipments: 0 },
     vary: (seed) => (createRandom(`${seed}/variant`).chance(1, 6) ? onlyHarmfulCommands : {}),
   },
+  // One operation in three also starts a causal session with a token from another node or client.
+  // It must see all that its user has written and read.
   store: {
     ...storeProfile,
     summary: "the store under all faults: commands, timers, jobs, feeds",
@@ -375,6 +392,8 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     changes: nonMembershipChanges,
     operations: [60, 120],
   },
+  // No call may apply twice, or after the outcome `failed`, and no job may have its `complete`
+  // refused. Like `store-crashes`, it has no disk faults and no membership changes.
   "store-overload": {
     ...everything,
     name: "store-overload",
@@ -440,6 +459,11 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
         {},
       ]),
   },
+  // No acknowledged write may be lost or applied twice, and replicas must agree after each entry.
+  // No call may run on a lower release than its caller's, or across versions unless
+  // `minCallerVersion` allows it. A faulty migration, or a rollback past a migration, must never
+  // become ready. Only this profile checks core's live queries, a client's transfers and a leader's
+  // tasks. Like `deploys`, it has no data loss, and no phase in which a bare quorum must serve.
   "deploys-typed": {
     ...deployProfile,
     name: "deploys-typed",
@@ -450,6 +474,9 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     vary: (seed) =>
       createRandom(`${seed}/variant`).chance(2, 3) ? { changes: nonMembershipChanges } : {},
   },
+  // Every node, a client and a link that shuffles requests send bursts of commands. Even seeds run
+  // a typed machine through a migration, where each idempotency key must run once, also in a
+  // cluster that is restored from a backup. Odd seeds run a hand-written machine.
   order: {
     ...deployProfile,
     name: "order",
@@ -458,6 +485,8 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     fixed: { ...deployProfile.fixed, meanMsBetweenFaults: 400 },
     faults: without(...dataLossFaults),
   },
+  // The nodes start with cluster version 1 only. Every replica must apply an entry under the same
+  // version, and the healed cluster must reach version 2. No mix includes this profile.
   upgrade: {
     ...deployProfile,
     name: "upgrade",
