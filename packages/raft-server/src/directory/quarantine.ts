@@ -16,6 +16,8 @@ const subdirectories = ["log", "snapshots"];
 const isDataFile = (name: string): boolean => /\.(wal|mark|snapshot)$/.test(name);
 /** The folder of a persistent state machine. It may hold data that a damaged log has lost. */
 const stateFolder = "state";
+/** Holds the copies of `@octopii/core`'s files. They have checksums, and so are never moved. */
+const copiesFolder = "blobs";
 
 interface FolderOfFiles {
   readonly path: string;
@@ -45,12 +47,18 @@ export class Quarantine {
     return (await this.#list(this.#root)).includes(movingMarker);
   }
 
-  /** Whether the data directory contains a log, a snapshot or an earlier quarantine. */
+  /** Whether the data directory contains a log, a snapshot, copies or an earlier quarantine. */
   async hasFiles(): Promise<boolean> {
     for (const name of subdirectories)
       if ((await this.#list(`${this.#directory}/${name}`)).some(isDataFile)) return true;
     if ((await this.#listTree(this.#directory, customLogFolder)).length > 0) return true;
-    return (await this.#listNumbers()).length > 0;
+    return (await this.#listNumbers()).length > 0 || this.hasCopies();
+  }
+
+  /** Whether the data directory has held a copy of a replicated file. */
+  async hasCopies(): Promise<boolean> {
+    const names = await this.#list(`${this.#directory}/${copiesFolder}`);
+    return names.some((name) => /^[0-9a-f]{2}$/.test(name));
   }
 
   /** Whether `state` in `folder` has files. The empty folders that a move leaves do not count. */

@@ -8,6 +8,7 @@ import type {
   Scheduler,
   WriteAheadLog,
 } from "@octopii/interfaces";
+import type { Entry } from "@octopii/raft";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
 
@@ -77,6 +78,11 @@ export interface DirectoryOwner {
    * differently, and announce no version, so a higher one than 1 rejects them as peers. Default: 1.
    */
   readonly convertedVersion?: number;
+  /** Reads the snapshot and the later entries that a forced recovery would keep, before it acts. */
+  inspectKept?(
+    snapshot: AsyncIterable<Uint8Array> | null,
+    entries: AsyncIterable<Entry>,
+  ): Promise<void>;
 }
 
 /** Each method throws if the state machine cannot read the data. */

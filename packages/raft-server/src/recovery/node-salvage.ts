@@ -4,10 +4,15 @@ import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
 import type { DataDirectory } from "../directory/data-directory.js";
 import { readIdentity } from "../directory/identity-file.js";
 import { isDamage } from "../directory/open-log.js";
-import { createSnapshotStorage, type StorageContext } from "../directory/storage-context.js";
+import {
+  createSnapshotStorage,
+  type DirectoryOwner,
+  type StorageContext,
+} from "../directory/storage-context.js";
 import { RaftServerError } from "../errors.js";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
 import { memberGroup } from "../storage/member-group.js";
+import { inspectKept } from "./inspect-kept.js";
 import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.js";
 
 /** What a recovery found in damaged or quarantined files. */
@@ -41,8 +46,8 @@ export class NodeSalvage {
     this.#directory = directory;
   }
 
-  /** Finds the source with the most recent usable log. Changes nothing. */
-  async findBest(): Promise<Candidate> {
+  /** Finds the source with the most recent usable log, and shows it to `owner`. Changes nothing. */
+  async findBest(owner?: DirectoryOwner): Promise<Candidate> {
     const folders = await this.#directory.quarantine.listUnrepaired();
     const problems: string[] = [];
     let best: Candidate | null = null;
@@ -62,6 +67,7 @@ export class NodeSalvage {
       const empty = `The log is empty, as are those in ${folders.join(", ")}. Use another survivor, or restore a backup.`;
       throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", problems.join(" ") || empty);
     }
+    if (owner?.inspectKept) await this.#repair(best.salvage.source, { dryRun: true, owner });
     const otherLosses = [...best.salvage.otherLosses, ...problems];
     return { found: best.found, salvage: { ...best.salvage, otherLosses } };
   }
@@ -84,16 +90,18 @@ export class NodeSalvage {
     }
   }
 
-  async #repair(source: string, { dryRun }: { dryRun: boolean }) {
+  async #repair(source: string, { dryRun, owner }: { dryRun: boolean; owner?: DirectoryOwner }) {
     const { fileSystem, random } = this.#context.dependencies;
     let group!: SalvagedGroup;
     let found!: SalvagedGroupInfo;
     // `repairWalrus()` passes the readable records to this function, and builds the new log from
     // the ones that it returns.
     const select = async (log: LogContents) => {
-      group = await salvageGroup(log, this.#openSnapshots(source), this.#term);
+      const snapshots = this.#openSnapshots(source);
+      group = await salvageGroup(log, snapshots, this.#term);
       this.#term = group.currentTerm;
       found = await group.inspect();
+      await inspectKept(owner, { storage: group.storage, snapshots }, found.lastIndex);
       return group;
     };
     const options = { source: `${source}/log`, dryRun, select };

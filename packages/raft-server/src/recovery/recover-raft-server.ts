@@ -27,6 +27,7 @@ import {
 } from "../directory/storage-context.js";
 import { RaftServerError } from "../errors.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
+import { inspectKept } from "./inspect-kept.js";
 import { NodeSalvage, type SalvageInfo } from "./node-salvage.js";
 
 /** Options of {@link recoverRaftServer}. */
@@ -128,13 +129,15 @@ export async function recoverRaftServer(
   });
   const intact = await openIntactLog(context, directory, dryRun);
   if (intact !== null)
-    return describe(await recoverFromLog(context, directory, intact, { dryRun, moveStateTo }));
+    return describe(
+      await recoverFromLog(context, directory, intact, { dryRun, moveStateTo, owner }),
+    );
   if (provided.openLog !== undefined) {
     const message = `The log in ${config.directory} is damaged or was quarantined, and salvaging entries needs Walrus, which the dependency openLog replaces. If a quarantined log is intact, replace the folders custom-log and snapshots with those in quarantine/N, and recover again. Otherwise use another surviving node, or restore a backup.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
   const files = new NodeSalvage(context, directory);
-  const { found, salvage } = await files.findBest();
+  const { found, salvage } = await files.findBest(owner);
   if (dryRun) return { ...describe(found), salvage };
   await files.restore(salvage.source);
   // The rebuilt log has an ID that the directory has not recorded yet.
@@ -199,7 +202,11 @@ async function recoverFromLog(
   context: StorageContext,
   directory: DataDirectory,
   log: OpenedLog,
-  { dryRun, moveStateTo }: { dryRun: boolean; moveStateTo: string | null },
+  {
+    dryRun,
+    moveStateTo,
+    owner,
+  }: { dryRun: boolean; moveStateTo: string | null; owner?: DirectoryOwner | undefined },
 ): Promise<GroupRecoveryInfo> {
   let found: GroupRecoveryInfo;
   try {
@@ -208,6 +215,7 @@ async function recoverFromLog(
       snapshots: createSnapshotStorage(context),
     };
     found = await inspectGroup(stores);
+    await inspectKept(owner, stores, found.lastIndex);
     if (!dryRun) {
       if (moveStateTo !== null) {
         const { config, dependencies } = context;

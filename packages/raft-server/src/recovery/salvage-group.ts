@@ -33,6 +33,8 @@ export interface SalvagedGroup extends LogContents {
   readonly currentTerm: Term;
   /** The newest snapshot, which the entries follow. */
   readonly snapshot: SnapshotMetadata | null;
+  /** A read-only view of the topics. */
+  readonly storage: WalLogStorage;
   /** Runs `inspectGroup()` on these topics, and rejects like it. */
   inspect(): Promise<SalvagedGroupInfo>;
 }
@@ -111,7 +113,7 @@ export async function salvageGroup(
     const lastWrittenIndex = (entries.at(-1)?.next ?? 1) - 1;
     return { ...found, lastWrittenIndex, otherLosses };
   };
-  return { topics, read, currentTerm, snapshot, inspect };
+  return { topics, read, currentTerm, snapshot, storage, inspect };
 }
 
 /** Warns if the term changed in the gap after `lastIndex`, since a new leader replaces entries. */

@@ -5,14 +5,21 @@ import { loadCertificates } from "../../network/certificates/certificate-files.j
 import type { NodeDependencies } from "../../options/dependencies.js";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
 import type { Settings } from "../../options/settings.js";
+import { decodeEnvelope } from "../../protocol/envelope.js";
+import { FileCatalog } from "../../replication/file-catalog.js";
+import { readCatalog } from "../../replication/snapshot-layout.js";
 import type { NodeOptions } from "../../types/node-options.js";
+import { CopyStore } from "../files/copy-store.js";
 import { createDirectoryOwner } from "./directory-owner.js";
 
 /**
  * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving
  * nodes, choose the one with the highest `lastTerm`, then the highest `lastIndex`.
  */
-export type RecoveryInfo = RaftRecoveryInfo;
+export interface RecoveryInfo extends RaftRecoveryInfo {
+  /** The names of the files that this log has stored, but of which the node has no copy, if any. */
+  readonly missingFiles?: readonly string[];
+}
 
 /** The options and dependencies for opening a node's files. */
 export type StorageContext = Settings<keyof StorageDependencies>;
@@ -82,8 +89,22 @@ async function recoverNode(
   const dependencies = resolveStorageDependencies(provided);
   const owner = createDirectoryOwner(await loadCertificates(config, dependencies.fileSystem));
   const { cluster, id, directory, logSegmentBytes } = config;
-  return recoverRaftServer(
-    { cluster, id, directory, logSegmentBytes, owner, dryRun },
+  let missingFiles: string[] = [];
+  const inspectKept: typeof owner.inspectKept = async (snapshot, entries) => {
+    const catalog = snapshot === null ? new FileCatalog() : await readCatalog(snapshot);
+    for await (const { kind, index, data } of entries) {
+      const envelope = kind === "command" ? decodeEnvelope(data) : null;
+      if (envelope?.kind === "file") catalog.apply(index, envelope.entry);
+    }
+    const held = new Set(await new CopyStore({ directory, ...dependencies }).list());
+    missingFiles = catalog
+      .view()
+      .published.filter((file) => !held.has(file.id))
+      .map(({ name }) => name);
+  };
+  const info = await recoverRaftServer(
+    { cluster, id, directory, logSegmentBytes, owner: { ...owner, inspectKept }, dryRun },
     dependencies,
   );
+  return missingFiles.length === 0 ? info : { ...info, missingFiles };
 }

@@ -3,6 +3,7 @@ import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import { type Command, Option } from "commander";
 import type { CommandContext, Io } from "../command/command.js";
 import { readStoppedNodeConfig } from "../config/node-config.js";
+import { showKey } from "../data/json.js";
 import { CliError } from "../errors.js";
 
 const help = `
@@ -73,7 +74,7 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
   io.stdout.write(
     json
       ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
-      : `${describeLog(id, log)}\n${describeSalvage(log)}${oldState}${problem ? "" : nextSteps}`,
+      : `${describeLog(id, log)}\n${describeSalvage(log)}${describeMissingFiles(log)}${oldState}${problem ? "" : nextSteps}`,
   );
   if (!problem) return;
   const message = `${problem} Nothing was changed. To recover this node anyway, without what only the backup has, pass --ignore-backup.`;
@@ -107,6 +108,12 @@ function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): 
     lastWrittenIndex > lastIndex ? [`entries ${lastIndex + 1} to ${lastWrittenIndex}`] : [];
   const losses = [...entries, ...otherLosses].map((loss) => `lost: ${loss}\n`);
   return `The entries are salvaged from ${source}.\n${losses.join("")}`;
+}
+
+function describeMissingFiles({ missingFiles }: Omit<RecoveryInfo, "nodeId">): string {
+  if (missingFiles === undefined) return "";
+  const lines = missingFiles.map((name) => `missing: ${showKey(name)}\n`);
+  return `${lines.join("")}This node lacks these files. Before you empty another member's directory, copy the contents of its folder "blobs" into this node's, and keep existing files. Put or delete any file that is still missing, or no voter can be added.\n`;
 }
 
 function describeLog(
