@@ -105,6 +105,18 @@ describe("octopii status with one address", () => {
     expect(nodes.map((one) => one.membership)).toEqual(["voter", "voter", membership]);
   });
 
+  it("fails while a member has not confirmed the files that another knows", async () => {
+    const counts = { count: 1, bytes: 1, missingCount: 0, missingBytes: 0, lostCount: 0 };
+    const files = { ...counts, isComplete: true };
+    const check = async (third: Partial<NodeStatus>) =>
+      isHealthy(await poll({ ...leader(), files }, node(2, { files }), node(3, third)));
+    expect(await check({ files })).toBe(true);
+    expect(await check({ files: { ...files, missingCount: 1 } })).toBe(true);
+    expect(await check({ files: { ...files, isComplete: false } })).toBe(false);
+    expect(await check({ files: { ...files, lostCount: 1 } })).toBe(false);
+    expect(await check({})).toBe(false);
+  });
+
   it("succeeds while a learner is down", async () => {
     expect(isHealthy(await poll(leader({ membership: "learner" }), node(2)))).toBe(true);
   });

@@ -81,9 +81,20 @@ export function findConfirmedLeader(rows: Responses): NodeStatus | undefined {
 }
 
 /**
+ * Lists the responding members that may lack a file that a put has counted on them. A member that
+ * reports no files while another does has yet to learn of them.
+ */
+export function findMembersLackingFiles(rows: Responses): NodeStatus[] {
+  const ids = findNewestStatus(rows)?.members.map(({ id }) => id) ?? [];
+  const members = listStatuses(rows).filter(({ id }) => ids.includes(id));
+  if (members.every(({ files }) => files === undefined)) return [];
+  return members.filter(({ files }) => !files?.isComplete || files.lostCount > 0);
+}
+
+/**
  * Whether there is one leader, all of its voters are available, and no node is halted, is
- * recovering or has an alarm. Operators rely on this before they stop a node. A stall cannot be
- * ignored, because stopping another node could then cost the quorum.
+ * recovering, lacks files or has an alarm. Operators rely on this before they stop a node. A stall
+ * cannot be ignored, because stopping another node could then cost the quorum.
  */
 export function isHealthy(rows: Responses, ignoredAlarms: readonly string[] = []): boolean {
   const isWell = ({ halted, isRecovering, alarms }: NodeStatus): boolean =>
@@ -93,6 +104,7 @@ export function isHealthy(rows: Responses, ignoredAlarms: readonly string[] = []
   return (
     listLeaders(rows).length === 1 &&
     findUnavailableVoters(rows).length === 0 &&
+    findMembersLackingFiles(rows).length === 0 &&
     listStatuses(rows).every(isWell)
   );
 }

@@ -46,6 +46,8 @@ export interface NodeJson {
   readonly lastBackupAt: number | null;
   /** The node's disk use, or null if it is unknown. */
   readonly disk: NodeStatus["disk"];
+  /** The replicated files, and those that the node lacks. Absent if it knows of none. */
+  readonly files?: NodeStatus["files"];
   /** Why the node could not be queried. */
   readonly error: string | null;
   /** The members that this node cannot reach, and why. */
@@ -103,6 +105,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       alarms: row.status?.alarms ?? [],
       lastBackupAt: row.status?.lastBackupAt ?? null,
       disk: row.status?.disk ?? null,
+      files: row.status?.files,
       error: row.error ?? null,
       unreachable: findUnreachable(row),
     })),

@@ -169,6 +169,7 @@ function stateCell({ state, status }: NodeRow): Cell {
   if (status?.isRecovering) return { text: "recovering", tone: "bad" };
   if (status?.alarms.some(({ type }) => type === "stalled"))
     return { text: "stalled", tone: "bad" };
+  if (status?.files?.isComplete === false) return { text: "lacks files", tone: "bad" };
   if (status?.alarms.length) return { text: "alarm", tone: "bad" };
   if (state === "up")
     return status === null

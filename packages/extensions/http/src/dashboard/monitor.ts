@@ -135,6 +135,12 @@ function toRow(
   const problems = status === null ? [] : findProblems(status);
   const pendingVote = findIn(leader)?.pendingVote;
   if (pendingVote) problems.push({ reason: "recovering", message: pendingVote.message });
+  const files = status?.files;
+  if (files?.isComplete === false)
+    problems.push({
+      reason: "recovering",
+      message: `Missing files: ${files.missingCount}. Lost files: ${files.lostCount}.`,
+    });
   return {
     id,
     address,
