@@ -6,6 +6,7 @@
  */
 
 export { writeFile } from "./client/write-backup.js";
+export { isMatching } from "./cluster/leadership/choose-leaders.js";
 export { callByName, listHandlers } from "./machines/typed/call-by-name.js";
 export { decodeTypedState } from "./machines/typed/decode-typed-state.js";
 export type { MessageTap } from "./network/network-faults.js";
@@ -37,6 +38,13 @@ export {
   getExecutorHooks,
 } from "./types/executor-hooks.js";
 export type { NodeTuning, TransportOptions } from "./types/node-options.js";
+export type {
+  Rollout,
+  RolloutController,
+  StepContext,
+  StoredVersion,
+  VoterCode,
+} from "./types/rollout.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";
 export { listBatchProblems } from "./types/state-machine.js";
 export type {

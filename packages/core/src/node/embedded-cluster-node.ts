@@ -1,8 +1,6 @@
 import type { Method } from "@octopii/rpc";
-import { getMigrationLimits } from "../cluster/leadership/leader-pause.js";
 import { encodePlain } from "../protocol/envelope.js";
 import type { AttemptLimits } from "../protocol/retry.js";
-import { handOver } from "../rpc/admin/run-admin-request.js";
 import { authorizeCommand } from "../rpc/authorize-command.js";
 import { canReadNow } from "../rpc/query-runner.js";
 import type { Consistency } from "../types/call-options.js";
@@ -92,16 +90,4 @@ export class EmbeddedClusterNode extends ClusterNode implements EmbeddedNode {
   reportOverload(cause: string): void {
     this.#life.running?.alarmMonitor.reportOverload(cause);
   }
-
-  handOver: EmbeddedNode["handOver"] = async (isEligible, onTransfer) => {
-    if (this.#life.running !== null && this.#life.isAccepting)
-      await handOver(this.#life.context, this.#life.running, isEligible, onTransfer);
-  };
-
-  get migrationLimits(): EmbeddedNode["migrationLimits"] {
-    return getMigrationLimits(this.#life.context.config.requestTimeoutMs);
-  }
-
-  runWithPause: EmbeddedNode["runWithPause"] = async (...call) =>
-    this.#life.expectRunning().leaderPause.run(...call);
 }

@@ -40,6 +40,7 @@ import type { BackupExtension } from "../types/backup-extension.js";
 import { configurationError } from "../types/errors.js";
 import type { Alarm, NodeEvent } from "../types/events.js";
 import type { Authorize } from "../types/operation.js";
+import type { Rollout } from "../types/rollout.js";
 import {
   type EmbeddedStateMachine,
   isStateMachineName,
@@ -172,14 +173,12 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
    * stale then also wait until `clusterTime` is current. Default: none.
    */
   readonly replicatedTime?: ReplicatedTime;
-  /** Whether a leader whose process is busy may hand over to a voter. Default: to any. */
-  readonly mayHandOverTo?: (id: number) => boolean;
+  /** Set by a layer with releases and migrations of its own. Called when the node starts. */
+  readonly getRollout?: () => Rollout;
   /** Returns the total milliseconds of work that would follow the leadership. Default: 0. */
   readonly measureLeaderWork?: () => number;
   /** Returns the application's active alarms, one of each type at most. Called once a second. */
   readonly findAlarms?: () => readonly Alarm[];
-  /** While it returns false, the status has `cannotUseState`. Default: always true. */
-  readonly canUseState?: () => boolean;
   /** Returns the versions for the status. The state is open only while `isRunning`. */
   readonly getVersions?: (isRunning: boolean) => Versions;
   /** Whether `start()` waits for another process in a worker of `node:cluster`. Default: true. */
@@ -198,6 +197,7 @@ type WithoutDefault =
   | "beforeClose"
   | "replicatedTime"
   | "getVersions"
+  | "getRollout"
   | "continuousBackup"
   | "faults";
 type Provided = Required<EmbeddedNodeDependencies>;
@@ -253,10 +253,9 @@ export function validateDependencies(
       serviceOperations: withMethods("a Map", "get"),
       remoteProposals: boolean,
       beforeClose: aFunction,
-      mayHandOverTo: aFunction,
+      getRollout: aFunction,
       measureLeaderWork: aFunction,
       findAlarms: aFunction,
-      canUseState: aFunction,
       waitsForPredecessor: boolean,
       getVersions: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
@@ -340,10 +339,9 @@ export function resolveDependencies(
     remoteProposals: provided.remoteProposals ?? true,
     beforeClose: provided.beforeClose ?? null,
     replicatedTime: provided.replicatedTime ?? null,
-    mayHandOverTo: provided.mayHandOverTo ?? (() => true),
+    getRollout: provided.getRollout ?? null,
     measureLeaderWork: provided.measureLeaderWork ?? (() => 0),
     findAlarms: provided.findAlarms ?? (() => []),
-    canUseState: provided.canUseState ?? (() => true),
     getVersions: provided.getVersions ?? null,
     waitsForPredecessor: provided.waitsForPredecessor ?? true,
     continuousBackup: provided.continuousBackup ?? null,

@@ -215,6 +215,15 @@ describe("deployStuck", () => {
     expect(findAlarm(node)).toContain("node 1 does not respond, and node 2 runs version 3");
   });
 
+  it("does not count a graceful restart of a canary as a crash", async () => {
+    const cluster = await startCounter();
+    const canary = defineTotal(1);
+    for (let starts = 0; starts < 14; starts++) {
+      await cluster.run(canary.client(await cluster.restart(3, canary.create)).add());
+      expect(cluster.nodes.filter(findAlarm)).toEqual([]);
+    }
+  });
+
   it("reports a canary that keeps crashing as the leader, until it is rolled back", async () => {
     const cluster = await startCounter();
     const { node, nodes, restart, powerCycle } = cluster;

@@ -22,7 +22,7 @@ export const idleMethod: Method<void, boolean> = defineMethod("octopii.idle", {
   response: cborCodec<boolean>(),
 });
 
-type Context = HandoverSettings & Settings<"mayHandOverTo" | "measureLeaderWork">;
+type Context = HandoverSettings & Settings<"measureLeaderWork">;
 interface Parts extends HandoverParts {
   readonly rpc: Rpc;
   readonly releaseLeader: ReleaseLeader | undefined;
@@ -149,8 +149,7 @@ export class BusyLeaderTransfer implements Feature {
 
   /** Probes the voter instead of using its report, because all nodes may have just become busy. */
   async #isIdleSuccessor(voter: NodeId): Promise<boolean> {
-    const { config, dependencies } = this.#context;
-    if (!dependencies.mayHandOverTo(voter)) return false;
+    const { config } = this.#context;
     if (this.#parts.releaseLeader?.isRunBy(voter) === false) return false;
     // The responses wait for this node's slow turns.
     const options = { timeoutMs: config.electionTimeoutMs + windowMs };

@@ -31,16 +31,22 @@ export function canApply({ stateMachine, alarms, isOutvoted }: RaftGroup): boole
   return stateMachine.halt === null && !disqualifyingAlarms.some((type) => alarms.get(type));
 }
 
+interface Successor {
+  readonly rpc: Rpc;
+  readonly group: RaftGroup;
+  readonly releaseLeader: { noteResignation(member: NodeId | null): void } | undefined;
+}
+
 /** @param isWilling - Whether this node stays up and has elections enabled. */
 export function serveHandover(
-  { rpc, group }: { readonly rpc: Rpc; readonly group: RaftGroup },
+  { rpc, group, releaseLeader }: Successor,
   isWilling: () => boolean,
 ): void {
   const { raft } = group;
-  rpc.router.handle(
-    handoverMethod,
-    () => isWilling() && !raft.isRecovering && !raft.status().isDiverged && canApply(group),
-  );
+  rpc.router.handle(handoverMethod, (_request, { peer }) => {
+    releaseLeader?.noteResignation(peer.nodeId);
+    return isWilling() && !raft.isRecovering && !raft.status().isDiverged && canApply(group);
+  });
 }
 
 export type HandoverSettings = Settings<"clock" | "scheduler" | "logger">;

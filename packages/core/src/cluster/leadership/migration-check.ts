@@ -1,7 +1,7 @@
 import { getErrorMessage, objectOrEmpty } from "@octopii/common";
 import type { RaftGroup } from "../../replication/raft-group.js";
-import type { CoreError } from "../../types/errors.js";
-import type { ExecutorHooks } from "../../types/executor-hooks.js";
+import type { Rollout } from "../../types/rollout.js";
+import { isMatching } from "./choose-leaders.js";
 import type { HandoverSettings } from "./handover.js";
 import { getMigrationLimits } from "./leader-pause.js";
 
@@ -11,8 +11,8 @@ const retryIntervalMs = 10_000;
 const backoffFactor = 10;
 
 /**
- * Checks that the code of a starting node can use the state of its typed machine, or migrate a copy
- * of it. The node is not ready before that, so a rolling deploy of a faulty migration, or a
+ * Checks that the code of a starting node can use the state, or run the next step of its migration
+ * on a copy. The node is not ready before that, so a rolling deploy of a faulty migration, or a
  * rollback past a migration, stops at its first node.
  *
  * The trial never waits for the real migration, which needs the deploy to reach a majority. An old
@@ -24,9 +24,11 @@ export class MigrationCheck {
   longestMs = 0;
   /** The sum of those times. */
   totalMs = 0;
+  /** Why the last trial could not even start, or null. See {@link describeGap}. */
+  gap: string | null = null;
   readonly #context: HandoverSettings;
   readonly #group: RaftGroup;
-  readonly #hooks: ExecutorHooks;
+  readonly #rollout: Rollout;
   #hasPassed = false;
   /**
    * A slow trial leaves this node behind, and perhaps disconnected. If it were ready before it has
@@ -34,24 +36,24 @@ export class MigrationCheck {
    */
   #isBehind = false;
   #failure: {
-    readonly error: CoreError;
+    readonly error: Error;
     readonly stateVersion: number;
     readonly retryAt: number;
   } | null = null;
 
-  constructor(context: HandoverSettings, group: RaftGroup, hooks: ExecutorHooks) {
+  constructor(context: HandoverSettings, group: RaftGroup, rollout: Rollout) {
     this.#context = context;
     this.#group = group;
-    this.#hooks = hooks;
+    this.#rollout = rollout;
   }
 
   get hasPassed(): boolean {
     return this.#hasPassed && !this.#isBehind;
   }
 
-  /** Whether this node has failed to convert the current version of the state. */
-  get hasMigrationFailed(): boolean {
-    return this.#failure?.stateVersion === this.#hooks.stateVersion;
+  get error(): Error | null {
+    const failure = this.#failure;
+    return failure?.stateVersion === this.#rollout.stored.version ? failure.error : null;
   }
 
   /**
@@ -59,14 +61,28 @@ export class MigrationCheck {
    * alarm must not reveal. Only the message of an exceeded limit is therefore repeated.
    */
   describeFailure(): string {
-    const error = this.#failure?.error;
-    if (objectOrEmpty(error?.details).exceedsLimit === true) return getErrorMessage(error);
-    return `The migration to version ${this.#hooks.release.version} failed and changed nothing. See "Migration failed" in this node's log. Deploy a corrected migration, or roll back.`;
+    const { error } = this;
+    const { release, stored } = this.#rollout;
+    if (objectOrEmpty(objectOrEmpty(error).details).exceedsLimit) return getErrorMessage(error);
+    const remedy = stored.isMigrating ? "which continues at the failed step" : "or roll back";
+    return `The migration to version ${release.version} failed. See "Migration failed" in this node's log. Deploy a corrected migration, ${remedy}.`;
+  }
+
+  /** Says why no migration leads from the stored version to this code's, or returns null. */
+  describeGap(): string | null {
+    const { release, stored, migratesFrom } = this.#rollout;
+    const isPartial = stored.cursor !== undefined;
+    const needed = stored.version + (isPartial ? 1 : 0);
+    if (needed > release.version)
+      return `The state is ${isPartial ? "partly " : ""}migrated to version ${needed}, but this node runs version ${release.version}. A migration cannot be undone. Deploy version ${needed} or later.`;
+    if (migratesFrom <= stored.version) return null;
+    return `The state has version ${stored.version}, and this node's code has no migrations[${migratesFrom}]. Add it and deploy again.`;
   }
 
   /** Runs the trial if it is due. It never rejects. */
   async run(): Promise<void> {
     const { raft, stateMachine } = this.#group;
+    const rollout = this.#rollout;
     const wasBehind = this.#isBehind;
     if (!(wasBehind || this.#isDue()) || raft.leaderId === 0) return;
     // A node that replays its log passes through old versions, which rolled-back code could use.
@@ -74,14 +90,18 @@ export class MigrationCheck {
     const index = await raft.readIndex({ timeoutMs }).catch(() => null);
     if (wasBehind && index !== null) this.#isBehind = false;
     if (index === null || !stateMachine.canQuery || !this.#isDue()) return;
+    this.gap = this.describeGap();
+    if (this.gap !== null) return;
+    if (rollout.mayTry !== undefined && !isMatching(rollout.stored, rollout.release.version)) {
+      const mayTry = await rollout.mayTry().catch(() => false);
+      if (!mayTry || !stateMachine.canQuery || !this.#isDue() || this.describeGap()) return;
+    }
     try {
-      // This also finds code that declares another kind of state without a new version.
-      this.measure("trialMs", (limitMs) => this.#hooks.tryMigration(limitMs));
-      this.#hasPassed = true;
+      this.measure("trialMs", (limitMs) => rollout.tryStep(limitMs));
       this.#isBehind = this.longestMs > timeoutMs;
-      this.#failure = null;
+      this.recordSuccess();
     } catch (error) {
-      this.recordFailure(error as CoreError);
+      this.recordFailure(error as Error);
     }
   }
 
@@ -100,22 +120,29 @@ export class MigrationCheck {
     }
   }
 
-  /** Takes the error of a migration, whether it ran on a copy or for the log. */
-  recordFailure(error: CoreError): void {
+  /** A step that has committed also counts as a passed trial. */
+  recordSuccess(): void {
+    this.#hasPassed = true;
+    this.#failure = null;
+    this.gap = null;
+  }
+
+  /** Takes the error of a step, whether it ran on a copy or for the log. */
+  recordFailure(error: Error): void {
     const { clock, logger } = this.#context.dependencies;
     if (error.message !== this.#failure?.error.message)
       logger.error({ error, stack: objectOrEmpty(error.cause).stack }, "Migration failed");
     this.#hasPassed = false;
     this.#failure = {
       error,
-      stateVersion: this.#hooks.stateVersion,
+      stateVersion: this.#rollout.stored.version,
       retryAt: clock.now() + Math.max(retryIntervalMs, backoffFactor * this.longestMs),
     };
   }
 
   #isDue(): boolean {
-    if (this.#hasPassed || this.#hooks.stateVersion > this.#hooks.release.version) return false;
-    if (this.#failure === null || !this.hasMigrationFailed) return true;
+    if (this.#hasPassed) return false;
+    if (this.#failure === null || this.error === null) return true;
     return this.#context.dependencies.clock.now() >= this.#failure.retryAt;
   }
 }

@@ -9,7 +9,7 @@ export const deployWaitError = (message: string): CoreError =>
 const describe = ({ version, number }: Release): string => `version ${version}, release ${number}`;
 
 const explainMigration = (version: number): string =>
-  `The migration starts when a majority of the voters runs version ${version}. If it does not, look for the alarm deployStuck on those nodes.`;
+  `The migration is running, or starts when a majority of the voters runs version ${version}. If it does not finish, look for the alarm deployStuck on those nodes.`;
 const deployCode =
   "Deploy that code on a voter, or see the leader's log for why that voter does not lead.";
 

@@ -1,12 +1,7 @@
 import { describeCause, isObject } from "@octopii/common";
-import type { NodeId, PeerIdentity } from "@octopii/interfaces";
+import type { PeerIdentity } from "@octopii/interfaces";
 import type { Membership } from "@octopii/raft-server";
 import type { RpcContext } from "@octopii/rpc";
-import {
-  Handover,
-  type HandoverParts,
-  type HandoverSettings,
-} from "../../cluster/leadership/handover.js";
 import type { Joining } from "../../cluster/membership/start-joining.js";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { Settings } from "../../options/settings.js";
@@ -100,21 +95,6 @@ export async function runAdminRequest(
     audit(logger, isDenied ? "denied" : "failed", call, error);
     throw error;
   }
-}
-
-/** Implements `EmbeddedNode.handOver`. Each transfer is audited, as an operator's is. */
-export function handOver(
-  context: HandoverSettings,
-  parts: HandoverParts,
-  isEligible: (voter: NodeId) => boolean,
-  notify: (target: NodeId) => void,
-): Promise<void> {
-  const onTransfer = (id: NodeId): void => {
-    notify(id);
-    const call = { operation: "transferLeadership", arguments: { id }, caller: undefined };
-    audit(context.dependencies.logger, "allowed", call);
-  };
-  return new Handover(context, parts, { isEligible, onTransfer, timeoutMs: Infinity }).run();
 }
 
 function runChange(

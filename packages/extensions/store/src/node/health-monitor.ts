@@ -1,14 +1,11 @@
-import { isNewer } from "@octopii/common";
 import type { Alarm } from "@octopii/core";
 import type { JobTypeStatus } from "../definition/jobs.js";
 import type { ReadTransaction } from "../execution/executor/transaction.js";
 import { JobReader } from "../features/jobs/job-rows.js";
 import { readStatus } from "../features/jobs/job-table.js";
 import { listUnready } from "../schema/build-indexes.js";
-import { maxHandovers, readHandovers } from "../schema/handovers.js";
 import { readManifests } from "../schema/manifest.js";
 import { formatRelease } from "../schema/release.js";
-import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /** A problem must last at least this long to raise its alarm, and be gone as long to clear it. */
@@ -31,8 +28,6 @@ interface Problem {
   readonly progress?: number;
   /** When it ends by itself, in the monitor's time. */
   readonly endsAt?: number;
-  /** Whether only this node knows of it. */
-  readonly isLocal?: true;
 }
 
 /** A job type at the last check. */
@@ -49,7 +44,6 @@ interface JobTypeRecord extends JobTypeStatus {
  */
 export class HealthMonitor {
   readonly #parts: StoreParts;
-  readonly #schema: SchemaMigrator;
   readonly #tracked = new Map<string, Problem & { raiseAt: number; seenAt: number }>();
   readonly #jobTypes = new Map<string, JobTypeRecord>();
   #replicated: readonly Problem[] = [];
@@ -59,22 +53,27 @@ export class HealthMonitor {
   /** The monitor's time: the sum of the intervals between checks, each at most `maxStepMs`. */
   #timeMs = 0;
 
-  constructor(parts: StoreParts, schema: SchemaMigrator) {
+  constructor(parts: StoreParts) {
     this.#parts = parts;
-    this.#schema = schema;
   }
 
   /** Implements `EmbeddedNodeDependencies.findAlarms`. */
   findAlarms(): Alarm[] {
     const { cluster, reads } = this.#parts;
     if (cluster.leader !== null) reads.readIfIntact((view) => this.#track(this.#find(view)));
-    const active = [...this.#tracked.values()].filter(
-      ({ raiseAt, seenAt, isLocal }) => seenAt >= raiseAt && (isLocal || cluster.isLeader),
-    );
-    return [...new Set(active.map(({ type }) => type))].map((type) => {
-      const messages = new Set(active.filter((one) => one.type === type).map((one) => one.message));
-      return { type, message: [...messages].slice(0, maxListedProblems).join(" ") };
+    return (["jobsFailing", "jobsOverdue", "indexFailed"] as const).flatMap((type) => {
+      const message = this.describe(type);
+      return message === null ? [] : [{ type, message }];
     });
+  }
+
+  /** Returns the message of an alarm, or null. Core raises `deployStuck`, among other causes. */
+  describe(type: Problem["type"]): string | null {
+    if (!this.#parts.cluster.isLeader) return null;
+    const messages = [...this.#tracked.values()]
+      .filter((one) => one.type === type && one.seenAt >= one.raiseAt)
+      .map(({ message }) => message);
+    return [...new Set(messages)].slice(0, maxListedProblems).join(" ") || null;
   }
 
   #track(problems: readonly Problem[]): void {
@@ -97,26 +96,9 @@ export class HealthMonitor {
     const { id } = this.#parts.machine.head;
     // Reuse the last findings until another entry is applied, so that an idle store reads no rows.
     if (id !== this.#entryId)
-      this.#replicated = [
-        ...this.#findJobProblems(view),
-        ...this.#findCrashingReleases(view),
-        ...findSchemaProblems(view),
-      ];
+      this.#replicated = [...this.#findJobProblems(view), ...findSchemaProblems(view)];
     this.#entryId = id;
-    const message = this.#schema.describeObstacle();
-    if (message === null) return this.#replicated;
-    return [...this.#replicated, { type: "deployStuck", message, isLocal: true }];
-  }
-
-  *#findCrashingReleases(view: ReadTransaction): Generator<Problem> {
-    const { machine, releaseGate } = this.#parts;
-    for (const [id, manifests] of readManifests(view))
-      for (const manifest of manifests) {
-        if (!isNewer(manifest, releaseGate.release)) continue;
-        if (readHandovers(machine.rows, manifest) < maxHandovers) continue;
-        const message = `Release ${formatRelease(manifest)} on node ${id} lost the leadership ${maxHandovers} times in a row, so older code leads. See that node's log for a crash, and fix the release or roll it back.`;
-        yield { type: "deployStuck", message };
-      }
+    return this.#replicated;
   }
 
   *#findJobProblems(view: ReadTransaction): Generator<Problem> {

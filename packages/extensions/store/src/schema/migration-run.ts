@@ -40,7 +40,7 @@ class NoProgressError extends Error {}
 const rollBack = Symbol("roll back");
 
 /** A step has reached its time limit. The message quotes no rows, so an alarm may include it. */
-export class StepTimeoutError extends Error {
+class StepTimeoutError extends Error {
   constructor(limitMs: number) {
     super(
       `A step did not return within ${limitMs} ms. Look for an endless loop, use smaller pages, or raise requestTimeoutMs.`,
@@ -61,33 +61,26 @@ interface Parts {
 /** Runs the steps of one migration on one leader, and fails those that would repeat without end. */
 export class MigrationRun {
   readonly version: number;
-  /** Whether an earlier leader has begun this migration, and may have been deposed by a step. */
-  readonly isResumed: boolean;
-  /** The duration of the longest step so far. Null before the first. */
-  longestMs: number | null = null;
   readonly #definition: StoreDefinition;
   readonly #migration: Migration;
   readonly #handlers: Handlers;
   readonly #clock: Clock;
-  readonly #limitMs: number;
   readonly #interruptions: number;
+  #limitMs = 0;
   #deadline = 0;
 
   /**
    * Records the attempt in `tx`, which must commit before the first step. If a step crashes the
    * leader, the next leader starts with that step, so repeated crashes are counted here.
-   * @param limitMs - The time limit of each call of {@link step}.
    */
-  constructor(tx: Transaction, version: number, parts: Parts, limitMs: number) {
+  constructor(tx: Transaction, version: number, parts: Parts) {
     const migration = parts.definition.migrations[version] as Migration;
     this.version = version;
     this.#definition = parts.definition;
     this.#migration = migration;
     this.#handlers = parts.handlers;
     this.#clock = parts.clock;
-    this.#limitMs = limitMs;
     this.#interruptions = beginAttempt(tx, attemptName, hash(`${version} ${migration}`));
-    this.isResumed = this.#interruptions > 0 || getProgress(tx).get("") !== undefined;
   }
 
   /**
@@ -95,20 +88,16 @@ export class MigrationRun {
    * @throws if the step fails, times out or makes no progress. It has then changed no row of the
    *   application.
    */
-  step(tx: Transaction, cursor: unknown, save: (next: unknown) => void): void {
+  step(tx: Transaction, cursor: unknown, limitMs: number, save: (next: unknown) => void): void {
     if (this.#interruptions >= maxInterruptions)
       throw new Error(
         `${maxInterruptions} leaders in a row stopped in this step, so it may end or block the process. It runs again when the text of the migration function changes.`,
       );
     // If the step throws, `tx` still commits this write, so an exception is not counted as a crash.
     endAttempt(tx, attemptName);
-    const startedAt = this.#clock.now();
-    this.#deadline = startedAt + this.#limitMs;
-    try {
-      tx.attempt(() => save(this.#runChecked(tx, cursor)));
-    } finally {
-      this.longestMs = Math.max(this.longestMs ?? 0, this.#clock.now() - startedAt);
-    }
+    this.#limitMs = limitMs;
+    this.#deadline = this.#clock.now() + limitMs;
+    tx.attempt(() => save(this.#runChecked(tx, cursor)));
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
@@ -202,7 +191,7 @@ export function createMigrationError(target: number, cause: unknown): StoreError
   const message = `The migration to schema version ${target} failed. Deploy a corrected migration, which continues at the failed step. Cause: ${getErrorMessage(cause)}`;
   return new StoreError("OCTOPII_STORE_MIGRATION_FAILED", message, {
     cause,
-    details: { version: target },
+    details: { version: target, ...(cause instanceof StepTimeoutError && { exceedsLimit: true }) },
   });
 }
 

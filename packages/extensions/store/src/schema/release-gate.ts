@@ -1,4 +1,4 @@
-import { isNewer, isSameRelease, type Release } from "@octopii/common";
+import { isNewer, type Release } from "@octopii/common";
 import type { EngineReader } from "../data/engine/engine.js";
 import { catalogKey, decodeCatalog } from "../data/machine/catalog.js";
 import { StoreError } from "../definition/errors.js";
@@ -16,7 +16,6 @@ export class ReleaseGate {
   readonly release: Release;
   readonly #engine: EngineReader;
   #members: readonly Manifest[] = [];
-  #manifests: Manifests = new Map();
   /** The tables whose defaults a call has waited for, until a leader has their schema. */
   readonly #awaitedTables = new Set<string>();
 
@@ -33,18 +32,9 @@ export class ReleaseGate {
   }
 
   setMembers(manifests: Manifests): void {
-    this.#manifests = manifests;
     this.#members = [...manifests.values()]
       .flat()
       .filter((one) => this.findObsoleteError(one) === null);
-  }
-
-  /**
-   * Whether a member runs this leader's code. Core uses this to choose the target of a handover,
-   * because a member with older code would hand the leadership straight back.
-   */
-  isRunBy(id: number): boolean {
-    return isSameRelease(this.#manifests.get(id)?.[0], this.release);
   }
 
   /** Whether a member that may lead declares a command with another schema than this node does. */
@@ -92,7 +82,7 @@ export class ReleaseGate {
     if (!isNewer(caller, this.release)) return null;
     const remedy =
       (caller.version ?? 0) > this.release.version
-        ? `Its migration starts when a majority of the voters runs version ${caller.version}.`
+        ? `Its migration is running, or starts when a majority of the voters runs version ${caller.version}.`
         : "Deploy the caller's release on a voter, or see the leader's log for why it does not lead.";
     const message = `The caller's code is newer than the leader's, so the call did not run. ${remedy}`;
     return new StoreError("OCTOPII_UNAVAILABLE", message);

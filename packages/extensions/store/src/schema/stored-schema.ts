@@ -1,17 +1,12 @@
 import type { Release } from "@octopii/common";
+import type { StoredVersion } from "@octopii/core/internal";
 import { encodeKey } from "../data/encoding/keys.js";
 import { readValue } from "../data/encoding/values.js";
 import type { EngineReader } from "../data/engine/engine.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 
 /** The replicated schema state. A new store has none until its first leader writes it. */
-export interface StoredSchema {
-  /** The last version whose migration is complete. */
-  readonly version: number;
-  /** Set from the first step of an upgrade until a leader serves again. */
-  readonly isMigrating?: boolean;
-  /** Set while the data is partly migrated to the next version. */
-  readonly cursor?: unknown;
+export interface StoredSchema extends StoredVersion {
   /** The revision at which the migration to `minCallerVersion` ended. */
   readonly migratedAt?: number;
   /** Callers of an older version are refused. */
@@ -22,9 +17,7 @@ export interface StoredSchema {
 
 export const schemaKey: string = encodeKey("$settings", "schema");
 
-/** Whether the data has exactly this schema version, and is not partly migrated to the next. */
-export const isMatching = (stored: StoredSchema, version: number): boolean =>
-  stored.version === version && stored.cursor === undefined;
+export { isMatching } from "@octopii/core/internal";
 
 /** Returns the committed schema state. */
 export function readSchema(engine: EngineReader): StoredSchema | undefined {

@@ -111,52 +111,32 @@ describe("a deploy without a migration", () => {
     expect(await settle(commands.place(euros))).toMatchObject({ outcome: "failed" });
   });
 
-  it("stops handing over to a release that crashes whenever it leads", async () => {
+  it("hands over ever more rarely to a release that crashes whenever it leads", async () => {
     const { world, run, node, restart, follower, elect } = await startShop();
     const { id } = follower().cluster;
-    const process = () => world.process(`n${id}`);
     let crashes = 0;
-    for (let starts = 0; starts < 8; starts++) {
+    for (; crashes < 20; crashes++) {
       const { cluster } = await restart(id, shops.field);
-      await world.runFor(1_000);
-      if (!cluster.isLeader) continue;
-      crashes++;
+      const deadline = world.now() + 5_000;
+      await world.runUntil(() => cluster.isLeader || world.now() > deadline);
+      if (!cluster.isLeader) break;
       // Without a quorum, closing is the same as a crash to the other nodes.
-      world.network.isolate(process().name);
+      world.network.isolate(`n${id}`);
       await world.runFor(1_000);
       await run(node(id).close());
       world.network.heal();
       await elect();
     }
-    expect(crashes).toBe(5);
-    await world.runFor(15_000);
+    // Each of the two old nodes counts its own handovers, and waits 15 seconds after the sixth.
+    expect(crashes).toBeGreaterThanOrEqual(6);
+    expect(crashes).toBeLessThanOrEqual(12);
     expect((await elect()).cluster.status().alarms).toMatchObject([
-      { type: "deployStuck", message: expect.stringContaining("lost the leadership 5 times") },
+      { type: "deployStuck", message: expect.stringContaining("keeps losing the leadership") },
     ]);
     await run(node((id % 3) + 1).commands.place({ id: "tea", amount: 1 }));
-    const refused = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
-    await expect(run(node(id).commands.place(euros))).rejects.toMatchObject(refused);
-  });
-
-  it("keeps handing over to a release that leads for ten minutes between crashes", async () => {
-    const { world, run, node, create, getProcess, follower, elect } = await startShop();
-    const { id } = follower().cluster;
-    await run(node(id).close());
-    for (let starts = 0; starts < 6; starts++) {
-      const { name, scheduler } = getProcess(id).restart();
-      // Simulating an hour of heartbeats would be slow, so this shortens the ten minutes.
-      const setTimer = scheduler.setTimer.bind(scheduler);
-      scheduler.setTimer = (ms, callback) => setTimer(ms === 600_000 ? 200 : ms, callback);
-      const canary = create(id, { application: shops.field });
-      await run(canary.start());
-      await world.runFor(2_000);
-      expect(canary.cluster.isLeader).toBe(true);
-      world.network.isolate(name);
-      await world.runFor(1_000);
-      await run(canary.close());
-      world.network.heal();
-      await elect();
-    }
+    // The cause may have been the network, so the release gets another chance.
+    const placed = node(id).commands.place(euros, { timeoutMs: 20_000 });
+    expect(await run(placed)).toMatchObject({ currency: "EUR" });
   });
 
   it("counts all code without a release as equal, and warns once if it differs", async () => {
@@ -207,7 +187,7 @@ describe("a deploy without a migration", () => {
 
   it("does not count a graceful restart as a crash", async () => {
     const { run, restart } = await startShop();
-    for (let starts = 0; starts < 7; starts++)
+    for (let starts = 0; starts < 14; starts++)
       await run((await restart(1, shops.field)).commands.place(euros));
   });
 });

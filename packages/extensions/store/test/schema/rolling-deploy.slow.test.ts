@@ -142,7 +142,7 @@ describe("a rolling deploy", () => {
     await deploy(defineLedger(1), 1, 2);
     expect(await add(1)).toMatchObject({
       code: "OCTOPII_SCHEMA_MISMATCH",
-      message: expect.stringContaining("partly migrated to 2"),
+      message: expect.stringContaining("partly migrated to version 2"),
     });
     await deploy(defineLedger(2, { 2: scale() }), 3);
     expect(await total(3)).toEqual({ version: 2, total: rows });
