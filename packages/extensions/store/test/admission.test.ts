@@ -2,11 +2,11 @@ import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { Admission, type Waiter } from "../src/execution/requests/admission.js";
 
-it("does not count a stall when it estimates the speed of a lane", () => {
+it("does not count a stall when it estimates the speed of a flow", () => {
   const time = createManualTime();
   const admission = new Admission(time, new AbortController().signal);
   const add = (calls: number): Waiter => {
-    const waiter = { lane: "a", queuedAt: 0, timeoutMs: 10_000, calls, refuse: () => undefined };
+    const waiter = { flow: "a", queuedAt: 0, timeoutMs: 10_000, calls, refuse: () => undefined };
     admission.add(waiter);
     return waiter;
   };

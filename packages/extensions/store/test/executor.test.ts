@@ -161,18 +161,18 @@ describe("Executor", () => {
     expect(log.proposals).toHaveLength(16);
   });
 
-  it("runs another lane's work ahead of a full lane, and starves neither", async () => {
+  it("runs another flow's work ahead of a full flow, and starves neither", async () => {
     const log = createManualLog();
     const order: string[] = [];
     const reject = vi.fn();
-    const add = (lane: string, costMs: number, count: number): void => {
+    const add = (flow: string, costMs: number, count: number): void => {
       const work = (): void => {
-        order.push(lane);
+        order.push(flow);
         log.time.now += costMs;
       };
-      for (let i = 0; i < count; i++) log.executor.enqueue(work, () => undefined, reject, lane);
+      for (let i = 0; i < count; i++) log.executor.enqueue(work, () => undefined, reject, flow);
     };
-    const count = (lane: string) => order.filter((one) => one === lane).length;
+    const count = (flow: string) => order.filter((one) => one === flow).length;
     add("bulk", 20, 65_536);
     log.turn();
     add("expiry", 0.01, 500);
@@ -180,7 +180,7 @@ describe("Executor", () => {
     log.turn();
     log.turn();
     expect([count("bulk"), count("expiry")]).toEqual([2, 500]);
-    // A lane that is empty after each of its slow jobs gets no more than its share either.
+    // A flow that is empty after each of its slow jobs gets no more than its share either.
     for (let turn = 0; turn < 100; turn++) {
       add("reserved", 20, 1);
       log.turn();

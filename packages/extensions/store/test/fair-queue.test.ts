@@ -3,15 +3,15 @@ import { FairQueue, type Queued } from "../src/execution/executor/fair-queue.js"
 
 interface Item extends Queued<Item> {}
 
-it("serves a new lane first, but does not let new lanes starve a backlog", () => {
+it("serves a new flow first, but does not let new flows starve a backlog", () => {
   const queue = new FairQueue<Item>();
-  for (let i = 0; i < 100; i++) queue.push({ lane: "backlog", next: null });
+  for (let i = 0; i < 100; i++) queue.push({ flow: "backlog", next: null });
   const served = Array.from({ length: 20 }, (_, index) => {
-    queue.push({ lane: `new${index}`, next: null });
+    queue.push({ flow: `new${index}`, next: null });
     const item = queue.shift();
     queue.charge(0.25);
-    return item?.lane;
+    return item?.flow;
   });
   expect(served[0]).toBe("new0");
-  expect(served.filter((lane) => lane === "backlog").length).toBeGreaterThanOrEqual(4);
+  expect(served.filter((flow) => flow === "backlog").length).toBeGreaterThanOrEqual(4);
 });

@@ -184,6 +184,6 @@ it("stops a guarded handler that loops over its tables at an access, not inside 
   const host = { random: createRandom(1), releaseGate, maxEntryBytes: 2 ** 20 };
   const { handlers } = createHandlers(store, host, { clock, runContained: (run) => run() });
   const tx = new OverlayTransaction(new Overlay(machine), 0, 1, 2 ** 24);
-  const run = () => handlers.guard(() => handlers.runCommand(tx, "loop", undefined));
+  const run = () => handlers.watchdog.guard(() => handlers.runCommand(tx, "loop", undefined));
   expect(run).toThrow(/did not return within 1000 ms/);
 });

@@ -117,7 +117,7 @@ it.each(Object.entries(calls))(
   },
 );
 
-it("shares the leader among the lanes behind one follower", async () => {
+it("shares the leader among the flows behind one follower", async () => {
   const { world, run, follower, client } = await start();
   const flood = [true, false].flatMap((reserved) =>
     Array.from({ length: 1_500 }, () => follower().commands.work(undefined, { reserved })),

@@ -1,4 +1,4 @@
-import { runDetached, withPromiseHook } from "@octopii/common";
+import { runDetached, runWatched } from "@octopii/common";
 import { CoreError } from "../../types/errors.js";
 import type { ExecutorHooks, RunContained } from "../../types/executor-hooks.js";
 
@@ -22,9 +22,10 @@ export function createWatchdog(
 ): Watchdog {
   return (work, limitMs = maxElectionTimeouts * electionTimeoutMs) => {
     try {
-      withPromiseHook(() => runDetached(runContained, work, limitMs));
+      runDetached(runWatched, runContained, work, limitMs);
       return null;
     } catch (cause) {
+      // The definition may come from another copy of this package, with its own guard.
       hooks?.restoreBuiltIns();
       const message = `The handler did not return within ${limitMs} ms, the limit for a call that is resent after its node was lost, or forwarded during a deploy. Look for an endless loop, or use paging: handle one page of rows in each call.`;
       return new CoreError("OCTOPII_HANDLER_FAILED", message, { cause });

@@ -1,8 +1,8 @@
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
 import { maxInterruptions } from "../execution/executor/attempts.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
-import { maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
+import { maxGuardedMs } from "../execution/executor/watchdog.js";
 import type { Batch } from "../execution/requests/batch.js";
 import { canRecord, findResponse, writeRecord } from "../execution/requests/run-batch.js";
 import type { Feature, StoreParts } from "../schema/store-parts.js";
@@ -22,8 +22,8 @@ export const claimService: Service<{
   "release-claim": unary<ReleaseRequest, boolean>(),
 });
 
-/** The lane for the bookkeeping of retried batches. It runs no handler. */
-export const retryLane = "retries";
+/** The flow for the bookkeeping of retried batches. It runs no handler. */
+export const retryFlow = "retries";
 /** A process that does not respond within this time counts as stopped. */
 const maxReleaseWaitMs = 2_000;
 /** A transaction of this length may be the reason why its leader was replaced. */
@@ -44,7 +44,7 @@ const readClaim = (tx: Transaction, batch: Batch) =>
 
 /**
  * Keeps one bad command from taking down every node. If a command crashes the leader, its caller
- * gets no response and retries on the next leader. That one runs it under `Handlers.guard`, which
+ * gets no response and retries on the next leader. That one runs it under `Watchdog.guard`, which
  * cannot prevent every crash. So it first commits a claim, a record that this process is about to
  * run the batch. If the batch crashes this process too, the third leader finds the claim and
  * refuses the batch.
@@ -79,10 +79,10 @@ export class BatchClaims implements Feature {
     const { executor } = this.#parts;
     if (this.#isClosing) throw createNotLeaderError();
     this.#held.set(getKey(batch), batch);
-    const first = await executor.submit((tx) => this.#tryClaim(tx, batch), retryLane);
+    const first = await executor.submit((tx) => this.#tryClaim(tx, batch), retryFlow);
     const { rival } = first;
     if (rival === undefined || !(await this.#requestRelease(rival, batch, timeoutMs))) return first;
-    return executor.submit((tx) => this.#tryClaim(tx, batch, rival), retryLane);
+    return executor.submit((tx) => this.#tryClaim(tx, batch, rival), retryFlow);
   }
 
   /**
@@ -110,7 +110,7 @@ export class BatchClaims implements Feature {
     const writes: Promise<void>[] = [];
     for (const [key, batch] of this.#held) {
       if (!this.#release(key)) continue;
-      writes.push(this.#parts.executor.submit((tx) => this.#recordRelease(tx, batch), retryLane));
+      writes.push(this.#parts.executor.submit((tx) => this.#recordRelease(tx, batch), retryFlow));
     }
     await Promise.allSettled(writes);
   }

@@ -168,7 +168,7 @@ function runOnElected(tx: Transaction, parts: StoreParts, interruptions: number)
     const run = () => tx.attempt(() => handlers.run(tx, "onElected", handler));
     try {
       if (interruptions === 0) run();
-      else handlers.guard(run);
+      else handlers.watchdog.guard(run);
     } catch (error) {
       if (isExpiryBacklog(error)) throw error;
       hasFailed = true;

@@ -1,6 +1,6 @@
 import type { Transaction } from "../execution/executor/transaction.js";
 import type { Admission, Waiter } from "../execution/requests/admission.js";
-import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
+import { type Batch, type BatchResponse, getFlow } from "../execution/requests/batch.js";
 import type { ObservableResponse } from "../execution/requests/join-duplicates.js";
 import type { BatchSlice } from "../execution/requests/run-batch.js";
 import { encodeError } from "../execution/requests/wire-error.js";
@@ -10,9 +10,9 @@ import type { StoreParts } from "../schema/store-parts.js";
 export type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
 
 /**
- * A batch of commands in its caller's queue (its lane) on the leader. A long batch would delay
+ * A batch of commands in its caller's queue (its flow) on the leader. A long batch would delay
  * heartbeats and other callers, so it runs in slices. Each is a transaction that adds results to
- * the batch's record (see `runBatch`), and queues the next slice at the front of the lane.
+ * the batch's record (see `runBatch`), and queues the next slice at the front of the flow.
  *
  * The caller sends the calls that a response leaves out in a new batch. If a later slice ran them
  * too, they would run twice. So no slice may add results once any attempt has responded: this class
@@ -20,7 +20,7 @@ export type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
  * `joinDuplicates`, and a repeated slice never extends an existing record.
  */
 export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
-  readonly lane: string;
+  readonly flow: string;
   readonly queuedAt: number;
   readonly timeoutMs: number;
   calls: number;
@@ -48,7 +48,7 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
     timeoutMs: number,
     run: RunSlice,
   ) {
-    this.lane = getLane(batch);
+    this.flow = getFlow(batch);
     this.queuedAt = parts.clock.now();
     this.timeoutMs = timeoutMs;
     this.calls = this.#length = batch.calls.length;
@@ -109,7 +109,7 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
       this.#onSettled();
     };
     this.#unsettledSlices++;
-    executor.enqueue(work, onApplied, onFailed, this.lane, isResumed);
+    executor.enqueue(work, onApplied, onFailed, this.flow, isResumed);
   }
 
   #runSlice(tx: Transaction, run: RunSlice, isResumed: boolean): BatchSlice {

@@ -11,8 +11,9 @@ import {
 import { isOverloadRefusal, StoreError } from "../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../definition/operations.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
-import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
+import type { Handlers } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
+import { maxGuardedMs } from "../execution/executor/watchdog.js";
 import { Admission } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.js";
 import { getResponse, joinDuplicates } from "../execution/requests/join-duplicates.js";
@@ -34,7 +35,7 @@ import { hasIndexes } from "../schema/derive-schema.js";
 import type { CallerRelease } from "../schema/release.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
-import { type BatchClaims, retryLane } from "./batch-claims.js";
+import { type BatchClaims, retryFlow } from "./batch-claims.js";
 import { DirectQueries } from "./direct-queries.js";
 import type { Leadership } from "./leadership.js";
 import { OverloadMonitor } from "./overload-monitor.js";
@@ -58,7 +59,7 @@ interface Services {
 function guardQueries(run: RunQuery, { handlers, clock }: StoreParts): RunQuery {
   const deadline = clock.now() + maxGuardedMs;
   return (query, input) => {
-    if (clock.now() <= deadline) return handlers.guard(() => run(query, input));
+    if (clock.now() <= deadline) return handlers.watchdog.guard(() => run(query, input));
     const message = `Query ${query} did not run, because the queries sent with it blocked the node for ${maxGuardedMs} ms. Retry it.`;
     throw new StoreError("OCTOPII_BUSY", message);
   };
@@ -68,11 +69,11 @@ function guardQueries(run: RunQuery, { handlers, clock }: StoreParts): RunQuery 
 function submitBatch(
   { executor, machine }: StoreParts,
   work: (tx: Transaction) => BatchResponse,
-  lane?: string,
+  flow?: string,
 ): Promise<BatchResponse> {
   return new Promise((resolve, reject) => {
     const respond = (response: BatchResponse) => resolve({ ...response, position: machine.head });
-    executor.enqueue(work, respond, reject, lane);
+    executor.enqueue(work, respond, reject, flow);
   });
 }
 
@@ -138,7 +139,7 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
  * Returns the function that runs a batch of commands on this node.
  *
  * A batch is suspect if an earlier attempt got no response, because one of its commands may have
- * crashed or blocked a leader. It then runs under `Handlers.guard`, and only after this process has
+ * crashed or blocked a leader. It then runs under `Watchdog.guard`, and only after this process has
  * claimed it; see `BatchClaims`.
  */
 function createExecute(
@@ -167,13 +168,13 @@ function createExecute(
     return queued;
   };
   const inFirstAttempt: Sharing = { findRunAll: handlers.findRunAll.bind(handlers) };
-  const inRetry: Sharing = { shareWatchdog: handlers.shareWatchdog.bind(handlers) };
-  const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
+  const inRetry: Sharing = { shareWatchdog: (tx, runNext) => handlers.watchdog.share(tx, runNext) };
+  const runGuarded: RunCommand = (...call) => handlers.watchdog.guard(() => runCommand(...call));
   const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
     if (!leadership.isExecuting) return refuse();
     const deadline = clock.now() + timeoutMs;
     const runAtOnce = (run: RunCommand, isResumed = false) =>
-      submitBatch(parts, (tx) => runBatch(tx, batch, run, clock, undefined, isResumed), retryLane);
+      submitBatch(parts, (tx) => runBatch(tx, batch, run, clock, undefined, isResumed), retryFlow);
     const { isClaimed, hasRun } = await claims.claim(batch, timeoutMs);
     // Return the record. If another process claimed the batch, a call after the recorded ones may
     // have crashed it. Refuse those, or the caller would send them to a third node as a new batch.

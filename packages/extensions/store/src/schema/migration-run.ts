@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { formatValue, getErrorMessage, isObject } from "@octopii/common";
+import { formatValue, getErrorMessage, isWatchdogTimeout } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { decodeValue, encodeValue } from "../data/encoding/values.js";
 import { updateCatalog } from "../data/tables/row-access.js";
@@ -47,10 +47,6 @@ class StepTimeoutError extends Error {
     );
   }
 }
-
-/** Whether the watchdog of `node:vm` has caused an error. */
-const hasTimedOut = (error: unknown): boolean =>
-  isObject(error) && (error.code === "ERR_SCRIPT_EXECUTION_TIMEOUT" || hasTimedOut(error.cause));
 
 interface Parts {
   readonly definition: StoreDefinition;
@@ -149,13 +145,14 @@ export class MigrationRun {
     const isLast = this.version === this.#definition.version;
     const run = () => handlers.runMigration(tx, subject, this.#migration, cursor, isLast);
     const remainingMs = Math.max(0, Math.ceil(this.#deadline - this.#clock.now()));
-    const { refusedAccesses } = handlers;
+    const { refusedAccesses } = handlers.watchdog;
     try {
-      const next = handlers.guard(run, remainingMs);
+      const next = handlers.watchdog.guard(run, remainingMs);
       // A step that catches the guard's errors has skipped rows, so it must not commit.
-      if (handlers.refusedAccesses === refusedAccesses) return next;
+      if (handlers.watchdog.refusedAccesses === refusedAccesses) return next;
     } catch (error) {
-      if (handlers.refusedAccesses === refusedAccesses && !hasTimedOut(error)) throw error;
+      if (handlers.watchdog.refusedAccesses === refusedAccesses && !isWatchdogTimeout(error))
+        throw error;
     }
     throw new StepTimeoutError(this.#limitMs);
   }

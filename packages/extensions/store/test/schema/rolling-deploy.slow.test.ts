@@ -72,8 +72,9 @@ describe("a rolling deploy", () => {
     const waiting = node(1).commands.add("k10");
     await deploy(next, 2);
     expect(await run(waiting)).toBe(3);
-    // Six steps each, and one that the store rolls back after it has seen progress.
-    expect(steps).toEqual([...Array(7).fill(2), ...Array(7).fill(3)]);
+    // The second node's trial, and then six steps each, and one that the store rolls back after it
+    // has seen progress.
+    expect(steps).toEqual([2, 2, ...Array(7).fill(2), ...Array(7).fill(3)]);
     await run(node(3).cluster.transferLeadership(3));
     expect(await add(3)).toMatchObject(obsolete);
     expect(await total(3)).toMatchObject(obsolete);
@@ -81,7 +82,7 @@ describe("a rolling deploy", () => {
     expect(await add(1)).toBe(3);
     expect(leader().cluster.id).not.toBe(3);
     await deploy(next, 3);
-    expect(steps).toHaveLength(14);
+    expect(steps).toHaveLength(16);
   });
 
   it("serves old callers after a migration if minCallerVersion allows it", async () => {
@@ -97,10 +98,10 @@ describe("a rolling deploy", () => {
     const { world, run, node, nodes, deploy, restart, total } = await startLedger();
     await deploy(next, 1);
     await run(node(3).commands.addLater("k39"));
-    // Count only the real steps, which follow the first node's trial.
-    await world.runUntil(() => !node(1).cluster.status().cannotUseState);
-    cursors.length = 0;
     await restart(2, next);
+    // Count only the real steps, which follow the two trials.
+    await world.runUntil(() => !node(2).cluster.status().cannotUseState);
+    cursors.length = 0;
     await world.runUntil(() => cursors.length === 3);
     const crashed = nodes.find(({ cluster }) => cluster.isLeader)?.cluster.id as number;
     const other = 3 - crashed;
@@ -142,7 +143,7 @@ describe("a rolling deploy", () => {
     await deploy(defineLedger(1), 1, 2);
     expect(await add(1)).toMatchObject({
       code: "OCTOPII_SCHEMA_MISMATCH",
-      message: expect.stringContaining("partly migrated to version 2"),
+      message: expect.stringContaining("partly migrated to 2"),
     });
     await deploy(defineLedger(2, { 2: scale() }), 3);
     expect(await total(3)).toEqual({ version: 2, total: rows });

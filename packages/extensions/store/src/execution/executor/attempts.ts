@@ -26,7 +26,7 @@ export function beginAttempt(tx: Transaction, work: string, code = ""): number {
 /**
  * Records that the work did not crash the leader. Call it in the transaction that runs the work.
  * @param staysSuspect - Resets the count to 1 instead of 0, so that the next attempt runs under
- *   `Handlers.guard` again. Set it if the work failed under the guard, which may have averted a
+ *   `Watchdog.guard` again. Set it if the work failed under the guard, which may have averted a
  *   crash.
  */
 export function endAttempt(tx: Transaction, work: string, staysSuspect = false): void {

@@ -16,14 +16,14 @@ import { Overlay } from "./overlay.js";
 import type { StoreClock } from "./store-clock.js";
 import {
   OverlayTransaction,
-  reservedLane,
+  reservedFlow,
   type Submitter,
   type Transaction,
 } from "./transaction.js";
 
 /**
- * The most transactions that may wait. Further ones fail with `BUSY`. Those in the caller's lane
- * count twice, so that one lane cannot fill the queue.
+ * The most transactions that may wait. Further ones fail with `BUSY`. Those in the caller's flow
+ * count twice, so that one flow cannot fill the queue.
  */
 const maxQueuedTransactions = 131_072;
 /** Limits on the entries that are proposed but not yet applied, whose writes are held in memory. */
@@ -52,8 +52,8 @@ const sliceMs = 10;
 const minBacklogSliceMs = 3;
 const maxBacklogSliceMs = 100;
 /**
- * The minimum cost of a transaction in the fair queue, as a fraction of a turn. Without it, a lane
- * of transactions that are too fast to measure would never yield to the other lanes.
+ * The minimum cost of a transaction in the fair queue, as a fraction of a turn. Without it, a flow
+ * of transactions that are too fast to measure would never yield to the other flows.
  */
 const minTransactionCost = 1 / 4_096;
 const clockPollMs = 2;
@@ -107,7 +107,7 @@ interface PendingEntry extends StoreEntry {
  * replaces the state, the transactions reject instead, and only their caller can retry them. Their
  * outcome is `unknown`, unless the proposal's error shows that it had no effect.
  *
- * Transactions wait in the lanes of a `FairQueue`, which share the leader's time equally.
+ * Transactions wait in the flows of a `FairQueue`, which share the leader's time equally.
  */
 export class Executor implements Submitter {
   /** The number of event-loop turns in which transactions have run. */
@@ -192,28 +192,28 @@ export class Executor implements Submitter {
     for (const queued of this.#drop(0)) queued.reject(createError("unknown"));
   }
 
-  submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T> {
-    return new Promise((resolve, reject) => this.enqueue(work, resolve, reject, lane));
+  submit<T>(work: (tx: Transaction) => T, flow?: string): Promise<T> {
+    return new Promise((resolve, reject) => this.enqueue(work, resolve, reject, flow));
   }
 
   /**
    * Like {@link submit}, without a promise. The callbacks must not throw.
-   * @param isFirst - Whether the work goes to the front of its lane.
+   * @param isFirst - Whether the work goes to the front of its flow.
    */
   enqueue<T>(
     work: (tx: Transaction) => T,
     resolve: (result: T) => void,
     reject: (error: unknown) => void,
-    lane = "system",
+    flow = "system",
     isFirst = false,
   ): void {
     if (this.#idPrefix === null) reject(createNotLeaderError());
-    else if (this.#queue.length + this.#queue.getLaneLength(lane) >= maxQueuedTransactions) {
+    else if (this.#queue.length + this.#queue.getFlowLength(flow) >= maxQueuedTransactions) {
       const message = `${this.#queue.length} commands are waiting on the leader. Retry later.`;
       reject(new StoreError("OCTOPII_BUSY", message));
     } else {
       this.#queue[isFirst ? "unshift" : "push"]({
-        lane,
+        flow,
         next: null,
         work,
         resolve,
@@ -270,7 +270,7 @@ export class Executor implements Submitter {
       now = clock.now();
       const hasLargeRows = tx.bytes > largeRowBytes * tx.writes.length;
       const maxBytes = Math.min(maxEntryBytes, hasLargeRows ? largeEntryBytes : targetEntryBytes);
-      // A cost of 1 ends a lane's turn in the fair queue. A lane reaches it after `sliceMs` or
+      // A cost of 1 ends a flow's turn in the fair queue. A flow reaches it after `sliceMs` or
       // after one full entry, whichever comes first.
       const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(cost);
@@ -328,8 +328,8 @@ export class Executor implements Submitter {
     // short. An infinite step is never tolerated, so this call detects any shortage.
     const isLimited =
       this.#dependencies.hasQuota === true ||
-      this.#getNoSpaceReason(queued.lane, 0, Infinity) !== null;
-    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, queued.lane) : null;
+      this.#getNoSpaceReason(queued.flow, 0, Infinity) !== null;
+    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, queued.flow) : null;
     const tx = new OverlayTransaction(
       this.#overlay,
       time,
@@ -346,7 +346,7 @@ export class Executor implements Submitter {
       queued.result = error;
       queued.hasThrown = true;
     }
-    // A timeout of `Handlers.guard` may have interrupted the transaction's bookkeeping. Its undo
+    // A timeout of `Watchdog.guard` may have interrupted the transaction's bookkeeping. Its undo
     // log could then leave a write in the overlay, where later transactions would read it. So
     // rebuild the overlay from the entries in flight.
     if (tx.isTorn) {
@@ -368,9 +368,9 @@ export class Executor implements Submitter {
    * commands cannot overshoot the quota together.
    *
    * A full store still accepts small steps, up to a total of `maxToleratedGrowthBytes`. Reserved
-   * lanes get that allowance twice; see `reservedLane`.
+   * flows get that allowance twice; see `reservedFlow`.
    */
-  #getNoSpaceReason(lane: string, growthBytes: number, stepBytes: number): string | null {
+  #getNoSpaceReason(flow: string, growthBytes: number, stepBytes: number): string | null {
     let pendingBytes = growthBytes;
     for (const entry of this.#inFlight) pendingBytes += entry.growthBytes;
     const reason = this.#dependencies.getNoSpaceReason?.(pendingBytes) ?? null;
@@ -378,7 +378,7 @@ export class Executor implements Submitter {
     if (reason === null || stepBytes > maxToleratedStepBytes) return reason;
     const dataBytes = this.#dependencies.machine.head.dataBytes + pendingBytes;
     this.#toleratedDataBytes ??= dataBytes + maxToleratedGrowthBytes;
-    const reservedBytes = lane.startsWith(reservedLane) ? maxToleratedGrowthBytes : 0;
+    const reservedBytes = flow.startsWith(reservedFlow) ? maxToleratedGrowthBytes : 0;
     return dataBytes + stepBytes > this.#toleratedDataBytes + reservedBytes ? reason : null;
   }
 
@@ -432,7 +432,7 @@ export class Executor implements Submitter {
   }
 
   /**
-   * Queues transactions that are known to have had no effect again, at the front of their lanes.
+   * Queues transactions that are known to have had no effect again, at the front of their flows.
    */
   #requeue(waiters: QueuedTransaction[]): void {
     for (const queued of waiters.reverse()) this.#queue.unshift(queued);

@@ -14,12 +14,12 @@ const maxStepsPerRound = 32;
 export function paceSteps<T>(
   { executor, clock }: { readonly executor: Submitter; readonly clock: Clock },
   step: (tx: Transaction) => T,
-  lane?: string,
+  flow?: string,
 ): () => Promise<T> {
   let length = 1;
   return async () => {
     const startedAt = clock.now();
-    const results = await Promise.all(Array.from({ length }, () => executor.submit(step, lane)));
+    const results = await Promise.all(Array.from({ length }, () => executor.submit(step, flow)));
     length = Math.min(Math.floor((clock.now() - startedAt) / msPerStep) || 1, maxStepsPerRound);
     return results.at(-1) as T;
   };

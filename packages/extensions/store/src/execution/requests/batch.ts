@@ -1,6 +1,6 @@
 import { decodeValue, encodeInput, encodeValue } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
-import { reservedLane } from "../executor/transaction.js";
+import { reservedFlow } from "../executor/transaction.js";
 
 /** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
 export type Packed = Uint8Array | number | boolean | null | undefined;
@@ -30,13 +30,13 @@ export interface Batch {
   /** The caller's estimate of the log time. The stored results expire relative to it. */
   readonly time: number;
   readonly calls: readonly Call[];
-  /** A random ID of the client instance or process that made the calls. It selects their lane. */
+  /** A random ID of the client instance or process that made the calls. It selects their flow. */
   readonly caller?: string | undefined;
   /** Set if the calls are commands with the option `reserved`. */
   readonly isReserved?: boolean | undefined;
   /**
    * Set on a retry after an attempt got no response. One of the calls may have crashed or blocked
-   * that node, so the next node runs them under `Handlers.guard`.
+   * that node, so the next node runs them under `Watchdog.guard`.
    */
   readonly isSuspect?: boolean | undefined;
 }
@@ -132,11 +132,11 @@ export const isJobCall = ([name, , , lease]: Call): boolean =>
   lease !== undefined || name === "$jobs.sync" || name === "$jobs.complete" || name === pollCommand;
 
 /**
- * Returns the executor's lane for a batch of commands. A caller has three, so that its backlog
- * delays neither its keep-alives nor its jobs. No lane has priority, so none can starve another.
+ * Returns the executor's flow for a batch of commands. A caller has three, so that its backlog
+ * delays neither its keep-alives nor its jobs. No flow has priority, so none can starve another.
  */
-export const getLane = ({ caller = "", isReserved, calls }: Batch): string =>
-  (isReserved ? reservedLane : calls.every(isJobCall) ? "worker/" : "calls/") + caller;
+export const getFlow = ({ caller = "", isReserved, calls }: Batch): string =>
+  (isReserved ? reservedFlow : calls.every(isJobCall) ? "worker/" : "calls/") + caller;
 
 export const isFailure = (result: Result): result is Failure => Array.isArray(result);
 

@@ -5,6 +5,7 @@ import type { Table } from "../../definition/table.js";
 import type { Handlers, RunAll } from "../executor/handlers.js";
 import { repeatKeptWrites, repeatKeptWritesThatFit } from "../executor/kept-writes.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import type { Watchdog } from "../executor/watchdog.js";
 import {
   type Batch,
   type BatchResponse,
@@ -25,10 +26,13 @@ export type RunCommand = (tx: Transaction, name: string, input: unknown) => unkn
 /**
  * Lets consecutive calls share a fixed cost. Normally, calls of one command can run together
  * through its `runAll`. But if an earlier attempt got no response, one of the calls may have
- * crashed or blocked a leader. They then run one by one under `Handlers.guard`, and share its
+ * crashed or blocked a leader. They then run one by one under `Watchdog.guard`, and share its
  * watchdog, the thread that enforces the time limit.
  */
-export type Sharing = Partial<Pick<Handlers, "findRunAll" | "shareWatchdog">>;
+export interface Sharing {
+  readonly findRunAll?: Handlers["findRunAll"];
+  readonly shareWatchdog?: Watchdog["share"];
+}
 
 /** The results that a batch has after one of its transactions. */
 export interface BatchSlice extends BatchResponse {
@@ -194,7 +198,7 @@ function runCalls(
 }
 
 /**
- * Whether a call may run under `Handlers.shareWatchdog`, which can terminate it at any statement.
+ * Whether a call may run under `Watchdog.share`, which can terminate it at any statement.
  * That is true of the application's commands and two built-ins. The other built-in commands may
  * take long, or change state outside the transaction, which a rollback would not undo.
  */

@@ -348,7 +348,7 @@ export class LiveQueryRunner {
     let timeout: StoreError | undefined;
     try {
       // One write reruns a query on several nodes, so a handler that loops would stop them all.
-      this.#dependencies.handlers.guardQueries(() => {
+      this.#dependencies.handlers.watchdog.runShared(() => {
         hasContextChanged = watchAsyncContext();
         for (const due of this.#due) {
           if ("waiting" in due) runGroups(due);

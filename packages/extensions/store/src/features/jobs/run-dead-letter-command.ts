@@ -96,7 +96,7 @@ function tryCommand(
   tx.keptWrites = undefined;
   try {
     // Always guard it, because each new leader would expire the same lease and run it again.
-    tx.attempt(() => handlers.guard(() => handlers.runOwnCommand(tx, command, input)));
+    tx.attempt(() => handlers.watchdog.guard(() => handlers.runOwnCommand(tx, command, input)));
     return true;
   } catch (error) {
     logFailure(error, `commands.${command}`);

@@ -20,7 +20,7 @@ import type {
   TimerStatus,
 } from "../../definition/operations.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
-import { createUnknownError } from "../../execution/executor/handlers.js";
+import { createUnknownError } from "../../execution/executor/handler-errors.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import type { JobHost } from "../jobs/job-table.js";

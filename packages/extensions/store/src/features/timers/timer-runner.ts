@@ -35,7 +35,7 @@ import {
 
 /**
  * Limit how many timers of one command are submitted at once, by count and by expected handler
- * time. All timers share one FIFO lane of the executor, so these limits bound how long one
+ * time. All timers share one FIFO flow of the executor, so these limits bound how long one
  * command's timers delay another's.
  */
 const maxFiringTimers = 128;
@@ -208,7 +208,7 @@ export class TimerRunner {
     });
     if (isClaimed && !this.#signal.aborted)
       await this.#settle(started, (tx) =>
-        this.#parts.handlers.guard(() => this.#fire(tx, started)),
+        this.#parts.handlers.watchdog.guard(() => this.#fire(tx, started)),
       );
   }
 
@@ -322,7 +322,7 @@ const isQueued = (tx: Transaction, timer: QueuedTimer): boolean => readRow(tx, t
 
 /**
  * Whether an interrupted attempt counts as a failure, which takes many interruptions.
- * `Handlers.guard` stops most crashes that a command can cause, so a leader usually stops for
+ * `Watchdog.guard` stops most crashes that a command can cause, so a leader usually stops for
  * another reason. Blaming the timer early is harmful: backoff reorders timers, and if a timer that
  * expires a lease becomes a dead letter, the lease never expires.
  */

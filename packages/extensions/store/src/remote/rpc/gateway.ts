@@ -88,7 +88,7 @@ export class Gateway {
   readonly #scheduler: Scheduler;
   readonly #clock: Clock;
   readonly #share: TimeShare;
-  readonly #queueQueries = joinDuplicates(this.#runInLane.bind(this));
+  readonly #queueQueries = joinDuplicates(this.#runInFlow.bind(this));
   /**
    * Forwards a batch of this node's own commands. The node has only one route to the leader, so a
    * second copy of a slow batch would wait behind the first, and multiply the backlog that made it
@@ -97,7 +97,7 @@ export class Gateway {
   readonly #forwardOnce = joinDuplicates(
     (_batch: BatchRequest, forward: () => Promise<BatchResponse>) => forward(),
   );
-  /** Has one lane for the queries of each caller. A lane runs one batch at a time. */
+  /** Has one flow for the queries of each caller. A flow runs one batch at a time. */
   readonly #admission: Admission;
   /**
    * The large responses of the current turn: their total size, the connections that requested them
@@ -226,17 +226,17 @@ export class Gateway {
     return this.#queueQueries(request, deadline, context);
   }
 
-  async #runInLane(
+  async #runInFlow(
     request: BatchRequest,
     deadline: number,
     context: RpcContext | undefined,
   ): Promise<BatchResponse | null> {
-    const { caller: lane = "", calls, consistency, isSuspect, release = {} } = request;
+    const { caller: flow = "", calls, consistency, isSuspect, release = {} } = request;
     const queuedAt = this.#clock.now();
     const timeoutMs = deadline - queuedAt;
     let waiter!: Waiter;
     await new Promise<void>((onFirst, refuse) => {
-      waiter = { lane, queuedAt, timeoutMs, calls: calls.length, onFirst, refuse };
+      waiter = { flow, queuedAt, timeoutMs, calls: calls.length, onFirst, refuse };
       this.#admission.add(waiter);
     });
     const results: Result[] = [];
@@ -268,7 +268,7 @@ export class Gateway {
         if (run === null || hasMoved) break;
         response = { time: 0, results, position };
         if (this.#runSlice(run, calls, results, waiter, context)) break;
-        // Yield, so that the other lanes queue for the next turn before this one.
+        // Yield, so that the other flows queue for the next turn before this one.
         if (waiter.calls > 0) await Promise.resolve();
       } while (waiter.calls > 0 && !waiter.isRefused);
       return response;
