@@ -1,13 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority, issueClientCertificate } from "@octopii/certificates";
-import { findFreePort, loopback, type Member } from "../cluster/cluster.js";
-import { getScriptCommand } from "../cluster/contenders.js";
+import type { Member } from "../cluster/cluster.js";
 import type { RoundResult } from "../cluster/load.js";
-import { getProfileFlags } from "../cluster/octopii-cluster.js";
-import { createProbedNode, findLeader, ProbedMember } from "../cluster/probed-member.js";
+import { createProbedCluster, findLeader } from "../cluster/probed-member.js";
 import { createMembers, createPeerClient, getTitle } from "../libraries/systems.js";
-import { planCluster } from "../store/cluster.js";
 import type { CallsProbes } from "./calls-process.js";
 import { rowCount, type WorkName } from "./machines.js";
 
@@ -38,21 +34,12 @@ export async function createOctopii(
   const name = `${machine}-${title.replaceAll(" ", "-")}`;
   const directory = join(parent, name);
   mkdirSync(directory);
-  const authority = await createAuthority({ cluster: "bench" });
-  const nodes = await planCluster(directory, 3, authority);
-  const members = await Promise.all(
-    nodes.map((options) => createProbedNode<CallsProbes>(script, options, machine, checkout)),
+  const { members, client } = await createProbedCluster<CallsProbes>(
+    script,
+    directory,
+    machine,
+    checkout,
   );
-  const issued = await issueClientCertificate(authority, { cluster: "bench", name: "client" });
-  const options = JSON.stringify({
-    addresses: nodes[0]?.members?.map(({ address }) => address),
-    credentials: { ...issued, authorities: authority.certificate },
-  });
-  const port = String(await findFreePort());
-  const flags = getProfileFlags(`${name}-client`);
-  const command = [...getScriptCommand(script, options, flags), port, machine, checkout];
-  const log = join(directory, "client.log");
-  const client = new ProbedMember<CallsProbes>(`${loopback.ip}:${port}`, command, log);
   const processes = [...members, client];
   return {
     title,

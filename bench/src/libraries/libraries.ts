@@ -1,11 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { readCpuMs } from "../cluster/cluster.js";
-import { findLeader } from "../cluster/probed-member.js";
+import { findLeader, waitUntilIdle } from "../cluster/probed-member.js";
 import { isSelected, readSettings } from "../cluster/settings.js";
 import type { Progress } from "../load/load-cluster.js";
-import { waitFor } from "../load/timing.js";
 import { createRow, type Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
 import { createMembers, getTitle, type MapMember, type System } from "./systems.js";
@@ -84,18 +81,6 @@ async function compare(
     const members = contenders.flatMap((contender) => contender.members);
     await Promise.all(members.map((member) => member.stop("SIGTERM")));
   }
-}
-
-/** Waits until the members hardly use the CPU, so that no snapshot slows the next round. */
-function waitUntilIdle(members: readonly MapMember[]): Promise<void> {
-  const windowMs = 200;
-  // V8's profiler takes about a tenth of a core in each of the three processes, even an idle one.
-  const maxCores = process.env.OCTOPII_BENCH_PROFILES === undefined ? 0.25 : 0.6;
-  return waitFor(async () => {
-    const beforeMs = readCpuMs(members);
-    await sleep(windowMs);
-    return readCpuMs(members) - beforeMs < windowMs * maxCores;
-  }, 120_000);
 }
 
 /** Returns each round's latency with one call in flight, or else its rate. */

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { findFreePort, loopback } from "../cluster/cluster.js";
 import { createProbedNode, ProbedMember } from "../cluster/probed-member.js";
 import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.js";
-import { buildGoProgram } from "../peers/go-peer.js";
+import { buildGoProgram, findGoPeer } from "../peers/go-peer.js";
 import { planCluster } from "../store/cluster.js";
 import type { MapProbes } from "./map-node.js";
 
@@ -26,18 +26,6 @@ export function getTitle({ name, keys }: System): string {
   return `Octopii, ${name}, ${keys.toLocaleString("en")} items`;
 }
 
-/** Returns the program of both peers, or null if Go is missing or the build fails. */
-function buildPeer(name: string): string | null {
-  console.error(`${name}: building with Go, which takes a minute the first time`);
-  try {
-    return buildGoProgram("libraries", "library-peer");
-  } catch (error) {
-    const { message } = error as Error;
-    console.error(`${name}: missing (${message}). It needs Go; see bench/README.md.`);
-    return null;
-  }
-}
-
 const findAddress = async (): Promise<string> => `${loopback.ip}:${await findFreePort()}`;
 
 /** Returns a client of the peer whose members were created in `directory`. It has not started. */
@@ -58,7 +46,7 @@ export async function createMembers(
       nodes.map((options) => createProbedNode<Probes>("../libraries/map-node.ts", options, name)),
     );
   }
-  const program = buildPeer(name);
+  const program = findGoPeer("libraries", "library-peer");
   if (program === null) return null;
   writeSelfSignedCertificate(directory, [loopback.ip]);
   const ids = ["1", "2", "3"];

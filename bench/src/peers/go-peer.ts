@@ -10,3 +10,15 @@ export function buildGoProgram(folder: string, name: string, source = "."): stri
   });
   return program;
 }
+
+/** Like {@link buildGoProgram}, but returns null if Go is missing or the build fails. */
+export function findGoPeer(folder: string, name: string, source?: string): string | null {
+  console.error(`${name}: building with Go, which takes a minute the first time`);
+  try {
+    return buildGoProgram(folder, name, source);
+  } catch (error) {
+    const { message } = error as Error;
+    console.error(`${name}: missing (${message}). It needs Go; see bench/README.md.`);
+    return null;
+  }
+}
