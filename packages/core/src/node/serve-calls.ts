@@ -1,6 +1,8 @@
 import { serveHandover } from "../cluster/leadership/handover.js";
 import { leaderMethod, versionMethod } from "../protocol/methods.js";
 import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.js";
+import type { NodeFiles } from "../rpc/files/node-files.js";
+import { serveFiles } from "../rpc/files/serve-files.js";
 import { type ServedNode, serveNode, wrapHandler } from "../rpc/node-service.js";
 import type { Proposer } from "../rpc/proposer.js";
 import { serveLive } from "../rpc/serve-live.js";
@@ -14,6 +16,7 @@ export function serveCalls(
   running: StartedNode,
   proposer: Proposer,
   backups: NodeBackups,
+  files: NodeFiles,
   calls: Pick<ServedNode, "query" | "operate" | "listRevoked" | "snapshot">,
 ): void {
   const { context } = life;
@@ -32,6 +35,7 @@ export function serveCalls(
   };
   serveNode(router, served, context.config.maxEntryBytes);
   backups.start(router);
+  serveFiles(router, context, running.files, files.forClients());
   serveSerialNumbers(running);
   serveLive(router, running, context);
   serveHandover(running, () => !life.isClosing && running.group.raft.isElectionEnabled);

@@ -125,6 +125,11 @@ export interface NodeDependencies {
    */
   readonly allowLaneClients?: boolean;
   /**
+   * Whether `read-only` clients may read and list the replicated files, and `read-write` clients
+   * also put and delete them. An `admin` always may. Default: false.
+   */
+  readonly allowFileClients?: boolean;
+  /**
    * Restricts what peers may do. It is called for each operation that the peer's role permits, and
    * cannot grant more. Anything but `true` denies the operation, including an exception. For a
    * forwarded admin operation, the leader calls it too, with the original caller. Default: the role
@@ -249,6 +254,7 @@ export function validateDependencies(
       onOffer: aFunction,
       onRequest: aFunction,
       allowLaneClients: boolean,
+      allowFileClients: boolean,
       authorize: aFunction,
       serviceOperations: withMethods("a Map", "get"),
       remoteProposals: boolean,
@@ -335,6 +341,7 @@ export function resolveDependencies(
     onOffer: provided.onOffer ?? null,
     onRequest: provided.onRequest ?? null,
     allowLaneClients: provided.allowLaneClients === true,
+    allowFileClients: provided.allowFileClients === true,
     authorize: provided.authorize ?? null,
     remoteProposals: provided.remoteProposals ?? true,
     beforeClose: provided.beforeClose ?? null,

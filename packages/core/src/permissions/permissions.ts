@@ -48,6 +48,10 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   propose: writers,
   offer: writers,
   fetch: readers,
+  readFile: readers,
+  listFiles: readers,
+  putFile: writers,
+  deleteFile: writers,
   join: ["non-member"],
   snapshot: admins,
   backup: ["admin"],
@@ -139,7 +143,12 @@ export class Permissions {
    * Returns null if `peer` may perform `operation`. Otherwise returns `PERMISSION_DENIED`, or
    * `UNAVAILABLE` until the node has loaded its revocations.
    */
-  findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
+  findDenial(
+    peer: PeerIdentity,
+    operation: AnyOperation,
+    targetsSelf = false,
+    name?: string,
+  ): CoreError | null {
     if (this.group === null) return startingNodeError();
     // These peers stand for the node's own process, which has every right.
     if (attachedPeers.has(peer)) return null;
@@ -161,7 +170,11 @@ export class Permissions {
       !(role === "removed" && this.#isAllowedAfterRemoval(peer, operation))
     )
       return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
-    if (operation === "internal" || operation === "describe" || this.#isAuthorized(peer, operation))
+    if (
+      operation === "internal" ||
+      operation === "describe" ||
+      this.#isAuthorized(peer, operation, name)
+    )
       return null;
     const remedy = "The node's authorize() function denied it. Use a certificate that it accepts.";
     return createDeniedError(peer, role, operation, remedy);
@@ -193,6 +206,25 @@ export class Permissions {
     if (sender.nodeId === null) throw denial;
     const message = `Node ${sender.nodeId} is not a voter and cannot forward administrative requests. Use the address of a voter.`;
     throw new CoreError("OCTOPII_NOT_MEMBER", message);
+  }
+
+  /**
+   * An administrator needs no `allowFileClients`. A backup gives it every file anyway, and it must
+   * be able to delete a lost file without a deploy.
+   * @throws {CoreError} `PERMISSION_DENIED` unless `peer` may make the call on `name`.
+   */
+  checkFileCall(
+    peer: PeerIdentity,
+    operation: NodeOperation,
+    name: string,
+    allowsClients: boolean,
+  ): void {
+    const denial = this.findDenial(peer, operation, false, name);
+    if (denial !== null) throw denial;
+    const role = this.#getRole(peer);
+    if (allowsClients || admins.includes(role) || attachedPeers.has(peer)) return;
+    const remedy = "Pass allowFileClients: true to createNode(), or use an admin certificate.";
+    throw createDeniedError(peer, role, operation, remedy);
   }
 
   /** Wraps a shipping lane handler so that it sees only what permitted peers send. */
@@ -232,11 +264,12 @@ export class Permissions {
     return this.group?.raft.status().configuration.learners.includes(peer.nodeId) === true;
   }
 
-  #isAuthorized(peer: PeerIdentity, operation: NodeOperation): boolean {
+  #isAuthorized(peer: PeerIdentity, operation: NodeOperation, name?: string): boolean {
+    const named = name === undefined ? [] : [name];
     try {
       return checkDecision(
         "authorize()",
-        this.#authorize === null || this.#authorize(peer, operation),
+        this.#authorize === null || this.#authorize(peer, operation, ...named),
       );
     } catch (error) {
       this.#logger.error({ error, peer: peer.name, operation }, "authorize() failed");

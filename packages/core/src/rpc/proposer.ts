@@ -155,7 +155,7 @@ function validateRemoteEntry(
     );
   const envelope = decodeEnvelope(data);
   const { kind } = envelope;
-  if (kind === "purge" && isMembersOwn) return;
+  if ((kind === "purge" || kind === "file") && isMembersOwn) return;
   if ("command" in envelope) {
     const rejection = findCommandError(envelope.command, config.maxEntryBytes);
     if (rejection !== null) throw rejection;

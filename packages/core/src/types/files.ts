@@ -64,7 +64,8 @@ export interface ListFilesOptions extends FileReadOptions {
  * UTF-8, and is never used as a path.
  *
  * Calls are linearizable, and take effect at most once. They are not atomic with commands. A client
- * needs the nodes' `allowFileClients`. Every call may throw a `CoreError` with a `CallErrorCode`.
+ * needs the nodes' `allowFileClients`, unless it is an administrator. Every call may throw a
+ * `CoreError` with a `CallErrorCode`.
  */
 export interface Files {
   /**
@@ -82,13 +83,14 @@ export interface Files {
     options?: PutOptions,
   ): Promise<FileInfo>;
   /**
-   * Returns a stream of a file's bytes. Each block is verified first, and comes from another member
-   * if it is missing or damaged here. Read the stream to its end or destroy it, because it keeps
-   * the file on the disk. If the file is deleted or replaced meanwhile, the stream continues with
-   * the old content, or fails with `FILE_NOT_FOUND` if it depends on another member.
+   * Returns a stream of a file's bytes, whose property `file` describes that file. Each block is
+   * verified first, and comes from another member if it is missing or damaged here. Read the stream
+   * to its end or destroy it, because it keeps the file on the disk. If the file is deleted or
+   * replaced meanwhile, the stream continues with the old content, or fails with `FILE_NOT_FOUND`
+   * if it depends on another member.
    * @throws {CoreError} `FILE_NOT_FOUND` or `FILE_LOST`.
    */
-  open(name: string, options?: OpenFileOptions): Promise<Readable>;
+  open(name: string, options?: OpenFileOptions): Promise<Readable & { readonly file: FileInfo }>;
   /** Describes a file. Resolves with undefined if there is none. */
   stat(name: string, options?: FileReadOptions): Promise<FileInfo | undefined>;
   /** Returns a page of files, sorted by the UTF-16 code units of their names. */

@@ -6,6 +6,7 @@ import type { PeerIdentity } from "@octopii/interfaces";
  * - `join`: a node that is not a member adds its own ID as a learner.
  * - `offer`: a shipping lane transfer to the node.
  * - `fetch`: a request for a file on the shipping lane.
+ * - `readFile` (`open` and `stat`), `listFiles`, `putFile`, `deleteFile`: calls on `client.files`.
  * - `edit`: an operator changes the application's state directly, such as a row of a store.
  */
 export type NodeOperation =
@@ -14,6 +15,10 @@ export type NodeOperation =
   | "propose"
   | "offer"
   | "fetch"
+  | "readFile"
+  | "listFiles"
+  | "putFile"
+  | "deleteFile"
   | "join"
   | "snapshot"
   | "backup"
@@ -32,5 +37,8 @@ export type NodeOperation =
   | "claimBackup"
   | "turnOffBackup";
 
-/** Returns true to permit an operation that the peer's role already permits. */
-export type Authorize = (peer: PeerIdentity, operation: NodeOperation) => boolean;
+/**
+ * Returns true to permit an operation that the peer's role already permits.
+ * @param name - For a call on replicated files, the file's name, or the prefix of `listFiles`.
+ */
+export type Authorize = (peer: PeerIdentity, operation: NodeOperation, name?: string) => boolean;

@@ -138,10 +138,11 @@ export class CopyStore {
     }
   }
 
-  /** A crash may bring the copy back. The clean-up then removes it again. */
+  /** The removal is durable, so that a purge can promise that deleted content is gone. */
   async remove(id: string): Promise<void> {
     await this.#fileSystem.remove(`${this.#getFolder(id)}/${id}`).catch(ifMissing(undefined));
     this.#ids.delete(id);
+    await this.#folders.sync(this.#getFolder(id)).catch(ifMissing(undefined));
   }
 
   #getFolder(id: string): string {

@@ -10,6 +10,7 @@ import { CoreError } from "../../types/errors.js";
 import { roundMs } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
 import { applicationFolder } from "../directory/application-folder.js";
+import { blobsFolder } from "../files/copy-store.js";
 import { DiskGauge, type DiskSpace } from "./disk-gauge.js";
 import { getMinFreeBytes } from "./expect-space.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
@@ -212,6 +213,8 @@ async function measureDirectory(fileSystem: FileSystem, root: string): Promise<n
     let bytes = 0;
     for (const name of await fileSystem.readDirectory(directory)) {
       if (depth === 1 && name === applicationFolder) continue;
+      // The copies of replicated files are too many to list, and `status().files` has their size.
+      if (depth === 1 && name === blobsFolder) continue;
       if (++entries > maxEntries) break;
       const path = `${directory}/${name}`;
       try {

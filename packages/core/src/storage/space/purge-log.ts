@@ -5,6 +5,7 @@ import type { AttemptLimits, RetryContext } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
 import type { BackupReport } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
+import type { FileKeeper } from "../files/file-keeper.js";
 import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
 
 const pollMs = 50;
@@ -15,6 +16,8 @@ export interface PurgeParts extends SpaceParts {
   readonly walrus: RaftMember["walrus"];
   readonly retryTimers: RetryTimers;
   readonly backup: BackupReport;
+  /** If present, a purge also waits for the removal of deleted files. */
+  readonly files?: Pick<FileKeeper, "cleaner">;
 }
 
 /**
@@ -85,6 +88,10 @@ export async function purgeLog(
     // Release the entries up to `index`, which Raft may still be retaining for the backup.
     raft.retainLog(index);
   }
+  await waitUntil(
+    () => running.files?.cleaner.isClean(index) ?? true,
+    "a deleted file is still on the disk, because it is being read. Retry when that has finished",
+  );
   await expectSpaceForSnapshot(context, running, "purge");
   // `previous` compacts the log up to the snapshot before the new one. `unretained` compacts up to
   // the new one, without the usual trailing entries. Both obey `retainLog`.

@@ -1,0 +1,57 @@
+import type { CallTarget } from "@octopii/rpc";
+import type { ChannelCallOptions } from "@octopii/rpc/channel";
+import { createFiles } from "../protocol/create-files.js";
+import {
+  fileCallMethod,
+  openFileMethod,
+  type PutRequest,
+  putFileMethod,
+  splitBytes,
+} from "../protocol/file-methods.js";
+import { maxCallTimeoutMs } from "../protocol/retry.js";
+import { CoreError } from "../types/errors.js";
+import type { Files } from "../types/files.js";
+
+/**
+ * Sends each call to one node, which runs it. The channel repeats a put or a delete only if it is
+ * known to have had no effect, because a second node would take it for a new call.
+ */
+export function createClientFiles(
+  channel: CallTarget<ChannelCallOptions>,
+  requestTimeoutMs: number,
+): Files {
+  return createFiles({
+    call: ({ timeoutMs = requestTimeoutMs, ...call }, signal) =>
+      channel.call(fileCallMethod, call, {
+        timeoutMs: Math.min(timeoutMs, maxCallTimeoutMs),
+        idempotent: call.type !== "delete",
+        ...(signal && { signal }),
+      }),
+    open: (request, signal) =>
+      channel.stream(openFileMethod, [{ timeoutMs: requestTimeoutMs, ...request }], {
+        idempotent: true,
+        signal,
+      }),
+    async put(name, source, { signal, onProgress, replace, timeoutMs = requestTimeoutMs }) {
+      const request = { name, replace, timeoutMs, wantsProgress: onProgress !== undefined };
+      // The channel can send an array again, on another node.
+      const messages = ArrayBuffer.isView(source)
+        ? [request, ...splitBytes(source)]
+        : prependRequest(request, source);
+      for await (const response of channel.stream(putFileMethod, messages, signal && { signal })) {
+        if ("checksum" in response) return response;
+        onProgress?.(response);
+      }
+      const message = "The node ended the put without a result. Check the file with stat().";
+      throw new CoreError("OCTOPII_INTERNAL", message, { outcome: "unknown" });
+    },
+  });
+}
+
+async function* prependRequest(
+  request: PutRequest,
+  source: AsyncIterable<Uint8Array>,
+): AsyncGenerator<PutRequest | Uint8Array, void, void> {
+  yield request;
+  for await (const chunk of source) yield* splitBytes(chunk);
+}

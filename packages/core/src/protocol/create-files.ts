@@ -1,0 +1,174 @@
+import { Readable } from "node:stream";
+import {
+  aFunction,
+  anAsyncIterable,
+  aString,
+  aUint8Array,
+  boolean,
+  checkArgument,
+  checkOptions,
+  createArgumentError,
+  findBytesError,
+  integer,
+  onAbort,
+  rule,
+  toAbortError,
+  withSource,
+} from "@octopii/common";
+import { CoreError } from "../types/errors.js";
+import type { FileInfo, Files, PutOptions } from "../types/files.js";
+import { callRules } from "./call-rules.js";
+import { isRetryable } from "./error-mapping.js";
+import { type FileRecord, maxNameBytes, toFileInfo } from "./file-entry.js";
+import type { FileCall, OpenRequest } from "./file-methods.js";
+import { checkCallOptions } from "./retry.js";
+
+export type PutSource = Uint8Array | AsyncIterableIterator<Uint8Array>;
+
+/** Runs valid calls: on this node, or for a client on any node. */
+export interface FileBackend {
+  call(call: FileCall, signal: AbortSignal | undefined): Promise<unknown>;
+  put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo>;
+  /** Yields as `openFileMethod` does. */
+  open(request: OpenRequest, signal: AbortSignal): AsyncIterable<FileRecord | Uint8Array>;
+}
+
+const { signal, timeoutMs, consistency } = callRules;
+const writeRules = { signal, timeoutMs };
+const readRules = { signal, timeoutMs, consistency };
+const putRules = { ...writeRules, replace: boolean, onProgress: aFunction };
+const openRules = { ...readRules, start: integer(0), end: integer(0) };
+const listRules = { ...readRules, prefix: aString, after: aString, limit: integer(1, 10_000) };
+const aName = rule(
+  "a non-empty string of well-formed Unicode",
+  (value) => typeof value === "string" && value !== "" && value.isWellFormed(),
+);
+const aSource = rule(
+  "a Uint8Array, or an async iterable such as a readable stream",
+  (value) => aUint8Array.accepts(value) || anAsyncIterable.accepts(value),
+);
+
+/** Returns the public API, which validates each call. Nodes and clients share it. */
+export function createFiles(backend: FileBackend): Files {
+  return {
+    async put(name, source, options = {}) {
+      checkArgument("files.put()", "source", source, aSource);
+      const put = (taken: PutSource): Promise<FileInfo> => {
+        checkName("files.put()", name);
+        checkCall("files.put()", options, putRules);
+        return backend.put(name, taken, options);
+      };
+      if (ArrayBuffer.isView(source)) return put(source);
+      return withSource("files.put()", source, (taken) => put(checkChunks(taken)));
+    },
+    async open(name, options = {}) {
+      checkName("files.open()", name);
+      checkCall("files.open()", options, openRules);
+      const { signal, start = 0, ...rest } = options;
+      if (start > (rest.end ?? start))
+        throw createArgumentError("files.open()", "options.start must not exceed options.end");
+      return openStream(backend, { ...rest, name, start }, signal);
+    },
+    async stat(name, options = {}) {
+      checkName("files.stat()", name);
+      checkCall("files.stat()", options, readRules);
+      const { signal, ...rest } = options;
+      return (await backend.call({ ...rest, type: "stat", name }, signal)) as FileInfo | undefined;
+    },
+    async list(options = {}) {
+      checkCall("files.list()", options, listRules);
+      const { signal, prefix: name = "", ...rest } = options;
+      return (await backend.call({ ...rest, type: "list", name }, signal)) as FileInfo[];
+    },
+    async delete(name, options = {}) {
+      checkName("files.delete()", name);
+      checkCall("files.delete()", options, writeRules);
+      const { signal, ...rest } = options;
+      return (await backend.call({ ...rest, type: "delete", name }, signal)) as boolean;
+    },
+  };
+}
+
+function checkName(call: string, name: string): void {
+  const bytes = typeof name === "string" ? Buffer.byteLength(name) : 0;
+  if (bytes <= maxNameBytes) return checkArgument(call, "name", name, aName);
+  const message = `The file's name is ${bytes} bytes, but the limit is ${maxNameBytes}. Use a shorter one.`;
+  throw new CoreError("OCTOPII_TOO_LARGE", message);
+}
+
+function checkCall(call: string, options: PutOptions, rules: typeof writeRules): void {
+  checkOptions<Pick<PutOptions, keyof typeof writeRules>>(call, options, rules);
+  checkCallOptions({ signal: options.signal, timeoutMs: options.timeoutMs } as PutOptions);
+}
+
+async function* checkChunks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of source) {
+    const invalid = findBytesError("Each chunk of the source of files.put()", chunk);
+    if (invalid !== null) throw invalid;
+    yield chunk;
+  }
+}
+
+/** Resolves once the first block is at hand, so that the caller can still send an error instead. */
+async function openStream(
+  backend: FileBackend,
+  request: OpenRequest,
+  signal: AbortSignal | undefined,
+): ReturnType<Files["open"]> {
+  const stop = new AbortController();
+  const messages = readWithResume(backend, request, stop.signal);
+  let stream: Readable | undefined;
+  const stopListening = onAbort(signal, (reason) => {
+    stop.abort(reason);
+    stream?.destroy(toAbortError(reason) as Error);
+  });
+  try {
+    const file = toFileInfo((await messages.next()).value as FileRecord);
+    stream = new Readable({
+      read() {
+        messages.next().then(
+          ({ done, value }) => this.push(done ? null : value),
+          (error: Error) => this.destroy(error),
+        );
+      },
+      destroy(error, callback) {
+        stopListening();
+        stop.abort();
+        const finish = (): void => callback(error);
+        messages.return().then(finish, finish);
+      },
+    });
+    if (signal?.aborted) stream.destroy();
+    signal?.throwIfAborted();
+    return Object.assign(stream, { file });
+  } catch (error) {
+    stopListening();
+    throw signal?.aborted ? toAbortError(signal.reason) : error;
+  }
+}
+
+/**
+ * Yields the record, then the bytes. After an outage, it continues as long as each attempt gets
+ * some.
+ */
+async function* readWithResume(
+  backend: FileBackend,
+  request: OpenRequest,
+  signal: AbortSignal,
+): AsyncGenerator<FileRecord | Uint8Array, void, void> {
+  let { start, id } = request;
+  for (let attemptStart = -1; ; attemptStart = start) {
+    try {
+      for await (const message of backend.open({ ...request, start, id }, signal)) {
+        if (ArrayBuffer.isView(message)) start += message.length;
+        else if (id === undefined) id = message.id;
+        else continue;
+        yield message;
+      }
+      return;
+    } catch (error) {
+      if (id === undefined || start === attemptStart || !isRetryable(error, true)) throw error;
+      if (start > (request.end ?? start)) return;
+    }
+  }
+}

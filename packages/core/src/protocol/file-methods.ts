@@ -1,0 +1,115 @@
+import { objectOrEmpty } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import {
+  bytesCodec,
+  cborCodec,
+  defineMethod,
+  defineStream,
+  type Method,
+  type StreamMethod,
+  voidCodec,
+} from "@octopii/rpc";
+import type { Consistency } from "../types/call-options.js";
+import type { FileInfo, PutProgress } from "../types/files.js";
+import { type FileContent, type FileRecord, isFileContent } from "./file-entry.js";
+
+/** Bytes travel in messages of this size, which fit in a frame with any `maxEntryBytes`. */
+const messageBytes = 63 * 1024;
+
+/** Yields views of `bytes` that each fit in a message. */
+export function* splitBytes(bytes: Uint8Array): Generator<Uint8Array, void, void> {
+  for (let at = 0; at < bytes.length; at += messageBytes)
+    yield bytes.subarray(at, at + messageBytes);
+}
+
+/** A client's call. The receiving node validates it by passing it to its own `files`. */
+export interface FileRequest {
+  /** For `list`, the prefix. */
+  readonly name: string;
+  readonly timeoutMs?: number | undefined;
+  readonly consistency?: Consistency | undefined;
+}
+
+export interface FileCall extends FileRequest {
+  readonly type: "stat" | "list" | "delete";
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+export interface OpenRequest extends FileRequest {
+  readonly start: number;
+  /** Inclusive. */
+  readonly end?: number | undefined;
+  /** Set when a read resumes, which must not continue in another file. */
+  readonly id?: string | undefined;
+}
+
+export interface PutRequest extends FileRequest {
+  readonly replace?: boolean | undefined;
+  readonly wantsProgress?: boolean;
+}
+
+export const fileCallMethod: Method<FileCall, unknown> = defineMethod("octopii.file", {
+  request: cborCodec<FileCall>(),
+  response: cborCodec<unknown>(),
+});
+
+/** Streams the file's record, once its first block is at hand, and then its bytes. */
+export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> = defineStream(
+  "octopii.file-open",
+  {
+    request: cborCodec<OpenRequest>(),
+    response: cborCodec<FileRecord | Uint8Array>(),
+    cancelOnClose: true,
+  },
+);
+
+/** Takes the request and then the bytes. Streams the progress, and then the result. */
+export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutProgress | FileInfo> =
+  defineStream("octopii.file-put", {
+    request: cborCodec<PutRequest | Uint8Array>(),
+    response: cborCodec<PutProgress | FileInfo>(),
+  });
+
+/** A file, and the member that is most likely to have it. */
+export type WantedFile = FileContent & { readonly node?: NodeId };
+/** `bytes` is the whole content of a small file, which saves the fetch. */
+export type HoldRequest = WantedFile & { readonly bytes?: Uint8Array };
+export type HoldState = Pick<PutProgress, "bytes" | "isDurable">;
+/** `end` is exclusive. */
+export type CopyRequest = FileContent & { readonly start: number; readonly end: number };
+
+/** The ID becomes a path, so it is checked even though a member has sent it. */
+function checkContent<Request extends FileContent>(value: unknown): Request {
+  const { start = 0, end = 0 } = objectOrEmpty(value);
+  if (isFileContent(value) && [start, end].every(Number.isSafeInteger)) return value as Request;
+  throw new TypeError("The description of the file is malformed.");
+}
+
+/**
+ * Makes a member store a file. It responds once it has, or after a short while with its progress.
+ */
+export const holdMethod: Method<HoldRequest, HoldState> = defineMethod("octopii.file-hold", {
+  request: cborCodec({ check: checkContent<HoldRequest> }),
+  response: cborCodec<HoldState>(),
+  gather: true,
+});
+
+/** Streams a member's own copy. Fails with `FILE_LOST` where that is missing or damaged. */
+export const copyMethod: StreamMethod<CopyRequest, Uint8Array> = defineStream("octopii.file-copy", {
+  request: cborCodec({ check: checkContent<CopyRequest> }),
+  response: bytesCodec,
+  cancelOnClose: true,
+});
+
+/** Returns whether a member has applied an index, and holds every file up to it. */
+export const holdsAllMethod: Method<number, boolean> = defineMethod("octopii.file-holds-all", {
+  request: cborCodec<number>(),
+  response: cborCodec<boolean>(),
+});
+
+/** Returns the tags of the puts that a member is running. */
+export const claimsMethod: Method<void, string[]> = defineMethod("octopii.file-claims", {
+  request: voidCodec,
+  response: cborCodec<string[]>(),
+});

@@ -1,0 +1,108 @@
+import { getErrorMessage, sleep } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import type { Settings } from "../../options/settings.js";
+import { toCallerError } from "../../protocol/error-mapping.js";
+import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { type FileKeeper, holdPollMs } from "../../storage/files/file-keeper.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import type { PutProgress } from "../../types/files.js";
+
+export interface FileParts {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+  readonly files: FileKeeper;
+}
+
+export interface PutLimits {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly onProgress: (progress: PutProgress) => void;
+}
+
+interface Copy extends HoldState {
+  error?: unknown;
+}
+
+/**
+ * Resolves once a majority of the voters holds a staged file. A slow voter delays nothing.
+ *
+ * The voters change only once a majority of the new ones holds every staged file. A put must thus
+ * count a configuration that is no older than its `stage`, so this node must have applied that
+ * entry. In a joint configuration, the incoming voters suffice.
+ * @throws {CoreError} `NO_SPACE`, or `UNAVAILABLE` if no voter makes progress for `timeoutMs`.
+ */
+export async function collectMajority(
+  { config, dependencies }: Settings<"clock" | "scheduler">,
+  { group, memberCalls, files }: FileParts,
+  request: HoldRequest,
+  { timeoutMs, signal, onProgress }: PutLimits,
+): Promise<void> {
+  const { clock, scheduler } = dependencies;
+  const copies = new Map<NodeId, Copy>();
+  let isRunning = true;
+  let idleMs = 0;
+  let wake = (): void => undefined;
+  async function poll(member: NodeId): Promise<void> {
+    for (let copy: Copy = { bytes: 0, isDurable: false }; isRunning && !copy.isDurable; wake()) {
+      copies.set(member, copy);
+      try {
+        // Without the put's signal, the remaining voters still store the file after the majority.
+        const state = await (member === config.id
+          ? files.hold(request)
+          : memberCalls.requireRoute(member).call(holdMethod, request, { timeoutMs: holdMs }));
+        const hasAdvanced = state.bytes > copy.bytes || state.isDurable;
+        copy = { ...state, bytes: Math.max(state.bytes, copy.bytes) };
+        copies.set(member, copy);
+        if (hasAdvanced) idleMs = 0;
+        if (hasAdvanced && isRunning) onProgress({ member, size: request.size, ...copy });
+      } catch (error) {
+        copy.error = toCallerError(error);
+        wake();
+        await sleep(scheduler, holdPollMs / 4, files.closed);
+      }
+    }
+  }
+  try {
+    for (;;) {
+      signal.throwIfAborted();
+      const { voters } = group.raft.status().configuration;
+      for (const member of voters) if (!copies.has(member)) void poll(member);
+      const count = (test: (copy: Copy) => boolean): number =>
+        voters.filter((member) => test(copies.get(member) as Copy)).length;
+      if (count(({ isDurable }) => isDurable) > voters.length / 2) return;
+      const fullCount = count(({ error }) => isCoreError(error, "OCTOPII_NO_SPACE"));
+      const isFull = fullCount > 0 && fullCount >= voters.length / 2;
+      if (isFull || idleMs > timeoutMs) throw createMinorityError(voters, copies, isFull);
+      const startedAt = clock.now();
+      await new Promise<void>((resolve) => {
+        const timer = scheduler.setTimer(holdPollMs, resolve);
+        wake = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+      // A longer wait means that this process was paused, which is not the voters' fault.
+      idleMs += Math.min(clock.now() - startedAt, 2 * holdPollMs);
+    }
+  } finally {
+    isRunning = false;
+  }
+}
+
+/** The deadline of one poll. It is long, because the request may carry bytes over a slow link. */
+const holdMs = 30_000;
+
+function createMinorityError(
+  voters: readonly NodeId[],
+  copies: Map<NodeId, Copy>,
+  isFull: boolean,
+): CoreError {
+  const reasons = voters.flatMap((member) => {
+    const { isDurable, error = "It made no progress." } = copies.get(member) as Copy;
+    return isDurable ? [] : [`Node ${member}: ${getErrorMessage(error)}`];
+  });
+  const message = `No majority of the voters stored the file. ${reasons.join(" ")}`;
+  return new CoreError(isFull ? "OCTOPII_NO_SPACE" : "OCTOPII_UNAVAILABLE", message);
+}

@@ -1,0 +1,222 @@
+import { createHash } from "node:crypto";
+import {
+  concatBytes,
+  copyBytes,
+  onAbort,
+  orAborted,
+  quoteStart,
+  Semaphore,
+  toAbortError,
+} from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import type { Settings } from "../../options/settings.js";
+import type { PutSource } from "../../protocol/create-files.js";
+import { orderVersion } from "../../protocol/envelope.js";
+import {
+  type FileContent,
+  getStageIndex,
+  maxFileBytes,
+  type StageEntry,
+  toFileInfo,
+} from "../../protocol/file-entry.js";
+import { RetryState, withOutcome } from "../../protocol/retry.js";
+import { maxFiles } from "../../replication/file-catalog.js";
+import { blockBytes } from "../../storage/files/blocks.js";
+import { CoreError } from "../../types/errors.js";
+import type { FileInfo, PutOptions } from "../../types/files.js";
+import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
+import { commitEntry, type FileHost } from "./commit-entry.js";
+
+/** A file up to this size stays in memory, and reaches the voters inside the `hold` call. */
+const maxInlineBytes = 48 * 1024;
+
+/** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
+type Received = Omit<FileContent, "id"> & { readonly bytes?: Uint8Array };
+
+const ignore = (): void => undefined;
+
+/**
+ * Runs a node's puts: it receives the content, commits `stage`, waits until a majority holds the
+ * file, and commits `publish`. Only that last entry changes what readers see.
+ */
+export class FilePutter {
+  readonly #context: Settings<"clock" | "scheduler" | "random">;
+  readonly #host: FileHost;
+  /** A burst waits here, outside its timeout. Slow sources do not hold up the puts behind them. */
+  readonly #receiving = new Semaphore(256);
+  readonly #replicating = new Semaphore(64);
+  #random: Random | undefined;
+
+  constructor(context: Settings<"clock" | "scheduler" | "random">, host: FileHost) {
+    this.#context = context;
+    this.#host = host;
+  }
+
+  async put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
+    const { config, dependencies } = this.#context;
+    const parts = this.#host.expectRunning();
+    const stop = new AbortController();
+    const abort = (reason: unknown): void => stop.abort(reason);
+    const listeners = [options.signal, parts.files.closed].map((one) => onAbort(one, abort));
+    const limits: PutLimits = {
+      timeoutMs: options.timeoutMs ?? config.requestTimeoutMs,
+      signal: stop.signal,
+      onProgress(progress) {
+        try {
+          options.onProgress?.(progress);
+        } catch (error) {
+          abort(error);
+        }
+      },
+    };
+    this.#random ??= dependencies.random.fork("files");
+    const halves = [this.#random.uint32(), this.#random.uint32()];
+    const tag = halves.map((half) => half.toString(16).padStart(8, "0")).join("");
+    let received: Received | undefined;
+    try {
+      await this.#expectVersion(parts, limits);
+      received = await this.#receive(parts, tag, readSource(source, stop.signal), limits);
+      const { bytes, ...content } = received;
+      await this.#replicating.acquire(stop.signal);
+      const createdAt = Math.floor(dependencies.clock.wallTime());
+      const stage: StageEntry = {
+        type: "stage",
+        tag,
+        name,
+        ...content,
+        createdAt,
+        node: config.id,
+      };
+      await this.#replicate(parts, stage, bytes, options.replace === true, limits);
+      return toFileInfo(stage);
+    } catch (error) {
+      if (received?.bytes === undefined) await parts.files.copies.discard(tag);
+      throw options.signal?.aborted ? toAbortError(options.signal.reason) : error;
+    } finally {
+      for (const stopListening of listeners) stopListening();
+    }
+  }
+
+  /** An older member would reject the entries without an alarm, and so lack the catalog. */
+  async #expectVersion({ group }: FileParts, { timeoutMs, signal }: PutLimits): Promise<void> {
+    if (group.addressBook.version.current >= orderVersion) return;
+    const attempts = this.#host.createRetryContext({ timeoutMs, signal });
+    await attempts.run(async () => this.#host.expectClusterVersion(orderVersion));
+  }
+
+  async #receive(
+    { files }: FileParts,
+    tag: string,
+    chunks: AsyncGenerator<Uint8Array, void, void>,
+    { signal, onProgress }: PutLimits,
+  ): Promise<Received> {
+    const head: Uint8Array[] = [];
+    for (let size = 0; size <= maxInlineBytes; ) {
+      const { done, value } = await chunks.next();
+      if (done) {
+        const bytes = concatBytes(head);
+        return { size, checksum: createHash("sha256").update(bytes).digest("hex"), bytes };
+      }
+      size += value.length;
+      // The source may reuse its buffer for the next chunk.
+      head.push(size <= maxInlineBytes ? copyBytes(value) : value);
+    }
+    async function* all(): AsyncGenerator<Uint8Array, void, void> {
+      yield* head.splice(0);
+      yield* chunks;
+    }
+    const member = this.#context.config.id;
+    const onBytes = (bytes: number) => onProgress({ member, bytes, size: null, isDurable: false });
+    await files.load();
+    await this.#receiving.acquire(signal);
+    const received = files.track(() => files.copies.receive(tag, all(), { signal, onBytes }));
+    return received.finally(() => this.#receiving.release());
+  }
+
+  async #replicate(
+    parts: FileParts,
+    stage: StageEntry,
+    bytes: Uint8Array | undefined,
+    replace: boolean,
+    limits: PutLimits,
+  ): Promise<void> {
+    const { group, files } = parts;
+    const { tag, name, size, checksum, node } = stage;
+    const host = this.#host;
+    const publishing = new RetryState(true);
+    let id: string | undefined;
+    files.claims.add(tag);
+    host.pending.begin();
+    try {
+      id = await commitEntry(host, stage, limits);
+      if (id === "full") throw createFullError();
+      // Raft changes its configuration after a whole batch of entries, and so after the catalog.
+      if (group.raft.status().appliedIndex < getStageIndex(id))
+        await host
+          .createRetryContext({ timeoutMs: limits.timeoutMs, signal: limits.signal })
+          .run((left) => group.raft.readIndex(left), new RetryState(true));
+      // `publish` decides, but a conflict that is known now saves the copies.
+      if (!replace && (group.stateMachine.files.find(name)?.checksum ?? checksum) !== checksum)
+        throw createExistsError(name);
+      const file = { id, size, checksum };
+      if (bytes === undefined) await files.adopt(file);
+      await collectMajority(
+        this.#context,
+        parts,
+        { ...file, node, ...(bytes && { bytes }) },
+        limits,
+      );
+      const publish = { type: "publish", ...file, replace } as const;
+      const result = await commitEntry(host, publish, limits, publishing);
+      if (result === "exists") throw createExistsError(name);
+      if (result !== id) throw createDroppedError();
+      id = undefined;
+    } catch (error) {
+      // If this entry is lost, the leader drops the file itself; see `dropAbandoned`.
+      if (id !== undefined && id !== "full")
+        commitEntry(host, { type: "drop", id }, { timeoutMs: limits.timeoutMs }).catch(ignore);
+      throw withOutcome(error, publishing.outcome);
+    } finally {
+      files.claims.delete(tag);
+      host.pending.end();
+      this.#replicating.release();
+    }
+  }
+}
+
+/** Yields the source in parts of at most a block, so that an abort takes effect between them. */
+async function* readSource(
+  source: PutSource,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void, void> {
+  const next = async (): Promise<Uint8Array | undefined> =>
+    ArrayBuffer.isView(source) ? undefined : (await orAborted(source.next(), signal)).value;
+  let size = 0;
+  for (
+    let chunk = ArrayBuffer.isView(source) ? source : await next();
+    chunk;
+    chunk = await next()
+  ) {
+    size += chunk.length;
+    if (size > maxFileBytes) {
+      const message = `The file has more than ${maxFileBytes} bytes, which is the limit. Split it.`;
+      throw new CoreError("OCTOPII_TOO_LARGE", message);
+    }
+    for (let at = 0; at < chunk.length; at += blockBytes) yield chunk.subarray(at, at + blockBytes);
+  }
+}
+
+const createFullError = (): CoreError =>
+  new CoreError("OCTOPII_NO_SPACE", `The cluster has ${maxFiles} files, its limit. Delete some.`);
+
+const createExistsError = (name: string): CoreError =>
+  new CoreError(
+    "OCTOPII_CORE_FILE_EXISTS",
+    `The file ${quoteStart(name)} exists with other content. Use another name, or pass replace: true.`,
+  );
+
+const createDroppedError = (): CoreError =>
+  new CoreError(
+    "OCTOPII_UNAVAILABLE",
+    "The file is not in the catalog: the leader has dropped it because this node was unreachable, or it was removed before a resent request arrived. Check outcome, and put it again.",
+  );

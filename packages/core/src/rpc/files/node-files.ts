@@ -1,0 +1,109 @@
+import { quoteStart } from "@octopii/common";
+import type { FileBackend, PutSource } from "../../protocol/create-files.js";
+import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
+import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
+import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
+import type { FileCatalog } from "../../replication/file-catalog.js";
+import { readIndexForClient } from "../../replication/read-index.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import type { FileInfo, PutOptions } from "../../types/files.js";
+import { commitEntry, type FileHost } from "./commit-entry.js";
+import type { FilePutter } from "./file-putter.js";
+
+const defaultListLimit = 1_000;
+
+/** Runs the calls on files that are made on this node, or sent to it by a client. */
+export class NodeFiles implements FileBackend {
+  readonly #host: FileHost;
+  readonly #putter: FilePutter;
+  readonly #isRemote: boolean;
+
+  constructor(host: FileHost, putter: FilePutter, isRemote = false) {
+    this.#host = host;
+    this.#putter = putter;
+    this.#isRemote = isRemote;
+  }
+
+  forClients(): NodeFiles {
+    return new NodeFiles(this.#host, this.#putter, true);
+  }
+
+  put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
+    return this.#putter.put(name, source, options);
+  }
+
+  async call(call: FileCall, signal: AbortSignal | undefined): Promise<unknown> {
+    const { type, name, after = "", limit = defaultListLimit } = call;
+    const attempts = this.#createAttempts(call, signal);
+    for (;;) {
+      const catalog = await read(attempts, (limits) => this.#catchUp(call, limits));
+      if (type === "list") return catalog.list(name, after, limit).map(toFileInfo);
+      const file = catalog.find(name);
+      if (type === "stat") return file && toFileInfo(file);
+      if (file === undefined) return false;
+      const state = new RetryState(true);
+      const entry = { type: "delete", id: file.id } as const;
+      const result = await commitEntry(this.#host, entry, attempts.limits, state);
+      // An attempt that may have run must not be followed by the deletion of a later file.
+      if (result === file.id || state.mayHaveRun) return true;
+    }
+  }
+
+  async *open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
+    const { name, start, end: last = Infinity } = request;
+    const attempt = async (limits: AttemptLimits) => {
+      const file = (await this.#catchUp(request, limits)).find(name);
+      if (file === undefined || file.id !== (request.id ?? file.id))
+        throw createNotFoundError(name, request.id !== undefined);
+      const end = Math.min(last + 1, file.size);
+      const chunks = this.#host.expectRunning().files.read(file, { start, end, signal });
+      const first = await chunks.next().catch(async (error: unknown) => {
+        if (!isCoreError(error, "OCTOPII_CORE_FILE_LOST")) throw error;
+        const current = (await this.#catchUp({ name }, limits)).find(name);
+        throw current?.id === file.id ? error : createChangedError(error);
+      });
+      return { file, chunks, first };
+    };
+    const { file, chunks, first } = await read(this.#createAttempts(request, signal), attempt);
+    try {
+      yield file;
+      if (!first.done) yield first.value;
+      yield* chunks;
+    } catch (error) {
+      // The caller resumes, and thereby learns whether the file is lost or was deleted.
+      throw isCoreError(error, "OCTOPII_CORE_FILE_LOST") ? createChangedError(error) : error;
+    } finally {
+      await chunks.return();
+    }
+  }
+
+  /** A client retries on another member, so its calls make one attempt here. */
+  #createAttempts({ timeoutMs }: FileRequest, signal: AbortSignal | undefined): RetryContext {
+    const limits = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
+    return this.#host.createRetryContext({ ...limits, retry: !this.#isRemote });
+  }
+
+  async #catchUp({ consistency }: FileRequest, limits: AttemptLimits): Promise<FileCatalog> {
+    const { group } = this.#host.expectRunning();
+    group.expectConsistentLog();
+    if (consistency === "stale") return group.stateMachine.files;
+    if (this.#isRemote) await readIndexForClient(group.raft, limits);
+    else await group.raft.readIndex({ lease: consistency === "lease", ...limits });
+    return group.stateMachine.files;
+  }
+}
+
+function read<Result>(
+  attempts: RetryContext,
+  attempt: (limits: AttemptLimits) => Promise<Result>,
+): Promise<Result> {
+  return attempts.run(attempt, new RetryState(true));
+}
+
+function createNotFoundError(name: string, wasOpen: boolean): CoreError {
+  const problem = wasOpen ? "was deleted or replaced while it was read" : "does not exist";
+  return new CoreError("OCTOPII_CORE_FILE_NOT_FOUND", `The file ${quoteStart(name)} ${problem}.`);
+}
+
+const createChangedError = (cause: CoreError): CoreError =>
+  new CoreError("OCTOPII_UNAVAILABLE", `The file may have changed. ${cause.message}`, { cause });

@@ -1,0 +1,129 @@
+import { objectOrEmpty } from "@octopii/common";
+import type { RpcContext, RpcRouter } from "@octopii/rpc";
+import type { Settings } from "../../options/settings.js";
+import type { Permissions } from "../../permissions/permissions.js";
+import { createFiles, type FileBackend } from "../../protocol/create-files.js";
+import { toRpcError } from "../../protocol/error-mapping.js";
+import {
+  claimsMethod,
+  copyMethod,
+  type FileCall,
+  fileCallMethod,
+  holdMethod,
+  holdsAllMethod,
+  type OpenRequest,
+  openFileMethod,
+  type PutRequest,
+  putFileMethod,
+  splitBytes,
+} from "../../protocol/file-methods.js";
+import type { FileKeeper } from "../../storage/files/file-keeper.js";
+import { CoreError } from "../../types/errors.js";
+import type { FileInfo, Files, PutOptions, PutProgress } from "../../types/files.js";
+import type { NodeOperation } from "../../types/operation.js";
+import { wrapHandler } from "../node-service.js";
+
+type Context = Settings<"allowFileClients"> & { readonly permissions: Permissions };
+
+const operations = { stat: "readFile", list: "listFiles", delete: "deleteFile" } as const;
+
+/** Registers the handlers of the calls on files that clients and other members make. */
+export function serveFiles(
+  router: RpcRouter,
+  { config, dependencies, permissions }: Context,
+  keeper: FileKeeper,
+  backend: FileBackend,
+): void {
+  const files = createFiles(backend);
+  function permit({ peer }: RpcContext, operation: NodeOperation, name: unknown): void {
+    if (typeof name !== "string") throw createMalformedError();
+    permissions.checkFileCall(peer, operation, name, dependencies.allowFileClients);
+  }
+  async function call(request: FileCall, { timeoutMs, signal }: PutOptions, context: RpcContext) {
+    if (!Object.hasOwn(operations, objectOrEmpty(request).type as string))
+      throw createMalformedError();
+    const { type, name, ...rest } = request;
+    permit(context, operations[type], name);
+    const options = { ...rest, timeoutMs, signal } as PutOptions;
+    return type === "list" ? files.list({ ...options, prefix: name }) : files[type](name, options);
+  }
+  router.handle(fileCallMethod, wrapHandler(call));
+  router.handleStream(openFileMethod, (requests, context) =>
+    respond(requests, async function* (request: OpenRequest) {
+      permit(context, "readFile", request.name);
+      const { start, end = start } = request;
+      if (![start, end].every(Number.isSafeInteger) || start < 0) throw createMalformedError();
+      for await (const message of backend.open(request, context.signal))
+        yield* ArrayBuffer.isView(message) ? splitBytes(message) : [message];
+    }),
+  );
+  router.handleStream(putFileMethod, (requests, context) =>
+    respond(requests, (request, rest) => {
+      permit(context, "putFile", (request as PutRequest).name);
+      return put(files, request as PutRequest, rest as AsyncIterable<Uint8Array>, context.signal);
+    }),
+  );
+  router.handleStream(copyMethod, (requests, { signal }) =>
+    respond(requests, (request) => keeper.reader.serve(request, signal)),
+  );
+  router.handle(holdMethod, (request) => keeper.hold(request).catch(throwRpcError));
+  router.handle(holdsAllMethod, (index) => keeper.holdsAll(config.id, index, { timeoutMs: 0 }));
+  router.handle(claimsMethod, () => [...keeper.claims]);
+}
+
+/** Passes a stream's first request and the remaining ones to `handle`, and converts its errors. */
+async function* respond<Request, Response>(
+  requests: AsyncIterable<Request>,
+  handle: (first: Request, rest: AsyncIterable<Request>) => AsyncIterable<Response>,
+): AsyncGenerator<Response, void, void> {
+  const iterator = requests[Symbol.asyncIterator]();
+  try {
+    const first = await iterator.next();
+    if (first.done || !first.value) throw createMalformedError();
+    // Without `return`, a put that closes its source does not cancel the call with it.
+    const next = (): Promise<IteratorResult<Request>> => iterator.next();
+    yield* handle(first.value, { [Symbol.asyncIterator]: () => ({ next }) });
+  } catch (error) {
+    throwRpcError(error);
+  }
+}
+
+/**
+ * Yields the latest progress of each member, so that a slow client queues none, then the result.
+ */
+async function* put(
+  files: Files,
+  { name, replace = false, timeoutMs, wantsProgress }: PutRequest,
+  source: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<PutProgress | FileInfo, void, void> {
+  const latest = new Map<number, PutProgress>();
+  let wake = (): void => undefined;
+  let isSettled = false;
+  const onProgress = (progress: PutProgress): void => {
+    if (!wantsProgress) return;
+    latest.set(progress.member, progress);
+    wake();
+  };
+  const onSettled = (): void => {
+    isSettled = true;
+    wake();
+  };
+  const result = files.put(name, source, { replace, timeoutMs, signal, onProgress } as PutOptions);
+  result.then(onSettled, onSettled);
+  while (!isSettled || latest.size > 0) {
+    if (latest.size === 0) await new Promise<void>((resolve) => (wake = resolve));
+    for (const progress of latest.values()) {
+      latest.delete(progress.member);
+      yield progress;
+    }
+  }
+  yield await result;
+}
+
+function throwRpcError(error: unknown): never {
+  throw toRpcError(error);
+}
+
+const createMalformedError = (): CoreError =>
+  new CoreError("OCTOPII_INVALID_INPUT", "The request is malformed. Use client.files.");

@@ -1,0 +1,162 @@
+import { getErrorCode, getErrorMessage, onAbort, sleep } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
+import type { Settings } from "../../options/settings.js";
+import { toCallerError } from "../../protocol/error-mapping.js";
+import {
+  type CopyRequest,
+  copyMethod,
+  splitBytes,
+  type WantedFile,
+} from "../../protocol/file-methods.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import type { CopyCleaner } from "./copy-cleaner.js";
+import type { CopyStore } from "./copy-store.js";
+
+export interface ReadOptions {
+  readonly start?: number;
+  /** Exclusive. */
+  readonly end?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface CopyReaderOwner {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+  readonly copies: CopyStore;
+  readonly cleaner: CopyCleaner;
+  /** Aborts when the node closes. */
+  readonly closed: AbortSignal;
+  load(): Promise<void>;
+  onDamage(id: string, error: unknown): void;
+}
+
+type Bytes = AsyncGenerator<Uint8Array, void, void>;
+
+/** Reads verified bytes from this node's copies and from those of the other members. */
+export class CopyReader {
+  readonly #context: Settings<"clock" | "scheduler">;
+  readonly #owner: CopyReaderOwner;
+  readonly #limits: ReturnType<typeof resolveShippingLaneOptions>;
+
+  constructor(context: Settings<"clock" | "scheduler">, owner: CopyReaderOwner) {
+    this.#context = context;
+    this.#owner = owner;
+    this.#limits = resolveShippingLaneOptions(context.config.shippingLane);
+  }
+
+  /**
+   * Reads from this node, and continues on another member wherever a copy fails. A file is thus
+   * readable even if every copy has a damaged block, unless it is the same one.
+   * @throws {CoreError} `FILE_LOST` if every member responded that it lacks a block, or else
+   *   `UNAVAILABLE`.
+   */
+  async *read(file: WantedFile, options: ReadOptions = {}): Bytes {
+    const { id, size, checksum, node } = file;
+    const { group, cleaner, closed } = this.#owner;
+    const { end = size, signal } = options;
+    const ownId = this.#context.config.id;
+    /** The members that have failed at the current offset. */
+    const failures = new Map<NodeId, unknown>();
+    const unpin = cleaner.pin(id);
+    try {
+      for (let start = options.start ?? 0; start < end; ) {
+        const members = listMembers(group.raft.status().configuration);
+        const preferred = [ownId, ...members.filter((one) => one === node), ...members];
+        const member = preferred.find((one) => !failures.has(one));
+        if (member === undefined) throw createReadError(id, failures);
+        const request = { id, size, checksum, start, end };
+        try {
+          const chunks =
+            member === ownId ? this.readOwn(request) : this.#fetch(member, request, signal);
+          for await (const chunk of chunks) {
+            signal?.throwIfAborted();
+            failures.clear();
+            start += chunk.length;
+            yield chunk;
+          }
+          failures.set(member, "Its copy ended early.");
+        } catch (error) {
+          for (const one of [signal, closed]) one?.throwIfAborted();
+          failures.set(member, toCallerError(error));
+        }
+      }
+    } finally {
+      unpin();
+    }
+  }
+
+  /** @throws {CoreError} `FILE_LOST` where this node's copy is missing or damaged. */
+  async *readOwn({ start, end, ...file }: CopyRequest): Bytes {
+    const { copies, cleaner, closed } = this.#owner;
+    await this.#owner.load();
+    if (!copies.has(file.id)) throw new CoreError("OCTOPII_CORE_FILE_LOST", "It has no copy.");
+    const unpin = cleaner.pin(file.id);
+    try {
+      for await (const block of copies.read(file, start, end)) {
+        closed.throwIfAborted();
+        yield block;
+      }
+    } catch (cause) {
+      closed.throwIfAborted();
+      // A process without free file descriptors says nothing about the copy.
+      if (["EMFILE", "ENFILE"].includes(getErrorCode(cause) as string))
+        throw new CoreError("OCTOPII_UNAVAILABLE", "It has too many open files.", { cause });
+      this.#owner.onDamage(file.id, cause);
+      throw new CoreError("OCTOPII_CORE_FILE_LOST", "Its copy is damaged.");
+    } finally {
+      unpin();
+    }
+  }
+
+  /** Yields the messages of `copyMethod`, at no more than the shipping lane's rate. */
+  async *serve(request: CopyRequest, signal: AbortSignal): Bytes {
+    const { scheduler } = this.#context.dependencies;
+    const { maxBytesPerSecond } = this.#limits;
+    let owedMs = 0;
+    for await (const block of this.readOwn(request))
+      for (const message of splitBytes(block)) {
+        yield message;
+        if (maxBytesPerSecond > 0) owedMs += (1_000 * message.length) / maxBytesPerSecond;
+        if (owedMs < 10) continue;
+        await sleep(scheduler, Math.round(owedMs), signal);
+        owedMs = 0;
+      }
+  }
+
+  async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {
+    const { scheduler } = this.#context.dependencies;
+    const stop = new AbortController();
+    const stopListening = onAbort(signal, (reason) => stop.abort(reason));
+    // A member whose disk hangs keeps its connection. The caller's own pauses do not count.
+    const watch = () =>
+      scheduler.setTimer(this.#limits.noProgressTimeoutMs, () =>
+        stop.abort(new Error("It stopped sending.")),
+      );
+    let timer = watch();
+    try {
+      signal?.throwIfAborted();
+      // These streams may be many and long, so they stay out of the slots of forwarded commands.
+      const calls = this.#owner.memberCalls.forServices;
+      for await (const chunk of calls.streamNow(member, copyMethod, [request], stop.signal)) {
+        timer.cancel();
+        yield chunk;
+        timer = watch();
+      }
+    } finally {
+      timer.cancel();
+      stopListening();
+    }
+  }
+}
+
+function createReadError(id: string, failures: Map<NodeId, unknown>): CoreError {
+  const reasons = [...failures].map(([member, one]) => `Node ${member}: ${getErrorMessage(one)}`);
+  const message = `No member delivered the file with ID ${id}. ${reasons.join(" ")}`;
+  return [...failures.values()].every((one) => isCoreError(one, "OCTOPII_CORE_FILE_LOST"))
+    ? new CoreError("OCTOPII_CORE_FILE_LOST", `${message} Put the file again, or delete it.`)
+    : new CoreError("OCTOPII_UNAVAILABLE", `${message} Retry when the members are connected.`);
+}

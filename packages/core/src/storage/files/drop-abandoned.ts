@@ -1,0 +1,47 @@
+import type { NodeId } from "@octopii/interfaces";
+import { encodeFileEntry } from "../../protocol/envelope.js";
+import { type FileRecord, getTag } from "../../protocol/file-entry.js";
+import { claimsMethod } from "../../protocol/file-methods.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { type Feature, roundMs } from "../../types/feature.js";
+
+/** Most puts end before the leader has to check them. */
+const youngRounds = 2;
+/** Rounds are counted instead of time, so that a leader that was paused drops nothing. */
+const silentRounds = 30;
+const limits = { timeoutMs: roundMs };
+
+/**
+ * Makes the leader drop the staged files whose puts have ended, or whose nodes stay silent. Such a
+ * file would otherwise block the members' health and every change of voters. A wrong drop only
+ * fails the put, because `drop` does not affect a published file.
+ */
+export function dropAbandoned(parts: { group: RaftGroup; memberCalls: MemberCalls }): Feature {
+  const { group, memberCalls } = parts;
+  /** The rounds since each staged file was last known to be claimed. */
+  let ages = new Map<string, number>();
+  async function check(node: NodeId, files: readonly FileRecord[]): Promise<void> {
+    const listClaims = async () => memberCalls.callNow(node, claimsMethod, undefined, limits);
+    const tags = await listClaims().catch(() => null);
+    const drops = files.map(async ({ id }) => {
+      if (tags?.includes(getTag(id))) ages.set(id, 0);
+      else if (tags !== null || (ages.get(id) ?? 0) >= silentRounds)
+        await group.propose(encodeFileEntry({ type: "drop", id }), limits);
+    });
+    // The next round repeats a drop that has failed.
+    await Promise.allSettled(drops);
+  }
+  return {
+    runRound() {
+      const all = group.stateMachine.files.listStaged();
+      const staged = all.length > 0 && group.raft.status().role === "leader" ? all : [];
+      ages = new Map(staged.map(({ id }) => [id, (ages.get(id) ?? 0) + 1]));
+      const old = staged.filter(({ id }) => (ages.get(id) as number) >= youngRounds);
+      for (const node of new Set(old.map((file) => file.node))) {
+        const files = old.filter((file) => file.node === node);
+        void check(node, files);
+      }
+    },
+  };
+}

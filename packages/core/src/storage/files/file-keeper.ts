@@ -1,0 +1,365 @@
+import { PendingWork, Semaphore, settlesWithin } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import type { Index } from "@octopii/raft";
+import type { Settings } from "../../options/settings.js";
+import { type FileContent, type FileRecord, getStageIndex } from "../../protocol/file-entry.js";
+import {
+  type HoldRequest,
+  type HoldState,
+  holdsAllMethod,
+  type WantedFile,
+} from "../../protocol/file-methods.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import type { AttemptLimits } from "../../protocol/retry.js";
+import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
+import type { Feature } from "../../types/feature.js";
+import type { FilesStatus } from "../../types/files.js";
+import { CopyCleaner } from "./copy-cleaner.js";
+import { CopyReader, type ReadOptions } from "./copy-reader.js";
+import { CopyStore } from "./copy-store.js";
+import { type MissingFile, MissingFiles } from "./missing-files.js";
+import { scrubCopies } from "./scrub-copies.js";
+
+/** How long `hold` waits before it responds with its progress. */
+export const holdPollMs = 200;
+/** A member whose disk is slower than the majority's refuses further holds, and fetches later. */
+const maxTransfers = 512;
+const maxWorkers = 32;
+/** Each fetch of a large file buffers a few MiB, so the background runs only a few of them. */
+const largeFileBytes = 256 * 1024;
+const maxLargeFetches = 3;
+/** The put itself sends a staged file to the voters, and no member may have it yet. */
+const stagedRounds = 2;
+const lostRounds = 10;
+const alarmRounds = 60;
+
+type Context = Settings<"clock" | "scheduler" | "fileSystem" | "logger">;
+interface Parts {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+}
+
+interface Transfer {
+  readonly stop: AbortController;
+  done: Promise<void>;
+  bytes: number;
+}
+
+const ignore = (): void => undefined;
+
+/**
+ * Makes this node's copies follow the catalog: it fetches the missing and damaged ones, and removes
+ * the deleted ones. It touches no disk until the cluster has a file.
+ *
+ * A put may have counted a copy on a disk that this node has lost since. The put staged its file
+ * before that, so any later read index covers it. A starting node therefore reports that it is
+ * incomplete until it holds every file up to a read index, including the staged ones.
+ */
+export class FileKeeper implements Feature {
+  readonly copies: CopyStore;
+  readonly cleaner: CopyCleaner;
+  readonly reader: CopyReader;
+  /** The tags of the puts that this node is running. */
+  readonly claims: Set<string> = new Set();
+  /** Aborts when the node closes. */
+  readonly closed: AbortSignal;
+  readonly #context: Context;
+  readonly #parts: Parts;
+  readonly #catalog: FileCatalog;
+  readonly #closer = new AbortController();
+  /** The changes of the directory, which must end before it is unlocked. */
+  readonly #writes = new PendingWork();
+  readonly #missing = new MissingFiles();
+  /** They stay until a whole copy replaces them, because their other blocks may be the last. */
+  readonly #damaged = new Set<string>();
+  readonly #transfers = new Map<string, Transfer>();
+  readonly #largeFetches = new Semaphore(maxLargeFetches);
+  #loading: Promise<void> | null = null;
+  #isLoaded = false;
+  /** The node is complete once it holds every file up to this index. Null until a read index. */
+  #requiredIndex: Index | null = null;
+  #isReadingIndex = false;
+  /** What remains of the background's pass through the missing files. */
+  #pass: Iterator<MissingFile> | null = null;
+  #workers = 0;
+  #round = 0;
+  #lacksSpace = false;
+
+  constructor(context: Context, parts: Parts) {
+    const { config, dependencies } = context;
+    this.#context = context;
+    this.#parts = parts;
+    this.#catalog = parts.group.stateMachine.files;
+    this.closed = this.#closer.signal;
+    const { directory, minFreeBytes } = config;
+    this.copies = new CopyStore({ directory, minFreeBytes, fileSystem: dependencies.fileSystem });
+    this.cleaner = new CopyCleaner(this.#catalog, this.copies);
+    this.reader = new CopyReader(context, {
+      ...parts,
+      copies: this.copies,
+      cleaner: this.cleaner,
+      closed: this.closed,
+      load: () => this.load(),
+      onDamage: (id, error) => this.#onDamage(id, error),
+    });
+    this.#catalog.subscribe((change) => this.#onChange(change));
+    if (this.#catalog.index > 0) void this.#catchUp();
+  }
+
+  /** Resolves once the copies on the disk are known. */
+  load(): Promise<void> {
+    this.#loading ??= this.track(async () => {
+      await this.copies.load();
+      this.#isLoaded = true;
+      this.#reconcile();
+      void scrubCopies(this.#context, this.#catalog, this);
+    }).catch((error: unknown) => {
+      this.#loading = null;
+      throw error;
+    });
+    return this.#loading;
+  }
+
+  /** Runs work that changes the directory. It must end soon after {@link closed} has aborted. */
+  async track<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.closed.throwIfAborted();
+    this.#writes.begin();
+    try {
+      return await work();
+    } finally {
+      this.#writes.end();
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closer.abort(closedNodeError());
+    for (const { stop } of this.#transfers.values()) stop.abort(closedNodeError());
+    return this.#writes.waitUntilIdle();
+  }
+
+  /** See {@link CopyReader.read}. */
+  read(file: WantedFile, options?: ReadOptions): AsyncGenerator<Uint8Array, void, void> {
+    return this.reader.read(file, options);
+  }
+
+  /**
+   * Keeps the copies that left the catalog after `getIndex()`, until the result is called.
+   * @param options - With `yieldsToSpace`, they are removed once a file does not fit.
+   */
+  retain(getIndex: () => Index, options: { readonly yieldsToSpace: boolean }): () => void {
+    return this.cleaner.retain({ getIndex, ...options });
+  }
+
+  /** Handles `holdMethod`. */
+  async hold(file: HoldRequest): Promise<HoldState> {
+    const { config, dependencies } = this.#context;
+    if (!this.#isLoaded) await this.load();
+    if (this.#transfers.size >= maxTransfers && !this.#transfers.has(file.id))
+      throw new CoreError("OCTOPII_BUSY", `Node ${config.id} is storing too many files.`);
+    await settlesWithin(this.#fetch(file), holdPollMs, dependencies.scheduler);
+    // This directory may be a stand-in for the voter's, which would be healthy without the file.
+    if (this.#parts.group.raft.isRecovering)
+      throw new CoreError("OCTOPII_UNAVAILABLE", `The directory of node ${config.id} has no vote.`);
+    if (this.#holds(file.id)) return { bytes: file.size, isDurable: true };
+    return { bytes: this.#transfers.get(file.id)?.bytes ?? 0, isDurable: false };
+  }
+
+  /** Makes the bytes that `copies.receive` has stored the copy of a staged file. */
+  async adopt({ id }: FileContent): Promise<void> {
+    while (this.#transfers.has(id)) await this.#transfers.get(id)?.done.catch(ignore);
+    await this.#store(id, () => this.copies.adopt(id));
+  }
+
+  /** Whether a member has applied `index`, and holds every file that was staged up to it. */
+  async holdsAll(member: NodeId, index: Index, limits: AttemptLimits): Promise<boolean> {
+    const { group, memberCalls } = this.#parts;
+    if (member !== this.#context.config.id)
+      return memberCalls.callNow(member, holdsAllMethod, index, limits);
+    await this.load();
+    return group.raft.status().appliedIndex >= index && !this.#missing.hasAnyUpTo(index);
+  }
+
+  /** Returns undefined while the cluster has had no file, as far as this node knows. */
+  status(): FilesStatus | undefined {
+    const { index, count, bytes } = this.#catalog;
+    if (index === 0) return undefined;
+    const missing = this.#missing;
+    let missingBytes = missing.bytes;
+    for (const [id, transfer] of this.#transfers)
+      if (missing.has(id)) missingBytes -= transfer.bytes;
+    const isComplete = this.#requiredIndex !== null && !missing.hasAnyUpTo(this.#requiredIndex);
+    const lostCount = missing.lost.size;
+    return { count, bytes, missingCount: missing.size, missingBytes, lostCount, isComplete };
+  }
+
+  listMissing(): { file: FileRecord; isLost: boolean }[] {
+    const missing = this.#missing;
+    return [...missing.values()].map(({ file }) => ({ file, isLost: missing.lost.has(file.id) }));
+  }
+
+  runRound(): void {
+    if (this.#catalog.index === 0 || this.closed.aborted) return;
+    this.#round++;
+    if (this.#requiredIndex === null) void this.#catchUp();
+    else this.#startWorkers();
+    this.track(() => this.cleaner.run(this.closed)).catch((error: unknown) =>
+      this.#context.dependencies.logger.warn({ error }, "Failed to remove a deleted file"),
+    );
+    this.#updateAlarm();
+  }
+
+  #holds(id: string): boolean {
+    return this.copies.has(id) && !this.#damaged.has(id);
+  }
+
+  /** Fetching waits for the read index, because a replay passes files that are long deleted. */
+  async #catchUp(): Promise<void> {
+    if (this.#isReadingIndex) return;
+    this.#isReadingIndex = true;
+    const { config, dependencies } = this.#context;
+    try {
+      await this.load();
+      const timeoutMs = config.electionTimeoutMs;
+      this.#requiredIndex = await this.#parts.group.raft.readIndex({ timeoutMs });
+      this.#startWorkers();
+    } catch (error) {
+      if (!this.#isLoaded && !this.closed.aborted)
+        dependencies.logger.warn({ error }, "Failed to list the copies of files");
+    }
+    this.#isReadingIndex = false;
+  }
+
+  #onChange(change: CatalogChange): void {
+    if (this.#requiredIndex === null && this.#round === 0) void this.#catchUp();
+    if (!this.#isLoaded) return;
+    if (change.type === "restored") return this.#reconcile();
+    const { file } = change;
+    if (change.type !== "removed") return this.#require(file);
+    this.#forget(file.id);
+  }
+
+  #reconcile(): void {
+    const { staged, published } = this.#catalog.view();
+    for (const { file } of this.#missing.values())
+      if (this.#catalog.isGone(file.id)) this.#forget(file.id);
+    for (const file of [...staged, ...published])
+      if (!this.#missing.has(file.id)) this.#require(file);
+    for (const id of this.copies.ids) this.cleaner.review(id);
+  }
+
+  #require(file: FileRecord): void {
+    if (this.#holds(file.id)) return;
+    const dueRound = this.#round + (this.#catalog.isStaged(file.id) ? stagedRounds : 0);
+    this.#missing.add({ file, sinceRound: this.#round, dueRound });
+  }
+
+  #forget(id: string): void {
+    this.#missing.delete(id);
+    this.#damaged.delete(id);
+    this.#transfers.get(id)?.stop.abort(createGoneError());
+    this.cleaner.review(id);
+  }
+
+  #onDamage(id: string, error: unknown): void {
+    const file = this.#catalog.get(id);
+    if (file === undefined || this.#damaged.has(id)) return;
+    this.#context.dependencies.logger.warn({ id, error }, "A copy of a file is damaged");
+    this.#damaged.add(id);
+    this.#require(file);
+    // A put may have counted this copy.
+    if (this.#requiredIndex !== null)
+      this.#requiredIndex = Math.max(this.#requiredIndex, getStageIndex(id));
+  }
+
+  /** Resolves once this node holds the file. */
+  async #fetch(file: HoldRequest): Promise<void> {
+    if (this.#holds(file.id)) return;
+    if (this.#catalog.isGone(file.id)) throw createGoneError();
+    await (this.#transfers.get(file.id)?.done ??
+      this.#store(file.id, (transfer) => {
+        const { signal } = transfer.stop;
+        const chunks = file.bytes === undefined ? this.read(file, { signal }) : [file.bytes];
+        const onBytes = (bytes: number): number => (transfer.bytes = bytes);
+        return this.copies.write(file, chunks, { signal, onBytes });
+      }));
+  }
+
+  #store(id: string, write: (transfer: Transfer) => Promise<void>): Promise<void> {
+    const transfer: Transfer = { stop: new AbortController(), bytes: 0, done: Promise.resolve() };
+    this.#transfers.set(id, transfer);
+    transfer.done = this.track(async () => {
+      await write(transfer);
+      this.#damaged.delete(id);
+      this.#missing.delete(id);
+      this.cleaner.review(id);
+    }).finally(() => this.#transfers.delete(id));
+    return transfer.done;
+  }
+
+  #startWorkers(): void {
+    this.#pass ??= this.#missing.values();
+    const count = Math.min(maxWorkers - this.#workers, this.#missing.size);
+    for (let started = 0; started < count; started++) void this.#work();
+  }
+
+  /** A worker ends at a failure, so that an outage costs a few attempts in a round. */
+  async #work(): Promise<void> {
+    this.#workers++;
+    while (!this.closed.aborted) {
+      const missing = this.#pass?.next().value as MissingFile | undefined;
+      if (missing === undefined) {
+        this.#pass = null;
+        break;
+      }
+      if (missing.dueRound <= this.#round && !(await this.#fetchMissing(missing))) break;
+    }
+    this.#workers--;
+  }
+
+  async #fetchMissing(missing: MissingFile): Promise<boolean> {
+    const { file } = missing;
+    const isLarge = file.size > largeFileBytes;
+    missing.dueRound = Infinity;
+    try {
+      if (isLarge) await this.#largeFetches.acquire(this.closed);
+      await this.#fetch(file).finally(() => isLarge && this.#largeFetches.release());
+      this.#lacksSpace = false;
+      return true;
+    } catch (error) {
+      this.#context.dependencies.logger.debug({ id: file.id, error }, "Failed to fetch a file");
+      this.#lacksSpace ||= isCoreError(error, "OCTOPII_NO_SPACE");
+      const isLost = isCoreError(error, "OCTOPII_CORE_FILE_LOST") && (await this.#isLive(file));
+      if (isLost && this.#missing.has(file.id)) this.#missing.lost.add(file.id);
+      missing.dueRound = this.#round + (isLost ? lostRounds : 1);
+      return isLost;
+    }
+  }
+
+  /** The others may lack a file because it is only staged, or because they have deleted it. */
+  async #isLive({ id, name }: FileRecord): Promise<boolean> {
+    if (this.#catalog.isStaged(id)) return false;
+    const timeoutMs = this.#context.config.electionTimeoutMs;
+    const isPublished = (): boolean => this.#catalog.find(name)?.id === id;
+    return this.#parts.group.raft.readIndex({ timeoutMs }).then(isPublished, () => false);
+  }
+
+  #updateAlarm(): void {
+    const { alarms } = this.#parts.group;
+    for (const { file, sinceRound } of this.#missing.values()) {
+      if (this.#round - sinceRound < alarmRounds) break;
+      if (this.#catalog.isStaged(file.id)) continue;
+      let remedy = "It is fetching them. If it makes no progress, start the members that are down.";
+      if (this.#lacksSpace) remedy = "Its disk has no room for them. Add space, or delete files.";
+      if (this.#missing.lost.size > 0)
+        remedy = 'No member has some. Put those in "octopii files missing" again, or delete them.';
+      const message = `Node ${this.#context.config.id} has lacked files for a minute. ${remedy}`;
+      return alarms.raise({ type: "filesMissing", message });
+    }
+    alarms.clear("filesMissing");
+  }
+}
+
+const createGoneError = (): CoreError =>
+  new CoreError("OCTOPII_UNAVAILABLE", "The file has been dropped or deleted.");

@@ -1,0 +1,71 @@
+import { Readable } from "node:stream";
+import { ChunkReader } from "@octopii/common";
+import { expect, it } from "vitest";
+import { decodeEnvelope, encodeFileEntry } from "../../src/protocol/envelope.js";
+import type { FileEntry, StageEntry } from "../../src/protocol/file-entry.js";
+import { encodeCatalog, FileCatalog } from "../../src/replication/file-catalog.js";
+
+const stage = (tag: number, name = "f", digit = "a"): StageEntry => ({
+  type: "stage",
+  tag: String(tag).padStart(16, "0"),
+  name,
+  size: 1,
+  checksum: digit.repeat(64),
+  createdAt: 0,
+  node: 1,
+});
+
+function setUp() {
+  const catalog = new FileCatalog();
+  const apply = (entry: FileEntry) => catalog.apply(catalog.index + 1, entry) as string;
+  const publish = (id: string, replace = false) =>
+    apply({ type: "publish", id, replace, size: 1, checksum: "a".repeat(64) });
+  return { catalog, apply, publish };
+}
+
+const restore = (catalog: FileCatalog, chunks: Iterable<Uint8Array>) =>
+  catalog.restore(new ChunkReader(Readable.from(chunks)));
+
+it("lets no resent entry affect a later put", () => {
+  const { catalog, apply, publish } = setUp();
+  const first = apply(stage(1));
+  expect(apply(stage(1))).toBe(first);
+  expect([publish(first), publish(first)]).toEqual([first, first]);
+  apply({ type: "drop", id: first });
+  expect(catalog.find("f")?.id).toBe(first);
+  apply({ type: "delete", id: first });
+  const second = apply(stage(2));
+  apply({ type: "delete", id: second });
+  expect(publish(second)).toBe(second);
+  expect([publish(first, true), apply({ type: "delete", id: first })]).toEqual(["", ""]);
+  expect(catalog.view()).toMatchObject({ staged: [], published: [{ id: second }] });
+});
+
+it("drops a file that conflicts, and gives equal content its new ID", () => {
+  const { catalog, apply, publish } = setUp();
+  const [first, other, equal] = [apply(stage(1)), apply(stage(2, "f", "b")), apply(stage(3))];
+  expect([publish(first), publish(other), publish(equal)]).toEqual([first, "exists", equal]);
+  expect([first, other, equal].map((id) => catalog.isGone(id))).toEqual([true, true, false]);
+  expect([catalog.count, catalog.bytes]).toEqual([1, 1]);
+});
+
+it("encodes a view that later entries do not change, and never goes back", async () => {
+  const { catalog, apply, publish } = setUp();
+  expect([...encodeCatalog(catalog.view())]).toEqual([]);
+  for (let tag = 0; tag < 1_200; tag++) publish(apply(stage(tag, `\ufeff${tag}`)));
+  const id = apply(stage(1_200));
+  const view = catalog.view();
+  publish(id);
+  const copy = new FileCatalog();
+  await restore(copy, encodeCatalog(view));
+  expect(copy.view()).toEqual(view);
+  expect([copy.isStaged(id), copy.bytes]).toEqual([true, 1_200]);
+  await restore(catalog, encodeCatalog(view));
+  expect(catalog.apply(view.index, stage(1_200))).toBeNull();
+  expect(catalog.find("f")?.id).toBe(id);
+});
+
+it("rejects an entry before cluster version 2, or with an ID that is a path", () => {
+  expect(decodeEnvelope(encodeFileEntry(stage(1)), 1).kind).toBe("malformed");
+  expect(decodeEnvelope(encodeFileEntry({ type: "drop", id: "../log" })).kind).toBe("malformed");
+});
