@@ -3,6 +3,7 @@ import {
   copyError,
   findOptionsError,
   formatValue,
+  getBackoffMs,
   getErrorMessage,
   toAbortError,
 } from "@octopii/common";
@@ -64,7 +65,7 @@ export class RetryState {
   /** The error of the last attempt that was retried. */
   lastError: unknown;
   readonly #isIdempotent: boolean;
-  #delayMs = 1;
+  #retries = 0;
 
   /** @param isIdempotent - Whether the call may run twice, or is deduplicated. */
   constructor(isIdempotent: boolean) {
@@ -77,9 +78,9 @@ export class RetryState {
     if (!isRetryable(error, this.#isIdempotent)) return null;
     this.lastError = error;
     // The first retries are quick, because another member or the next leader may be ready.
-    const delayMs = getErrorKind(error) === "overload" ? maxRetryDelayMs : this.#delayMs;
-    this.#delayMs = Math.min(2 * delayMs, maxRetryDelayMs);
-    return delayMs;
+    // After an overload, this retry and all later ones have the longest delay.
+    if (getErrorKind(error) === "overload") this.#retries = Infinity;
+    return getBackoffMs(this.#retries++, 1, maxRetryDelayMs);
   }
 
   /** The outcome of the call if it fails now, with no attempt in flight. */

@@ -1,4 +1,11 @@
-import { getErrorCode, getErrorMessage, onAbort, orAborted, sleep } from "@octopii/common";
+import {
+  getBackoffMs,
+  getErrorCode,
+  getErrorMessage,
+  onAbort,
+  orAborted,
+  sleep,
+} from "@octopii/common";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { BackupDestination } from "./types.js";
 
@@ -135,6 +142,6 @@ async function sendWithRetries<Result>(
       timer = null;
       stopListening();
     }
-    await sleep(scheduler, firstRetryDelayMs * 2 ** retries, signal);
+    await sleep(scheduler, getBackoffMs(retries, firstRetryDelayMs), signal);
   }
 }

@@ -97,17 +97,6 @@ export function resolveOptions<Config>(
   return config;
 }
 
-/** Returns `table` with other defaults, so that options can amend an earlier configuration. */
-export function withDefaults<Config>(
-  table: OptionTable<Config>,
-  defaults: Config,
-): OptionTable<Config> {
-  const entries = Object.entries<readonly [unknown, Rule]>(table);
-  return Object.fromEntries(
-    entries.map(([name, [, expects]]) => [name, [defaults[name as keyof Config], expects]]),
-  ) as unknown as OptionTable<Config>;
-}
-
 /** The `details` of an error thrown by {@link OptionValidator.throwIfInvalid}. */
 type InvalidOptionsDetails = {
   /** One phrase for each problem, as in the error message. */

@@ -10,7 +10,6 @@ import {
   positive,
   type Rule,
   text,
-  withDefaults,
 } from "../src/index.js";
 
 describe("rules", () => {
@@ -27,15 +26,6 @@ describe("rules", () => {
   ])("accepts only %s", (expected, rule, valid, invalid) => {
     expect(rule.expected).toBe(expected);
     expect([...valid, ...invalid].filter(rule.accepts)).toEqual(valid);
-  });
-});
-
-describe("withDefaults", () => {
-  it("replaces the defaults of a table and keeps its rules", () => {
-    const size = integer(1);
-    expect(withDefaults<{ size: number }>({ size: [1, size] }, { size: 5 })).toEqual({
-      size: [5, size],
-    });
   });
 });
 

@@ -1,4 +1,4 @@
-import { getErrorMessage, quoteForShell } from "@octopii/common";
+import { getBackoffMs, getErrorMessage, quoteForShell } from "@octopii/common";
 import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import type { TaskContext } from "@octopii/runtime";
@@ -54,7 +54,7 @@ export async function joinCluster(
   let committed: number | null = null;
   try {
     for (
-      let delayMs = pollDelayMs.initial;
+      let retries = 0;
       raft.stoppedBy === null && !listMembers(raft.status().configuration).includes(config.id);
     ) {
       try {
@@ -87,8 +87,7 @@ export async function joinCluster(
         logger.warn({ seedAddress, error }, cause);
         onFailure(cause);
       }
-      await sleep(delayMs);
-      delayMs = Math.min(2 * delayMs, pollDelayMs.max);
+      await sleep(getBackoffMs(retries++, pollDelayMs.initial, pollDelayMs.max));
     }
   } finally {
     onFailure(null);

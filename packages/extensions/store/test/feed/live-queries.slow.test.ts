@@ -1,10 +1,10 @@
-import { RangeIndex } from "@octopii/common";
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
 import { encodeKey } from "../../src/data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
 import { encodeEntry } from "../../src/data/machine/entry.js";
+import { RangeIndex } from "../../src/features/feed/range-index.js";
 import type { LiveSubscription } from "../../src/features/feed/shared-query.js";
 import { defineStore, table } from "../../src/index.js";
 import { startCounter } from "../remote/support.js";

@@ -6,6 +6,7 @@
  *
  * A retry cannot help a caller that holds the handle itself. Close a file before replacing it.
  */
+
 import {
   chmodSync,
   lstatSync,
@@ -16,6 +17,7 @@ import {
 } from "node:fs";
 import { rename as nodeRename, rm as nodeRm, unlink as nodeUnlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { getBackoffMs } from "@octopii/common";
 import { errnoCode } from "./callbacks.js";
 
 /** About 5 s in total. A missing permission has the same codes, and is reported that much later. */
@@ -26,7 +28,7 @@ const maxDelayMs = 100;
 function getRetryDelayMs(error: unknown, retries: number): number {
   const isBusy = /^E(PERM|BUSY|ACCES|NOTEMPTY)$/.test(errnoCode(error) ?? "");
   if (process.platform !== "win32" || !isBusy) throw error;
-  if (retries < maxRetries) return Math.min(2 ** retries, maxDelayMs);
+  if (retries < maxRetries) return getBackoffMs(retries, 1, maxDelayMs);
   if (error instanceof Error)
     error.message += " (close the programs that have it open, and check its permissions)";
   throw error;

@@ -1,3 +1,4 @@
+import { getBackoffMs } from "@octopii/common";
 import type { Random, Scheduler, Timer } from "@octopii/interfaces";
 
 /** The bounds of the exponential backoff. */
@@ -11,14 +12,13 @@ export class Backoff {
   readonly #options: BackoffOptions;
   readonly #scheduler: Scheduler;
   readonly #random: Random;
-  #delayMs: number;
+  #retries = 0;
   #timer: Timer | null = null;
 
   constructor(options: BackoffOptions, scheduler: Scheduler, random: Random) {
     this.#options = options;
     this.#scheduler = scheduler;
     this.#random = random;
-    this.#delayMs = options.minMs;
   }
 
   get isPaused(): boolean {
@@ -30,15 +30,15 @@ export class Backoff {
    * the connection was so short-lived that it counts as a failed dial.
    */
   lost(aliveMs: number): void {
-    if (aliveMs > this.#options.maxMs) this.#delayMs = this.#options.minMs;
+    if (aliveMs > this.#options.maxMs) this.#retries = 0;
     else if (aliveMs < this.#options.minMs) this.pause();
   }
 
   pause(): void {
+    const limitMs = getBackoffMs(this.#retries++, this.#options.minMs, this.#options.maxMs);
     // Wait 50% to 100% of the delay, so that peers that disconnected together do not redial
     // together.
-    const delayMs = this.#delayMs / 2 + (this.#random.uint32() % (this.#delayMs / 2 + 1));
-    this.#delayMs = Math.min(this.#delayMs * 2, this.#options.maxMs);
+    const delayMs = limitMs / 2 + (this.#random.uint32() % (limitMs / 2 + 1));
     this.#timer?.cancel();
     this.#timer = this.#scheduler.setTimer(delayMs, () => {
       this.#timer = null;
@@ -54,6 +54,6 @@ export class Backoff {
   /** Cancels the current wait and resets the delay to its minimum. */
   reset(): void {
     this.end();
-    this.#delayMs = this.#options.minMs;
+    this.#retries = 0;
   }
 }

@@ -1,4 +1,4 @@
-import { getErrorMessage, writeU32 } from "@octopii/common";
+import { getBackoffMs, getErrorMessage, writeU32 } from "@octopii/common";
 import type { Connection, Scheduler, Stream, Timer, Transport } from "@octopii/interfaces";
 import { FrameStream } from "../frame-stream.js";
 import { connectToPeer } from "./connect-to-peer.js";
@@ -84,7 +84,7 @@ export class BulkConnection {
   #sharedBytes = 0;
   #transfers = 0;
   #idleMs = 0;
-  #retryMs = retryMs.min;
+  #retries = 0;
   #retryAt = Number.NEGATIVE_INFINITY;
   #failedAt = Number.NEGATIVE_INFINITY;
   #isClosed = false;
@@ -247,13 +247,14 @@ export class BulkConnection {
 
   #fail(reason: string): void {
     const { clock, logger } = this.#dependencies;
-    const fields = { peer: this.#member.shared.peer.nodeId, reason, retryMs: this.#retryMs };
+    const delayMs = getBackoffMs(this.#retries, retryMs.min, retryMs.max);
+    const fields = { peer: this.#member.shared.peer.nodeId, reason, retryMs: delayMs };
     this.#failedAt = clock.now();
     // The extra dials for a backlog neither lengthen the delay nor fill the log.
     if (this.#failedAt >= this.#retryAt) {
       logger.info(fields, "Bulk traffic to a peer cannot use TCP");
-      this.#retryAt = this.#failedAt + this.#retryMs;
-      this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
+      this.#retryAt = this.#failedAt + delayMs;
+      this.#retries++;
     }
     if (this.#connection !== null) this.#reportAbandoned();
     this.#end(reason);
@@ -262,7 +263,7 @@ export class BulkConnection {
   }
 
   #forgetFailures(): void {
-    this.#retryMs = retryMs.min;
+    this.#retries = 0;
     this.#retryAt = Number.NEGATIVE_INFINITY;
     this.#failingSince = null;
     this.#hasWarned = false;

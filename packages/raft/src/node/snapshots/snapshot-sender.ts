@@ -1,4 +1,4 @@
-import { orAborted, sleep } from "@octopii/common";
+import { getBackoffMs, orAborted, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { SnapshotReport } from "../../core/input-output.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
@@ -158,10 +158,7 @@ export class SnapshotSender {
       retry.pinnedUntil ??=
         this.#context.dependencies.clock.now() + this.#context.config.snapshotResumeMs;
       const failures = ++retry.failures;
-      const retryMs = Math.min(
-        retryAfterMs.max,
-        retryAfterMs.min * 2 ** Math.min(10, failures - 1),
-      );
+      const retryMs = getBackoffMs(failures - 1, retryAfterMs.min, retryAfterMs.max);
       const details = { peer: to, index: retry.snapshot.index, failures, retryMs, error };
       this.#context.dependencies.logger?.warn(details, "Failed to send a snapshot; retrying");
       await sleep(this.#context.dependencies.scheduler, retryMs, cancellation);

@@ -1,6 +1,7 @@
-import { between, integer, resolveOptions, withDefaults } from "@octopii/common";
+import { between, integer, resolveOptions } from "@octopii/common";
 import type { OptionTable } from "@octopii/interfaces";
 import { createOptionsError } from "../errors.js";
+import { withDefaults } from "../with-defaults.js";
 
 /** The behaviour of a link, which is one direction between two hosts. */
 export interface LinkOptions {

@@ -1,4 +1,4 @@
-import { getErrorCode, getErrorMessage, RangeIndex } from "@octopii/common";
+import { getErrorCode, getErrorMessage } from "@octopii/common";
 import { StoreError } from "../../definition/errors.js";
 import type { ReleaseGate } from "../../schema/release-gate.js";
 import type { StoreParts } from "../../schema/store-parts.js";
@@ -15,6 +15,7 @@ import {
   readChanges,
 } from "./history.js";
 import { catchUpTimeoutMs, type FeedRequest, heartbeatMs } from "./messages.js";
+import { RangeIndex } from "./range-index.js";
 
 /** A watch on the node that serves it. */
 export interface Subscription {

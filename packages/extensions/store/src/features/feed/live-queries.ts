@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { describeCause, type LiveBudget, RangeIndex, watchAsyncContext } from "@octopii/common";
+import { describeCause, type LiveBudget, watchAsyncContext } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
@@ -10,6 +10,7 @@ import { schemaKey } from "../../schema/stored-schema.js";
 import { GroupCaller } from "./group-caller.js";
 import { LiveGroup } from "./live-group.js";
 import type { LiveRequest, RawResult } from "./messages.js";
+import { RangeIndex } from "./range-index.js";
 import { createEmptyReads, type ReadDependencies } from "./read-set.js";
 import {
   checkRelease,

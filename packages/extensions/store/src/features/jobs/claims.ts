@@ -14,8 +14,8 @@ import { recordStarts } from "./rate-limit.js";
 import {
   addStack,
   describeFailure,
-  getBackoffMs,
   getCreationTime,
+  getRetryDelayMs,
   otherReleaseDelayMs,
 } from "./shared.js";
 
@@ -177,7 +177,7 @@ function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): vo
   if (error !== undefined) job.error = isFinal ? addStack(error, stack, host.maxCallBytes) : error;
   countAttempt(writer, job, isWaiting ? 0 : 1);
   if (isFinal) return writer.finish(report.id, job, "failed");
-  const delayMs = retryAfterMs ?? getBackoffMs(retryDelayMs, job.attempts, host.random);
+  const delayMs = retryAfterMs ?? getRetryDelayMs(retryDelayMs, job.attempts, host.random);
   writer.requeue(report.id, job, writer.tx.now + delayMs);
 }
 
@@ -232,7 +232,7 @@ export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRo
   else if (isFinal) writer.finish(id, job, "failed");
   else if (interruptions === 1) putBack(writer, id, job);
   else {
-    const delayMs = getBackoffMs(policy.retryDelayMs, interruptions - 1, host.random);
+    const delayMs = getRetryDelayMs(policy.retryDelayMs, interruptions - 1, host.random);
     writer.requeue(id, job, writer.tx.now + delayMs);
   }
   if (job.state === "failed") host.onDeadLetter?.(writer, id, job);

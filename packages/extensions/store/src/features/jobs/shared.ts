@@ -1,4 +1,10 @@
-import { getErrorCode, getMessageWithCause, objectOrEmpty } from "@octopii/common";
+import {
+  addJitter,
+  getBackoffMs,
+  getErrorCode,
+  getMessageWithCause,
+  objectOrEmpty,
+} from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { maxRetryDelayMs } from "../../definition/job-settings.js";
@@ -36,9 +42,8 @@ export function createId(now: number, random: Random): string {
 export const getCreationTime = (id: string): number => Number.parseInt(id.slice(0, timeDigits), 16);
 
 /** Returns the delay after `attempts` have failed: exponential backoff with jitter. */
-export function getBackoffMs(retryDelayMs: number, attempts: number, random: Random): number {
-  const delayMs = Math.min(retryDelayMs * 2 ** (attempts - 1), maxRetryDelayMs);
-  return Math.ceil(delayMs * (1 - random.uint32() / 2 ** 33));
+export function getRetryDelayMs(retryDelayMs: number, attempts: number, random: Random): number {
+  return addJitter(getBackoffMs(attempts - 1, retryDelayMs, maxRetryDelayMs), random);
 }
 
 /** Returns bounded, encodable text for any thrown value. */

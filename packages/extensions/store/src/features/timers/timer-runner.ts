@@ -14,7 +14,7 @@ import {
   addStack,
   describeFailure,
   describeStack,
-  getBackoffMs,
+  getRetryDelayMs,
   inputsTable,
   otherReleaseDelayMs,
   timerPrefix,
@@ -289,7 +289,7 @@ export class TimerRunner {
     const { maxAttempts, retryDelayMs } = this.#options;
     const isFinal = attempts >= maxAttempts || isRejection(error) || !isAccepted;
     if (isFinal) this.#makeDeadLetter(tx, timer, error);
-    else moveTimer(tx, timer, { dueAt: tx.now + getBackoffMs(retryDelayMs, attempts, random) });
+    else moveTimer(tx, timer, { dueAt: tx.now + getRetryDelayMs(retryDelayMs, attempts, random) });
     return { attempts, error, isFinal };
   }
 

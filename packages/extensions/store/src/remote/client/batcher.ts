@@ -1,4 +1,5 @@
 import {
+  getBackoffMs,
   getErrorMessage,
   isObject,
   onAbort,
@@ -95,7 +96,7 @@ interface Group {
   /** The attempts that ended without a response. The calls may have crashed or blocked a node. */
   lostAttempts: number;
   /** The next delay for calls that wait for an index, or for the deletion of expired rows. */
-  backlogDelayMs: number;
+  backlogRetries: number;
 }
 
 const maxPendingCalls = 100_000;
@@ -296,7 +297,7 @@ export class Batcher {
       attempts: 0,
       retries: new RetryState(true),
       lostAttempts: 0,
-      backlogDelayMs: firstBacklogDelayMs,
+      backlogRetries: 0,
     };
     this.#groups.add(group);
     this.#work.begin();
@@ -356,7 +357,7 @@ export class Batcher {
     const leftMs = group.timeoutMs - this.#getAgeMs(group);
     if (batch === null || leftMs <= 0) return;
     const isSuspect = group.attempts + group.lostAttempts > 0;
-    this.#schedule(group, hedgeDelayMs * 2 ** group.attempts++, () => this.#hedge(group));
+    this.#schedule(group, getBackoffMs(group.attempts++, hedgeDelayMs), () => this.#hedge(group));
     let handle: () => void;
     try {
       const response = await this.#send(isSuspect ? { ...batch, isSuspect } : batch, leftMs);
@@ -477,8 +478,10 @@ export class Batcher {
     group.retries = new RetryState(true);
     group.retries.lastError = backlog;
     if (!isComplete) return this.#enqueue(group);
-    this.#retry(group, group.backlogDelayMs);
-    group.backlogDelayMs = Math.min(2 * group.backlogDelayMs, maxBacklogDelayMs);
+    this.#retry(
+      group,
+      getBackoffMs(group.backlogRetries++, firstBacklogDelayMs, maxBacklogDelayMs),
+    );
   }
 
   #timeOut(group: Group): void {

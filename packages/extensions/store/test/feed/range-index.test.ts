@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { RangeIndex } from "../src/range-index.js";
+import { RangeIndex } from "../../src/features/feed/range-index.js";
 
 const aKey = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 3 });
 const aStep = fc
