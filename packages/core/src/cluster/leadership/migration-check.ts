@@ -89,9 +89,12 @@ export class MigrationCheck {
     const timeoutMs = this.#context.config.electionTimeoutMs;
     const index = await raft.readIndex({ timeoutMs }).catch(() => null);
     if (wasBehind && index !== null) this.#isBehind = false;
-    if (index === null || !stateMachine.canQuery || !this.#isDue()) return;
-    this.gap = this.describeGap();
-    if (this.gap !== null) return;
+    if (index === null) return;
+    // Reading the stored version can reveal damage, so it precedes the check of the state machine.
+    const gap = this.describeGap();
+    if (!stateMachine.canQuery || !this.#isDue()) return;
+    this.gap = gap;
+    if (gap !== null) return;
     if (rollout.mayTry !== undefined && !isMatching(rollout.stored, rollout.release.version)) {
       const mayTry = await rollout.mayTry().catch(() => false);
       if (!mayTry || !stateMachine.canQuery || !this.#isDue() || this.describeGap()) return;

@@ -14,6 +14,7 @@ interface Parts extends Pick<StoreParts, "cluster" | "executor" | "clock" | "sch
   readonly caller: Caller;
   readonly jobs: JobService;
   readonly leadership: Leadership;
+  readonly schema: { close(): void };
   readonly feed: { close(): void };
   readonly engine: Engine;
 }
@@ -40,6 +41,7 @@ export class Shutdown {
    * still execute or forward them.
    */
   async drain(signal: AbortSignal): Promise<void> {
+    this.#parts.schema.close();
     onAbort(signal, () => this.#stopCalls());
     this.#isDraining = true;
     // Jobs still run here only if the runtime or the cluster was closed instead of the node.
