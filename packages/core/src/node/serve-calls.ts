@@ -17,7 +17,7 @@ export function serveCalls(
   proposer: Proposer,
   backups: NodeBackups,
   files: NodeFiles,
-  calls: Pick<ServedNode, "query" | "operate" | "listRevoked" | "snapshot">,
+  calls: Pick<ServedNode, "query" | "operate" | "listRevoked" | "snapshot" | "status">,
 ): void {
   const { context } = life;
   const { router } = running.rpc;
@@ -30,7 +30,6 @@ export function serveCalls(
       const retries = life.createRetryContext(options);
       return retries.run(() => purgeLogOnRequest(context, running, retries, propose));
     },
-    status: () => life.status(),
     getLastCommit: () => running.group.raft.lastCommit,
   };
   serveNode(router, served, context.config.maxEntryBytes);
