@@ -1,5 +1,4 @@
 import {
-  containsInheritedName,
   describeIssues,
   type Issue,
   isThenable,
@@ -8,6 +7,7 @@ import {
   validateInput,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
+import { containsInheritedName } from "./contains-inherited-name.js";
 import { createAsyncError } from "./define-store.js";
 import { StoreError } from "./errors.js";
 

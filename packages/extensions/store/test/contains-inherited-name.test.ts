@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { containsInheritedName } from "../src/index.js";
+import { containsInheritedName } from "../src/definition/contains-inherited-name.js";
 
 it("finds every name that a plain object inherits", () => {
   const names = Object.getOwnPropertyNames(Object.prototype);
