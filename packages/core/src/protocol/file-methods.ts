@@ -71,6 +71,10 @@ export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutProgress | 
     response: cborCodec<PutProgress | FileInfo>(),
   });
 
+/** See `Client.listMissingFilesAt`. */
+export const missingFilesMethod: Method<void, (FileInfo & { readonly isLost: boolean })[]> =
+  defineMethod("octopii.file-missing", { request: voidCodec, response: cborCodec() });
+
 /** A file, and the member that is most likely to have it. */
 export type WantedFile = FileContent & { readonly node?: NodeId };
 /** `bytes` is the whole content of a small file, which saves the fetch. */

@@ -11,6 +11,7 @@ import {
   fileCallMethod,
   holdMethod,
   holdsAllMethod,
+  missingFilesMethod,
   type OpenRequest,
   openFileMethod,
   type PutRequest,
@@ -68,6 +69,7 @@ export function serveFiles(
   );
   router.handle(holdMethod, (request) => keeper.hold(request).catch(throwRpcError));
   router.handle(holdsAllMethod, (index) => keeper.holdsAll(config.id, index, { timeoutMs: 0 }));
+  router.handle(missingFilesMethod, () => keeper.listMissing(1_000));
   router.handle(claimsMethod, () => [...keeper.claims]);
 }
 

@@ -2,7 +2,12 @@ import { PendingWork, Semaphore, settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import type { Settings } from "../../options/settings.js";
-import { type FileContent, type FileRecord, getStageIndex } from "../../protocol/file-entry.js";
+import {
+  type FileContent,
+  type FileRecord,
+  getStageIndex,
+  toFileInfo,
+} from "../../protocol/file-entry.js";
 import {
   type HoldRequest,
   type HoldState,
@@ -15,7 +20,7 @@ import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
-import type { FilesStatus } from "../../types/files.js";
+import type { FileInfo, FilesStatus } from "../../types/files.js";
 import { CopyCleaner } from "./copy-cleaner.js";
 import { CopyReader, type ReadOptions } from "./copy-reader.js";
 import { CopyStore } from "./copy-store.js";
@@ -194,9 +199,14 @@ export class FileKeeper implements Feature {
     return { count, bytes, missingCount: missing.size, missingBytes, lostCount, isComplete };
   }
 
-  listMissing(): { file: FileRecord; isLost: boolean }[] {
-    const missing = this.#missing;
-    return [...missing.values()].map(({ file }) => ({ file, isLost: missing.lost.has(file.id) }));
+  /** Lists published files of which this node has no intact copy, the lost ones first. */
+  listMissing(limit: number): (FileInfo & { readonly isLost: boolean })[] {
+    const { lost } = this.#missing;
+    return Array.from(this.#missing.values(), ({ file }) => file)
+      .filter(({ id }) => !this.#catalog.isStaged(id))
+      .sort((a, b) => Number(lost.has(b.id)) - Number(lost.has(a.id)))
+      .slice(0, limit)
+      .map((file) => ({ ...toFileInfo(file), isLost: lost.has(file.id) }));
   }
 
   runRound(): void {
