@@ -9,7 +9,9 @@ import { getMimeType } from "hono/utils/mime";
 
 const publicFolder = new URL("../public/", import.meta.url);
 /** The page must load while no node can serve it, so that the visitor can start one. */
-const pageFiles = readdirSync(publicFolder).filter((name) => name.includes("."));
+const pageFiles = readdirSync(publicFolder, { recursive: true, encoding: "utf8" }).filter((name) =>
+  name.includes("."),
+);
 
 const headers = {
   // Another site could hide this page in a frame, and lead the visitor to click its buttons. Those

@@ -11,8 +11,9 @@ const rejections = { SOLD_OUT: "Not enough is left in stock." };
  */
 async function send(control, path, { key, timeoutMs, ...request }) {
   const headers = { "Idempotency-Key": key };
-  for (;;) {
-    const signal = AbortSignal.timeout(timeoutMs);
+  for (let retries = 0; ; retries++) {
+    // The timeout grows, so that a cluster that is only slow gets to respond.
+    const signal = AbortSignal.timeout(timeoutMs + 500 * retries);
     const response = await fetch(path, { ...request, headers, signal }).catch(Response.error);
     const result = await response.json().catch(() => null);
     if (response.ok && result) return result;
@@ -37,7 +38,7 @@ async function uploadPhoto(button, product, file) {
   say(button, `Copying ${(file.size / 1e6).toFixed(1)} MB to a second node…`);
   // Read the file now. If it changed on disk, every retry would fail.
   const bytes = await file.arrayBuffer();
-  const path = `/api/products/${product}/photo`;
+  const path = `/api/photos/${product}`;
   const request = { method: "PUT", body: bytes, key: crypto.randomUUID(), timeoutMs: 60_000 };
   await send(button, path, request);
   say(button, "The photo is on at least two nodes.");
@@ -66,12 +67,12 @@ function addProduct(name) {
   return card;
 }
 
-function showProduct(name, { cents, stock, photo }) {
+function showProduct(name, { cents, stock, photoChecksum }) {
   const card = byId(`product-${name}`) ?? addProduct(name);
   card.querySelector("h2").textContent = `${name} ${money(cents)}`;
   card.querySelector(".stock").textContent = `${stock.toLocaleString("en")} left`;
   const image = card.querySelector("img");
-  const source = photo ? `/api/photos/${photo}` : `/products/${name}.svg`;
+  const source = photoChecksum ? `/api/photos/${name}?${photoChecksum}` : `/products/${name}.svg`;
   if (image.getAttribute("src") !== source) image.setAttribute("src", source);
 }
 

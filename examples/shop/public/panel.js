@@ -65,16 +65,23 @@ function showNode(node, outage) {
   };
 }
 
-/** Shows a bar for each photo that the node has or is fetching. */
+/** The most bytes that each node has lacked since it last had every photo. */
+const backlogs = new Map();
+
+/** Shows how much of its backlog a node has fetched. */
 async function showCopies(id) {
   const response = await fetch(`/api/nodes/${id}/photos`, { signal: AbortSignal.timeout(1_000) });
   if (!response.ok) return;
-  const shares = await response.json();
-  const bars = shares.map((value) => Object.assign(document.createElement("progress"), { value }));
-  const label = bars.length > 0 ? "Photos" : "No photos yet";
-  byId(`node-${id}`)
-    .querySelector(".copies")
-    .replaceChildren(label, ...bars);
+  const { count = 0, missingBytes = 0 } = (await response.json()) ?? {};
+  const backlog = missingBytes === 0 ? 0 : Math.max(missingBytes, backlogs.get(id) ?? 0);
+  backlogs.set(id, backlog);
+  const copies = byId(`node-${id}`).querySelector(".copies");
+  if (count === 0 && backlog === 0) return copies.replaceChildren("No photos yet");
+  const bar = document.createElement("progress");
+  bar.value = backlog === 0 ? 1 : 1 - missingBytes / backlog;
+  bar.ariaLabel = `Photos on node ${id}`;
+  const label = `${count} ${count === 1 ? "photo" : "photos"}`;
+  copies.replaceChildren(backlog === 0 ? label : "Copying", bar);
 }
 
 function showSummary({ summary, outage }) {

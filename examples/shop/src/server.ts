@@ -1,21 +1,24 @@
 /** One node of the shop. `octopii dev` runs this file three times, with the OCTOPII_* variables. */
+import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
-import { closeOnSignal, createNode, readEnvironment } from "@octopii/core";
+import { closeOnSignal, createNode, type FilesStatus, readEnvironment } from "@octopii/core";
 import { createHttpHandler, toErrorResponse, toEventStream } from "@octopii/http";
+import { defineService, unary } from "@octopii/rpc";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { secureHeaders } from "hono/secure-headers";
-import { createPhotos, onRequest } from "./photos.js";
 import { shop } from "./shop.js";
 
-const node = createNode(readEnvironment(), { stateMachine: shop.create(), onRequest });
+const tuning = { shippingLane: { maxBytesPerSecond: 2_000_000 } }; // So that you can watch a copy.
+const node = createNode({ ...readEnvironment(), tuning }, { stateMachine: shop.create() });
 const client = shop.client(node);
-const photos = createPhotos(node);
+// An RPC service, through which any node can read another's progress with the photos.
+const copies = defineService("copies", { get: unary<void, FilesStatus | null>() });
+node.serve(copies, { get: () => node.status().files ?? null });
 await node.start();
-void photos.catchUp();
 
 // Only the leader ships. If it stops, the next leader finds the same orders in the state.
 node.whileLeader(async (signal) => {
@@ -45,23 +48,24 @@ app.post("/api/orders", async (c) => {
   return c.json(await client.placeOrder(JSON.parse(body), { idempotencyKey }));
 });
 
-app.put("/api/products/:product/photo", async (c) => {
+app.put("/api/photos/:product", async (c) => {
+  const { product } = c.req.param();
   const bytes = Buffer.from(await c.req.arrayBuffer());
   if (!findImageType(bytes)) return refuse(415, "The file is not a PNG, JPEG or WebP image.");
-  const checksum = await photos.save(bytes).catch(console.warn);
-  if (!checksum) return refuse(503, "The photo could not be stored on two nodes.");
-  await client.setPhoto({ product: c.req.param("product"), checksum });
-  return c.json({ checksum, nodeId: node.id });
+  await client.getProduct(product); // Rejects an unknown product before its file is stored.
+  const { checksum } = await node.files.put(`photos/${product}`, bytes, { replace: true });
+  await client.setPhoto({ product, checksum });
+  return c.json({ checksum });
 });
 
-app.get("/api/photos/:checksum{[0-9a-f]{64}}", async (c) => {
-  const bytes = await photos.read(c.req.param("checksum")).catch(console.warn);
-  if (!bytes) return refuse(404, "No running node has this photo.");
+app.get("/api/photos/:product", async (c) => {
+  const stream = await node.files.open(`photos/${c.req.param("product")}`, { timeoutMs: 2_000 });
+  const bytes = await buffer(stream);
   return c.body(bytes, 200, { "Content-Type": findImageType(bytes) ?? "application/octet-stream" });
 });
 
 app.get("/api/nodes/:id{[1-9]}/photos", async (c) =>
-  c.json(await photos.getProgress(Number(c.req.param("id")))),
+  c.json(await node.service(copies, Number(c.req.param("id"))).get(undefined, { timeoutMs: 500 })),
 );
 
 app.mount("/dashboard", createHttpHandler(node).fetch);

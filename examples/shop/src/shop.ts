@@ -2,8 +2,8 @@
 import { defineStateMachine, listKeys, Rejection } from "@octopii/core";
 import { z } from "zod";
 
-/** `photo` is the checksum of a file that the nodes keep beside their state. */
-type Product = { cents: number; stock: number; photo?: string };
+/** A photo is a replicated file. Its checksum is here so that open pages notice a new one. */
+type Product = { cents: number; stock: number; photoChecksum?: string };
 type Order = { customer: string; product: string; quantity: number; shippedBy?: number };
 
 export const shop = defineStateMachine({
@@ -56,7 +56,7 @@ export const shop = defineStateMachine({
     setPhoto: {
       access: "internal",
       run({ products }, { product, checksum }: { product: string; checksum: string }) {
-        findProduct(products, product).photo = checksum;
+        findProduct(products, product).photoChecksum = checksum;
       },
     },
   },
@@ -71,7 +71,7 @@ export const shop = defineStateMachine({
       };
     },
     listUnshipped: ({ unshipped }) => listKeys(unshipped, { limit: 100 }),
-    listPhotos: ({ products }) => [...products.values()].flatMap(({ photo }) => photo ?? []),
+    getProduct: ({ products }, name: string) => findProduct(products, name),
   },
 });
 

@@ -224,8 +224,8 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await screenshot("demo");
   await page.uncheck("#keep-ordering");
   await waitForMessage("#product-tea", "The photo is on at least two nodes.");
-  const { photo } = (await readPage(shop.url)).products.tea ?? {};
-  await page.locator(`#product-tea img[src$="${photo}"]`).waitFor();
+  const { photoChecksum } = (await readPage(shop.url)).products.tea ?? {};
+  await page.locator(`#product-tea img[src$="${photoChecksum}"]`).waitFor();
   await waitForPictures();
 
   // An order that waits for a quorum replaces the confirmation of the one before it.

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import {
   createPhoto,
   hash,
+  hashPhoto,
   nodeIds,
   postOrder,
   putPhoto,
@@ -48,8 +49,7 @@ test("loses and repeats no order, and keeps every photo, while its leaders are k
       const photo = createPhoto(500_000);
       const checksum = hash(photo);
       await send(() => putPhoto(shop.url, "tea", photo));
-      const holders = nodeIds.filter((id) => shop.hashCopy(id, checksum) === checksum);
-      expect(holders.length).toBeGreaterThanOrEqual(2);
+      expect((await shop.listHolders(photo)).length).toBeGreaterThanOrEqual(2);
       checksums.push(checksum);
     }
   }
@@ -83,10 +83,10 @@ test("loses and repeats no order, and keeps every photo, while its leaders are k
       .poll(async () => (await readPage(shop.getNodeUrl(id))).orders[0], waitLimit)
       .toMatchObject({ number: firstOrderCount + numbers.length, shippedBy: expect.any(Number) });
     const { products } = await readPage(shop.getNodeUrl(id));
-    expect(products.tea).toMatchObject({ stock: 10_000 - numbers.length, photo: newest });
-    await expect.poll(() => shop.hashCopy(id, newest), waitLimit).toBe(newest);
-    // A node that was down never fetches a photo that has since been replaced.
-    for (const checksum of checksums)
-      expect([checksum, undefined]).toContain(shop.hashCopy(id, checksum));
+    expect(products.tea).toMatchObject({ stock: 10_000 - numbers.length, photoChecksum: newest });
+    expect(await hashPhoto(shop.getNodeUrl(id), "tea")).toBe(newest);
+    await expect
+      .poll(() => shop.readFiles(id), waitLimit)
+      .toMatchObject({ count: 1, missingCount: 0 });
   }
 });

@@ -1,10 +1,12 @@
 import { spawn } from "node:child_process";
 import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
+import { readdir, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { FilesStatus } from "@octopii/core";
 import { expect, vi } from "vitest";
 
 export const example = fileURLToPath(new URL("..", import.meta.url));
@@ -19,7 +21,7 @@ export const createPhoto = (size: number) =>
 
 /** The value of the shop's live query. */
 export interface Page {
-  products: Record<string, { stock: number; photo?: string }>;
+  products: Record<string, { stock: number; photoChecksum?: string }>;
   orders: { number: number; customer: string; shippedBy?: number }[];
 }
 
@@ -55,10 +57,21 @@ export async function startShop() {
       const request = { method: "POST", headers: { origin: url } };
       expect((await fetch(`${url}/demo/nodes/${id}/${action}`, request)).status).toBe(204);
     },
-    /** Returns the checksum of a node's copy of a photo, or undefined if it has none. */
-    hashCopy(id: number, checksum: string) {
-      const path = join(directory, `node-${id}`, "data", "files", checksum);
-      return existsSync(path) ? hash(readFileSync(path)) : undefined;
+    /** Returns what a node reports about its files, or null if it has never seen one. */
+    async readFiles(id: number) {
+      return (await (await fetch(`${url}/api/nodes/${id}/photos`)).json()) as FilesStatus | null;
+    },
+    /** Lists the nodes whose disks have a photo, which must fit in one block of 1 MiB. */
+    async listHolders(photo: Buffer) {
+      const holders: number[] = [];
+      for (const id of nodeIds) {
+        const folder = join(directory, `node-${id}`, "data", "blobs");
+        // A node creates the folder with its first copy, and removes replaced copies at any time.
+        const names = await readdir(folder, { recursive: true }).catch(() => []);
+        const reads = names.map((name) => readFile(join(folder, name)).catch(() => undefined));
+        if ((await Promise.all(reads)).some((copy) => copy?.includes(photo))) holders.push(id);
+      }
+      return holders;
     },
     async close() {
       dev.kill();
@@ -75,7 +88,13 @@ export function postOrder(url: string, order: object, key: string = randomUUID()
 
 export function putPhoto(url: string, product: string, bytes: Uint8Array, type = "image/jpeg") {
   const request = { method: "PUT", headers: { "Content-Type": type }, body: Buffer.from(bytes) };
-  return fetch(`${url}/api/products/${product}/photo`, request);
+  return fetch(`${url}/api/photos/${product}`, request);
+}
+
+/** Returns the checksum of the response to a request for a product's photo. */
+export async function hashPhoto(url: string, product: string): Promise<string> {
+  const response = await fetch(`${url}/api/photos/${product}`);
+  return hash(new Uint8Array(await response.arrayBuffer()));
 }
 
 /** Returns the first value of the live query. */
