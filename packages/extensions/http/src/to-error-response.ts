@@ -10,6 +10,8 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_INVALID_INPUT", 400],
   ["OCTOPII_STORE_INVALID_VALUE", 400],
   ["OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", 400],
+  ["OCTOPII_CORE_FILE_NOT_FOUND", 404],
+  ["OCTOPII_CORE_FILE_EXISTS", 409],
   ["OCTOPII_TOO_LARGE", 413],
   ["OCTOPII_CLOSED", 503],
   ["OCTOPII_TIMEOUT", 503],
@@ -32,6 +34,7 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  *   The data of `UNIQUE_VIOLATION` has only the `table` and the `index`. A bigint becomes a
  *   string, and a set, a map or a typed array becomes an array.
  * - Invalid input or JSON has 400 or 413, with a `message`.
+ * - A file that does not exist has 404, and one that must not be replaced has 409.
  * - A call that may succeed later or on another node has 503, or 507 if the store is full. Unless
  *   its `outcome` is `failed`, a command may have been applied, so repeat it with the same
  *   idempotency key.

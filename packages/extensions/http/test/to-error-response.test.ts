@@ -49,6 +49,8 @@ describe("toErrorResponse", () => {
     [{ getResponse: () => ({ body: "a secret" }) }, 500, { code: "INTERNAL_ERROR" }],
     [Object.create(null), 500, { code: "INTERNAL_ERROR" }],
     [new StoreRejection("LOW", [5n, new Set([1])]), 409, { code: "LOW", data: ["5", [1]] }],
+    [{ code: "OCTOPII_CORE_FILE_NOT_FOUND" }, 404, { code: "OCTOPII_CORE_FILE_NOT_FOUND" }],
+    [{ code: "OCTOPII_CORE_FILE_EXISTS" }, 409, { code: "OCTOPII_CORE_FILE_EXISTS" }],
     [{ code: "FST_ERR_VALIDATION", statusCode: 400 }, 400, { code: "FST_ERR_VALIDATION" }],
     [{ expose: true, statusCode: 413, message: "Too large." }, 413, { message: "Too large." }],
     [
