@@ -28,7 +28,6 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Build",
     items: linkTo(
       ...listFolder("build", "state-machine", "change-your-code", "hand-written"),
-      "guides/registry",
       "migrate-from-rust",
     ),
   },

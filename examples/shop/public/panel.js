@@ -76,12 +76,13 @@ async function showCopies(id) {
   const backlog = missingBytes === 0 ? 0 : Math.max(missingBytes, backlogs.get(id) ?? 0);
   backlogs.set(id, backlog);
   const copies = byId(`node-${id}`).querySelector(".copies");
-  if (count === 0 && backlog === 0) return copies.replaceChildren("No photos yet");
+  // A photo counts once its upload is confirmed, but a node that lacks nothing has it before that.
+  const isCopying = [...backlogs.values()].some((bytes) => bytes > 0);
+  if (count === 0 && !isCopying) return copies.replaceChildren("No photos yet");
   const bar = document.createElement("progress");
   bar.value = backlog === 0 ? 1 : 1 - missingBytes / backlog;
   bar.ariaLabel = `Photos on node ${id}`;
-  const label = `${count} ${count === 1 ? "photo" : "photos"}`;
-  copies.replaceChildren(backlog === 0 ? label : "Copying", bar);
+  copies.replaceChildren(backlog === 0 ? "Photos" : "Copying", bar);
 }
 
 function showSummary({ summary, outage }) {
@@ -106,7 +107,8 @@ async function watchCluster() {
     for (const node of nodes) showNode(node, description.outage);
     showSummary(description);
     const responding = nodes.filter(({ appliedIndex }) => appliedIndex !== null);
-    // A node that stops meanwhile keeps its last bars.
+    for (const { id, isRunning } of nodes) if (!isRunning) backlogs.delete(id);
+    // A node that stops meanwhile keeps its last bar.
     await Promise.allSettled(responding.map(({ id }) => showCopies(id)));
   } catch {
     byId("nodes").replaceChildren();

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
-import { closeOnSignal, createNode, type FilesStatus, readEnvironment } from "@octopii/core";
+import { closeOnSignal, createNode, type NodeStatus, readEnvironment } from "@octopii/core";
 import { createHttpHandler, toErrorResponse, toEventStream } from "@octopii/http";
 import { defineService, unary } from "@octopii/rpc";
 import { Hono } from "hono";
@@ -16,7 +16,7 @@ const tuning = { shippingLane: { maxBytesPerSecond: 2_000_000 } }; // So that yo
 const node = createNode({ ...readEnvironment(), tuning }, { stateMachine: shop.create() });
 const client = shop.client(node);
 // An RPC service, through which any node can read another's progress with the photos.
-const copies = defineService("copies", { get: unary<void, FilesStatus | null>() });
+const copies = defineService("copies", { get: unary<void, NodeStatus["files"] | null>() });
 node.serve(copies, { get: () => node.status().files ?? null });
 await node.start();
 

@@ -75,7 +75,7 @@ export const shop = defineStateMachine({
   },
 });
 
-function findProduct(products: Map<string, Product>, name: string): Product {
+function findProduct(products: ReadonlyMap<string, Product>, name: string): Product {
   const product = products.get(name);
   if (product === undefined) throw new Rejection("No such product.", { code: "NO_SUCH_PRODUCT" });
   return product;

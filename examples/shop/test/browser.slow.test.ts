@@ -221,6 +221,7 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await waitForMessage("#order", "is placed.");
   await upload(await takePhoto(page, "tea"));
   await page.locator('progress[value^="0."]').first().waitFor();
+  await page.locator('progress[value="1"]').first().waitFor();
   await screenshot("demo");
   await page.uncheck("#keep-ordering");
   await waitForMessage("#product-tea", "The photo is on at least two nodes.");

@@ -6,7 +6,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { FilesStatus } from "@octopii/core";
+import type { NodeStatus } from "@octopii/core";
 import { expect, vi } from "vitest";
 
 export const example = fileURLToPath(new URL("..", import.meta.url));
@@ -59,7 +59,9 @@ export async function startShop() {
     },
     /** Returns what a node reports about its files, or null if it has never seen one. */
     async readFiles(id: number) {
-      return (await (await fetch(`${url}/api/nodes/${id}/photos`)).json()) as FilesStatus | null;
+      return (await (await fetch(`${url}/api/nodes/${id}/photos`)).json()) as
+        | NodeStatus["files"]
+        | null;
     },
     /** Lists the nodes whose disks have a photo, which must fit in one block of 1 MiB. */
     async listHolders(photo: Buffer) {
