@@ -39,8 +39,8 @@ describe("the documentation", { timeout }, () => {
     const example = loadExample("README.md", "defineStateMachine", {
       "7301": String(await reservePort()),
     });
-    await expectOutput(example, "2");
-    await expectOutput(example, "4");
+    await expectOutput(example, "2\nHello");
+    await expectOutput(example, "4\nHello");
   });
 
   it("calls a service on a node's port", async () => {

@@ -71,7 +71,7 @@ it("runs the README's examples after its install line", { timeout }, async ({ sk
     expect(result.code, result.output).toBe(0);
     outputs.push(result.stdout.trim());
   }
-  expect(outputs).toEqual(["2", "1 tea\n2 coffee", "Hello, Ada"]);
+  expect(outputs).toEqual(["2\nHello", "1 tea\n2 coffee", "Hello, Ada"]);
 
   const names = listPublicPackages(repositoryRoot).map(({ manifest }) => listEntries(manifest)[0]);
   const imports = names.map((entry) => `import "${entry?.specifier}";`).join("\n");
