@@ -34,13 +34,19 @@ export function createClientFiles(
       }),
     async put(name, source, { signal, onProgress, replace, timeoutMs = requestTimeoutMs }) {
       const request = { name, replace, timeoutMs, wantsProgress: onProgress !== undefined };
+      const sourceErrors: unknown[] = [];
       // The channel can send an array again, on another node.
       const messages = ArrayBuffer.isView(source)
         ? [request, ...splitBytes(source)]
-        : prependRequest(request, source);
-      for await (const response of channel.stream(putFileMethod, messages, signal && { signal })) {
-        if ("checksum" in response) return response;
-        onProgress?.(response);
+        : prependRequest(request, source, sourceErrors);
+      try {
+        for await (const reply of channel.stream(putFileMethod, messages, signal && { signal })) {
+          if ("checksum" in reply) return reply;
+          onProgress?.(reply);
+        }
+      } catch (error) {
+        // RPC wraps the source's error, and cannot know that a put without its end has no effect.
+        throw sourceErrors.length > 0 ? sourceErrors[0] : error;
       }
       const message = "The node ended the put without a result. Check the file with stat().";
       throw new CoreError("OCTOPII_INTERNAL", message, { outcome: "unknown" });
@@ -51,7 +57,13 @@ export function createClientFiles(
 async function* prependRequest(
   request: PutRequest,
   source: AsyncIterable<Uint8Array>,
+  errors: unknown[],
 ): AsyncGenerator<PutRequest | Uint8Array, void, void> {
   yield request;
-  for await (const chunk of source) yield* splitBytes(chunk);
+  try {
+    for await (const chunk of source) yield* splitBytes(chunk);
+  } catch (error) {
+    errors.push(error);
+    throw error;
+  }
 }
