@@ -22,8 +22,6 @@ export interface Container {
   readonly startupProbe: Probe;
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
-  readonly securityContext: { readonly readOnlyRootFilesystem: boolean };
-  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
 }
 
 export interface SecretVolume {
@@ -54,9 +52,7 @@ export interface Manifest {
   /** The headless service. */
   readonly Service: Resource<{ readonly publishNotReadyAddresses?: boolean }>;
   readonly StatefulSet: Resource<{
-    readonly serviceName: string;
     readonly replicas: number;
-    readonly podManagementPolicy?: string;
     readonly template: { readonly metadata: { readonly labels: unknown }; readonly spec: PodSpec };
   }>;
   readonly [kind: string]: Resource;
