@@ -1,6 +1,7 @@
 import { encodeWithin } from "@octopii/common";
-import { type Codec, cborCodec } from "@octopii/rpc";
+import type { Codec } from "@octopii/rpc";
 import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.js";
+import { createStoredCodec } from "./stored-codec.js";
 
 /** A {@link Rejection} that shares no objects with the state machine. */
 export interface EncodedRejection {
@@ -16,7 +17,7 @@ export const droppedRejection: EncodedRejection = {
 
 type Fields = Partial<Pick<Rejection, "code" | "data">>;
 
-const fieldsCodec: Codec<Fields> = cborCodec();
+const fieldsCodec: Codec<Fields> = createStoredCodec();
 /** Fits into the 16 KiB of an RPC error's details. */
 const maxFieldsBytes = 15 * 1024;
 
