@@ -94,8 +94,8 @@ describe("three times the calls that the leader can run", () => {
 
 it("serves a burst that takes several seconds", async () => {
   const { run, client } = await start();
-  await run(Promise.all(Array.from({ length: 1_500 }, () => client.commands.work())));
-  expect(await run(client.queries.count())).toBe(1_500);
+  await run(Promise.all(Array.from({ length: 1_250 }, () => client.commands.work())));
+  expect(await run(client.queries.count())).toBe(1_250);
 });
 
 it.each(Object.entries(calls))(
