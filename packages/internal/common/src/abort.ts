@@ -65,6 +65,20 @@ export function onAbort(
   return () => removeAbortListener(signal, listener);
 }
 
+/** Aborts `controller` when any of `signals` aborts. Returns a function that unlinks them. */
+export function linkSignals(
+  controller: AbortController,
+  ...signals: readonly (AbortSignal | undefined)[]
+): () => void {
+  const removers = signals.map((signal) => {
+    if (signal?.aborted) controller.abort(signal.reason);
+    return onAbort(signal, (reason) => controller.abort(reason));
+  });
+  return () => {
+    for (const remove of removers) remove();
+  };
+}
+
 /**
  * Settles like `work`, or rejects with the signal's reason if it aborts first. Does not cancel
  * `work`.

@@ -1,8 +1,8 @@
-import { getErrorCode, onAbort, sleep, toAbortError } from "@octopii/common";
+import { getErrorCode, linkSignals, onAbort, sleep, toAbortError } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { CoordinationError, isCoordinationError } from "../errors.js";
 import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
-import { followClaim, type Host, isLeaseNotFound, linkSignals, retry } from "./host.js";
+import { followClaim, type Host, isLeaseNotFound, retry } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import { parkWhileWaiting } from "./sessions.js";
 

@@ -1,4 +1,4 @@
-import { getErrorCode, isObject, onAbort, type Semaphore, sleep } from "@octopii/common";
+import { getErrorCode, isObject, type Semaphore, sleep } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isRetryable, isStoreError, type ModuleDefinition, type Store } from "@octopii/store";
 import type { Claim, CoordinationTypes } from "../module/types.js";
@@ -49,20 +49,6 @@ export async function retry<T>(
     }
     await sleep(host.scheduler, retryDelayMs, signal);
   }
-}
-
-/** Aborts `controller` when any of `signals` aborts. Returns a function that unlinks them. */
-export function linkSignals(
-  controller: AbortController,
-  ...signals: readonly (AbortSignal | undefined)[]
-): () => void {
-  const removers = signals.map((signal) => {
-    if (signal?.aborted) controller.abort(signal.reason);
-    return onAbort(signal, (reason) => controller.abort(reason));
-  });
-  return () => {
-    for (const remove of removers) remove();
-  };
 }
 
 /**

@@ -1,5 +1,5 @@
-import { onAbort, sleep } from "@octopii/common";
-import { type Host, linkSignals } from "./host.js";
+import { linkSignals, onAbort, sleep } from "@octopii/common";
+import type { Host } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 
 interface Session {

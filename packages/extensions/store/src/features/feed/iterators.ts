@@ -7,8 +7,8 @@ import {
   checkOptions,
   integer,
   type LiveQueryHandle,
+  linkSignals,
   liveQueryHandleKey,
-  onAbort,
   type Rules,
   rule,
   text,
@@ -120,16 +120,13 @@ function createIterator<Item>(
 ): AsyncGenerator<Item> {
   const stop = new AbortController();
   async function* iterate(): AsyncGenerator<Item> {
-    const listeners = [signal, client.closed].map((one) => {
-      if (one?.aborted) stop.abort(one.reason);
-      return onAbort(one, (reason) => stop.abort(reason));
-    });
+    const unlink = linkSignals(stop, signal, client.closed);
     try {
       yield* generate(stop.signal);
     } catch (error) {
       if (error !== returned) throw error;
     } finally {
-      for (const remove of listeners) remove();
+      unlink();
     }
   }
   const items = iterate();
