@@ -5,8 +5,8 @@ import type { shop } from "./shop.js";
 type Shop = Store<typeof shop>;
 
 /**
- * Finds an existing tenant by querying all clusters, and caches the result. Only a sign-up needs the
- * directory. An unknown name costs a query in every cluster, so limit the rate of logins.
+ * Finds an existing tenant by querying all clusters, and caches the result. Only a sign-up needs
+ * the directory. An unknown name costs a query in every cluster, so limit the rate of logins.
  */
 export function createRouter(options: {
   directory: Store<typeof directory>;

@@ -1,8 +1,8 @@
 import { defineStore, table } from "@octopii/store";
 
 /**
- * Every command checks its tenant's row, so a request that reaches the wrong cluster writes nothing.
- * To close a tenant, delete its data but keep that row, so that its name is never reused.
+ * Every command checks its tenant's row, so a request that reaches the wrong cluster writes
+ * nothing. To close a tenant, delete its data but keep that row, so that its name is never reused.
  */
 export const shop = defineStore({
   name: "shop",
