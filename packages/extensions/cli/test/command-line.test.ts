@@ -10,6 +10,7 @@ const commands = [
   "call",
   "jobs",
   "timers",
+  "files",
   "members",
   "transfer",
   "snapshot",

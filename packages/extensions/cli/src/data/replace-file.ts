@@ -51,7 +51,7 @@ export async function withTemporaryPath<Result>(
 /** Writes a private file, which replaces `path` only when it is complete and durable. */
 export async function replaceFile(
   path: string,
-  chunks: AsyncIterable<string> | Iterable<string>,
+  chunks: AsyncIterable<string | Uint8Array> | Iterable<string>,
   signal?: AbortSignal,
 ): Promise<void> {
   // Accept only regular files, because the rename would replace a device or a pipe instead of

@@ -128,7 +128,10 @@ export function createLineEditor(output: NodeJS.WriteStream, options: ReadLineOp
  * Writes text, and waits if the stream's buffer is full.
  * @returns False if the write failed. `run` reports that, unless the reader has closed the pipe.
  */
-export async function writeAndDrain(output: NodeJS.WriteStream, text: string): Promise<boolean> {
+export async function writeAndDrain(
+  output: NodeJS.WriteStream,
+  text: string | Uint8Array,
+): Promise<boolean> {
   if (output.errored || output.destroyed) return false;
   setNonBlocking(output);
   return (

@@ -1,0 +1,165 @@
+import { lstatSync } from "node:fs";
+import { open } from "node:fs/promises";
+import type { FileInfo } from "@octopii/core";
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
+import { parsePath } from "../command/argument-parsers.js";
+import { type CommandContext, usageError } from "../command/command.js";
+import { showKey } from "../data/json.js";
+import { replaceFile } from "../data/replace-file.js";
+import { showTime } from "../data/row-table.js";
+import { CliError, inputError } from "../errors.js";
+import { withProgress } from "../lane/progress.js";
+import { findMembersLackingFiles } from "../status/cluster-health.js";
+import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
+import { printNote, withExactStdout, writeAndDrain } from "../terminal/output.js";
+
+const help = `
+The path "-" is stdin or stdout. --timeout limits the time without progress.
+With --json, each file is one line. A client that is no admin needs the nodes'
+allowFileClients.
+
+Examples:
+  octopii files put builds/42.tgz app.tgz
+  octopii files get builds/42.tgz - | tar xz
+  octopii files list builds/
+
+Exit codes: 0 success; 1 failure, or a member lacks files; 2 invalid input.`;
+
+const pageSize = 1_000;
+
+export function addFilesCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
+  const files = addClusterOptions(program.command("files"))
+    .description("Store and read the replicated files of a cluster")
+    .enablePositionalOptions(false)
+    .addHelpText("after", help);
+  files
+    .command("put <name> <path>")
+    .description("Store a file durably on a majority of the nodes")
+    .option("--replace", "replace other content under this name")
+    .action((name: string, path: string, { replace = false }) =>
+      withCluster(files, io, (call) => put(name, parsePath(path), replace, call)),
+    );
+  files
+    .command("get <name> <path>")
+    .description("Copy a file to this machine")
+    .option("--replace", "replace an existing local file")
+    .action((name: string, path: string, { replace = false }) =>
+      withExactStdout(path === "-", io, () =>
+        withCluster(files, io, (call) => get(name, parsePath(path), replace, call)),
+      ),
+    );
+  files
+    .command("list [prefix]")
+    .description("Print the time, size and name of each file")
+    .action((prefix = "") => withCluster(files, io, (call) => list(prefix, call)));
+  files
+    .command("delete <name>")
+    .description("Delete a file from all nodes")
+    .action((name: string) => withCluster(files, io, (call) => remove(name, call)));
+  files
+    .command("missing")
+    .description("List the files that each member lacks, up to 1,000")
+    .action(async () => {
+      context.exitCode = await withCluster(files, io, listMissing);
+    });
+}
+
+async function put(name: string, path: string, replace: boolean, call: ClusterCall): Promise<void> {
+  const { client, timeoutMs, json, io } = call;
+  const file = path === "-" ? null : await open(path);
+  try {
+    const info = await withProgress(io, "The put was interrupted.", (progress, signal) =>
+      runChange(
+        (limits) =>
+          client.files.put(name, file?.createReadStream({ highWaterMark: 1 << 20 }) ?? io.stdin, {
+            ...limits,
+            replace,
+            signal,
+            onProgress: ({ member, bytes, size }) =>
+              progress.update(`node ${member}`, { transferredBytes: bytes, totalBytes: size }),
+          }),
+        { what: `${showKey(name)} was stored`, check: "octopii files list", timeoutMs },
+      ),
+    );
+    if (json) io.stdout.write(`${JSON.stringify(info)}\n`);
+  } finally {
+    await file?.close();
+  }
+}
+
+async function get(name: string, path: string, replace: boolean, call: ClusterCall): Promise<void> {
+  const { client, timeoutMs = defaultTimeoutMs, json, io } = call;
+  if (path === "-" && io.stdout.isTTY === true)
+    throw usageError("A file may be binary, so redirect stdout or name a path");
+  const refuseExisting = (): void => {
+    if (path !== "-" && !replace && lstatSync(path, { throwIfNoEntry: false }))
+      throw inputError(`${path} exists. Choose another path, or pass --replace.`);
+  };
+  refuseExisting();
+  const info = await withProgress(io, "The download was interrupted.", async (progress, signal) => {
+    const stream = await client.files.open(name, { signal, timeoutMs });
+    async function* readChunks(): AsyncGenerator<Uint8Array> {
+      let transferredBytes = 0;
+      for await (const chunk of stream) {
+        transferredBytes += chunk.length;
+        progress.update(showKey(name), { transferredBytes, totalBytes: stream.file.size });
+        yield chunk;
+      }
+      // Another program may have created the file during a long download.
+      refuseExisting();
+    }
+    if (path !== "-") await replaceFile(path, readChunks(), signal);
+    else
+      for await (const chunk of readChunks()) if (!(await writeAndDrain(io.stdout, chunk))) break;
+    return stream.file;
+  });
+  if (json) printNote(path === "-" ? io.stderr : io.stdout, `${JSON.stringify(info)}\n`);
+}
+
+async function list(prefix: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
+  const toLine = (file: FileInfo): string =>
+    json
+      ? `${JSON.stringify(file)}\n`
+      : `${showTime(file.createdAt)} ${String(file.size).padStart(11)}  ${showKey(file.name)}\n`;
+  const readPage = (after: string): Promise<FileInfo[]> =>
+    runQuery((limits) => client.files.list({ prefix, after, limit: pageSize, ...limits }), {
+      timeoutMs,
+    });
+  for (let after: string | undefined = ""; after !== undefined; ) {
+    const page = await readPage(after);
+    if (!(await writeAndDrain(io.stdout, page.map(toLine).join("")))) return;
+    after = page[pageSize - 1]?.name;
+  }
+}
+
+async function remove(name: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
+  const existed = await runChange((limits) => client.files.delete(name, limits), {
+    what: `${showKey(name)} was deleted`,
+    check: "octopii files list",
+    timeoutMs,
+  });
+  if (json) io.stdout.write(`${JSON.stringify({ name, existed })}\n`);
+  if (!existed) throw new CliError("OCTOPII_CLI_FAILED", `File ${showKey(name)} not found.`);
+}
+
+/** @returns The exit code. */
+async function listMissing(call: ClusterCall): Promise<number> {
+  const { client, config, timeoutMs, json, io } = call;
+  const rows = await pollNodes(client, config.addresses, timeoutMs ?? responseTimeoutMs);
+  let isComplete = findMembersLackingFiles(rows).length === 0;
+  for (const { id, address, status, error } of rows) {
+    if (status === null) io.stderr.write(`No status from ${address}: ${error}\n`);
+    isComplete &&= status !== null;
+    if (!status?.files?.missingCount) continue;
+    const files = await runQuery((limits) => client.listMissingFilesAt(address, limits), call);
+    isComplete &&= files.length === 0;
+    for (const file of files) {
+      const line = `node ${id}  ${file.isLost ? "lost" : "missing"}  ${showKey(file.name)}`;
+      await writeAndDrain(io.stdout, `${json ? JSON.stringify({ node: id, ...file }) : line}\n`);
+    }
+  }
+  return isComplete ? 0 : 1;
+}
