@@ -7,6 +7,9 @@ import type { AdminRequest } from "./admin-request.js";
  * Membership and leadership operations. Any node or client accepts them and forwards them to the
  * leader, waiting for an election if necessary. Each resolves once the change is in effect.
  *
+ * A change of voters first waits until a majority of the new voters holds every replicated file.
+ * Raise `timeoutMs` for that. It is rejected while there is a file that no member has.
+ *
  * All throw {@link CoreError}:
  * - `CHANGE_REJECTED`: the change is invalid or not possible now, for example because no quorum of
  *   the resulting voters has responded since the request. Nothing was changed.

@@ -7,6 +7,7 @@ import type { Settings } from "../../options/settings.js";
 import type { NodeStatus } from "../../types/status.js";
 import type { ClusterCreation } from "./cluster-creation.js";
 import { createNodeClient, type JoinParts, type JoinSettings } from "./join-cluster.js";
+import type { VoterGuard } from "./voter-guard.js";
 
 /** The deadline of one status request, including the dial. */
 const statusTimeoutMs = 3_000;
@@ -18,6 +19,7 @@ export interface DiscoveryDependencies {
     readonly bootstrap: RaftMember["bootstrap"];
     readonly creation: ClusterCreation;
     readonly events: NodeEventEmitter;
+    readonly voterGuard: VoterGuard;
   };
   readonly signal: AbortSignal;
 }

@@ -7,6 +7,9 @@ import { CoreError } from "../../types/errors.js";
 import type { Member, NodeConfig } from "../../types/node-options.js";
 import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";
 
+/** An attempt that waits for files ends after this time, to log why and to try other learners. */
+const maxFileWaitMs = 60_000;
+
 /** Implements the `autoPromote` option. */
 export async function promoteReplicas(
   deps: DiscoveryDependencies,
@@ -63,8 +66,13 @@ async function promote(deps: DiscoveryDependencies, learner: Member): Promise<vo
   };
   try {
     await verifyReplica(deps, learner);
-    // This waits for the learner to catch up.
-    await raft.addVoter(learner.id, { membersOnly: true, signal: controller.signal });
+    // This waits for the learner to catch up, and for the files.
+    const { signal } = controller;
+    await deps.running.voterGuard.run(
+      { added: learner.id },
+      { timeoutMs: maxFileWaitMs, signal },
+      (onCaughtUp) => raft.addVoter(learner.id, { membersOnly: true, signal, onCaughtUp }),
+    );
     logger.info({ peer: learner.id }, "Learner promoted");
   } catch (error) {
     if (deps.signal.aborted || controller.signal.aborted) return;

@@ -3,6 +3,7 @@ import type { PeerIdentity } from "@octopii/interfaces";
 import type { Membership } from "@octopii/raft-server";
 import type { RpcContext } from "@octopii/rpc";
 import type { Joining } from "../../cluster/membership/start-joining.js";
+import type { VoterGuard } from "../../cluster/membership/voter-guard.js";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { Settings } from "../../options/settings.js";
 import { type AuditedCall, audit } from "../../permissions/audit.js";
@@ -31,6 +32,7 @@ interface Parts extends RevocationParts {
   readonly membership: Membership;
   readonly timekeeper: Timekeeper;
   readonly forwarder: Forwarder;
+  readonly voterGuard: VoterGuard;
 }
 
 /** The parts of a node that {@link runAdminRequest} uses. */

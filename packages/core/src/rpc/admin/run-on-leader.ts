@@ -1,6 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
 import type { Membership } from "@octopii/raft-server";
+import type { VoterGuard } from "../../cluster/membership/voter-guard.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import { encodeSkip } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
@@ -30,33 +31,40 @@ export async function runOnLeader(
   limits: AttemptLimits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
-  const { membership } = leader;
+  const { membership, voterGuard } = leader;
   const { raft } = leader.group;
   const { id } = request;
   switch (request.type) {
     case "addLearner":
-    case "addVoter":
     case "updateAddress":
       return membership[request.type](id, request.address, limits);
+    case "addVoter":
+      return voterGuard.run({ added: id }, limits, (onCaughtUp) =>
+        membership.addVoter(id, request.address, { ...limits, onCaughtUp }),
+      );
     case "replace":
-      return membership.replaceMember(id, request.newId, request.address, limits);
+      return voterGuard.run({ added: request.newId, removed: id }, limits, (onCaughtUp) =>
+        membership.replaceMember(id, request.newId, request.address, { ...limits, onCaughtUp }),
+      );
     case "promote":
-      return promote(raft, id, limits);
+      if (
+        await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits)
+      )
+        return;
+      return voterGuard.run({ added: id }, limits, (onCaughtUp) =>
+        raft.addVoter(id, { ...limits, membersOnly: true, onCaughtUp }),
+      );
     case "demote":
-      await raft.addLearner(id, { ...limits, membersOnly: true });
-      return;
+      return voterGuard.run({ removed: id }, limits, async (waitForFiles) =>
+        raft.addLearner(id, { ...(await waitForFiles()), membersOnly: true }),
+      );
     case "remove":
-      await raft.removeMember(id, limits);
-      return;
+      return voterGuard.run({ removed: id }, limits, async (waitForFiles) =>
+        raft.removeMember(id, await waitForFiles()),
+      );
     case "transfer":
       return transfer(raft, id, limits);
   }
-}
-
-async function promote(raft: RaftNode<unknown>, id: NodeId, limits: AttemptLimits): Promise<void> {
-  if (await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits))
-    return;
-  await raft.addVoter(id, { ...limits, membersOnly: true });
 }
 
 async function transfer(
@@ -95,6 +103,7 @@ interface LeaderContext {
   readonly group: RaftGroup;
   readonly membership: Membership;
   readonly memberCalls: MemberCalls;
+  readonly voterGuard: VoterGuard;
 }
 
 /**

@@ -108,7 +108,7 @@ export interface VoterOptions extends ChangeOptions {
    * Called once the node has caught up as a learner, for example to copy data that is not in the
    * log. The promotion waits for it. If it rejects, so does the call, and the node stays a learner.
    */
-  readonly onCaughtUp?: () => Promise<void>;
+  readonly onCaughtUp?: () => Promise<unknown>;
 }
 
 /** One caller's promise. Only the first resolve or reject takes effect. */
