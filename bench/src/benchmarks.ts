@@ -28,6 +28,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     summary: "a million typed rows in snapshots and restarts, their heap, scans and live queries",
     run: async (progress) => (await import("./typed/typed.js")).benchTyped(progress),
   },
+  files: {
+    summary: "replicated files, large and small, against the object store of NATS",
+    run: async (progress) => (await import("./files/files.js")).benchFiles(progress),
+  },
   quiet: {
     summary: "20 puts a second, and an idle node, new and settled, against etcd",
     run: async (progress) => (await import("./cluster/quiet.js")).benchQuiet(progress),

@@ -17,6 +17,11 @@ const tables: Record<string, Table> = {
     "Hand-written machine": {
       "libraries/hand-written/100000-items/1000-in-flight": "write on the leader, 1,000 at a time",
     },
+    Files: {
+      "files/client/large-put": "put 128 MiB from a client",
+      "files/client/large-read": "read 128 MiB from a client",
+      "files/client/small-puts": "put 4 KiB from a client, 32 at a time",
+    },
   },
   "The parts alone": {
     "`walrus`": {

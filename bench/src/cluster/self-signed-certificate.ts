@@ -8,7 +8,8 @@ import { join } from "node:path";
  */
 export function writeSelfSignedCertificate(directory: string, ips: readonly string[]): void {
   const key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key";
-  const names = ips.map((ip) => `IP:${ip}`).join(",");
+  // The client of NATS expects this name at an IP address.
+  const names = ["DNS:localhost", ...ips.map((ip) => `IP:${ip}`)].join(",");
   const certificate = `-subj /CN=bench -addext subjectAltName=${names} -days 2 -out tls.crt`;
   execFileSync("openssl", `req -x509 ${key} ${certificate}`.split(" "), {
     cwd: directory,

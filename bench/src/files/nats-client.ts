@@ -1,0 +1,32 @@
+/** The client of NATS. Arguments: the options of `connect` as JSON, and the port of its probes. */
+import { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type ObjectStore, Objm, setSha256Backend } from "@nats-io/obj";
+import { connect } from "@nats-io/transport-node";
+import { serveProbes } from "../cluster/serve-probes.js";
+import { createFileProbes } from "./file-probes.js";
+
+const [json = "", port] = process.argv.slice(2);
+setSha256Backend("native");
+const connection = await connect({ ...JSON.parse(json), waitOnFirstConnect: true });
+let created: ObjectStore | null = null;
+// This fails until the servers have elected a leader.
+while (created === null)
+  created = await new Objm(connection)
+    .create("bench", { replicas: 3 })
+    .catch(() => sleep(100, null));
+const bucket = created;
+// The client waits for each chunk, so the default of 128 KiB would be slower.
+const options = { max_chunk_size: 1_000_000 };
+
+serveProbes(Number(port), {
+  isLeader: () => false,
+  ...createFileProbes({
+    put: (name, source) =>
+      source instanceof Readable
+        ? bucket.put({ name, options }, Readable.toWeb(source))
+        : bucket.putBlob({ name }, source),
+    open: async (name) => (await bucket.get(name))?.data ?? Readable.from([]),
+    delete: (name) => bucket.delete(name),
+  }),
+});

@@ -1,0 +1,37 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findFreePort, loopback, Member } from "../cluster/cluster.js";
+import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.js";
+import { findGoPeer } from "../peers/go-peer.js";
+
+/** The version is that of `peers/nats/go.mod`. */
+export const natsTitle = "NATS 2.15.3 object store";
+
+/** Returns three servers that have not started, and their client's options. Null without Go. */
+export async function createNatsCluster(
+  directory: string,
+): Promise<{ servers: Member[]; clientOptions: object } | null> {
+  const program = findGoPeer("nats", "nats-server", "github.com/nats-io/nats-server/v2");
+  if (program === null) return null;
+  writeSelfSignedCertificate(directory, [loopback.ip]);
+  const [certFile, keyFile] = [join(directory, "tls.crt"), join(directory, "tls.key")];
+  const tls = { cert_file: certFile, key_file: keyFile, ca_file: certFile, verify: true };
+  const findAddress = async (): Promise<string> => `${loopback.ip}:${await findFreePort()}`;
+  const addresses = await Promise.all([1, 2, 3].map(findAddress));
+  const routeAddresses = await Promise.all(addresses.map(findAddress));
+  const routes = routeAddresses.map((address) => `nats://${address}`);
+  const servers = addresses.map((listen, at) => {
+    const home = join(directory, `nats-${at + 1}`);
+    const config = {
+      server_name: `nats-${at + 1}`,
+      listen,
+      tls,
+      jetstream: { store_dir: home, sync_interval: "always" },
+      cluster: { name: "bench", listen: routeAddresses[at], routes, tls },
+    };
+    writeFileSync(`${home}.conf`, JSON.stringify(config, null, 2));
+    return new Member(listen, [program, "--config", `${home}.conf`], `${home}.log`);
+  });
+  const clientOptions = { servers: addresses, tls: { certFile, keyFile, caFile: certFile } };
+  return { servers, clientOptions };
+}
