@@ -40,7 +40,9 @@ export async function createProbedNode<Served extends Probes>(
   return createProbedProcess(script, { ...options, listenAddress }, directory, ...args);
 }
 
-/** Like {@link createProbedNode}, for any process. Its log and its profile are named after `home`. */
+/**
+ * Like {@link createProbedNode}, for any process. Its log and its profile are named after `home`.
+ */
 export async function createProbedProcess<Served extends Probes>(
   script: string,
   options: object,

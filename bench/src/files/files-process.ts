@@ -1,4 +1,6 @@
-/** A node or a client. Arguments: the options of `createNode` or `connect`, and its probes' port. */
+/**
+ * A node or a client. Arguments: the options of `createNode` or `connect`, and its probes' port.
+ */
 import { connect, createNode, keyValueStore, type Node } from "@octopii/core";
 import { serveProbes } from "../cluster/serve-probes.js";
 import { createFileProbes, type FileProbes, measureRate } from "./file-probes.js";
