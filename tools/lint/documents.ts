@@ -37,23 +37,6 @@ export function parseApiLink(target: string): { page: string; name: string } | u
   return page === undefined || name === undefined ? undefined : { page, name };
 }
 
-/**
- * Reports links that lead a reader of the site to a package's source in place of its API page. A
- * link whose text is the file's name is allowed, because the reader expects source there. So are
- * those of the architecture page, which is a tour of the source.
- */
-export function inspectSourceLinks(path: string, text: string): string[] {
-  if (!path.startsWith("docs/") || path === "docs/architecture.md") return [];
-  const lines = text.split("\n");
-  const remedy = "append #PACKAGE:NAME, or use the file's name as the text";
-  return findLinks(text).flatMap(({ target, line }) => {
-    const file = /packages\/.+\/src\/.+\.ts/.exec(target)?.[0];
-    if (file === undefined || parseApiLink(target) !== undefined) return [];
-    const namesFile = lines[line - 1]?.includes(`[${posix.basename(file)}](${target})`);
-    return namesFile ? [] : [`${path}:${line}: ${target} is source code; ${remedy}`];
-  });
-}
-
 function checkLink(root: string, path: string, text: string, target: string): string | null {
   const [file = "", anchor] = target.split("#", 2);
   if (file.startsWith("/")) return "is an absolute path; make it relative to this file";

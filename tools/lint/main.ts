@@ -4,13 +4,7 @@ import { join } from "node:path";
 import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
 import { listPackages } from "../shared/workspace.js";
-import {
-  inspectAddresses,
-  inspectDependencies,
-  inspectLinks,
-  inspectSourceLinks,
-  inspectWidth,
-} from "./documents.js";
+import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
 import { inspectErrorMessages } from "./error-messages.js";
 import { inspectPackages } from "./packages.js";
 
@@ -32,7 +26,6 @@ const problems = [
   ]),
   ...listFiles(root, ".", isDocument).flatMap((path) => [
     ...inspectLinks(root, path, read(path)),
-    ...inspectSourceLinks(path, read(path)),
     ...inspectWidth(path, read(path)),
   ]),
   ...inspectPackages(root),

@@ -1,12 +1,6 @@
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
-import {
-  inspectAddresses,
-  inspectDependencies,
-  inspectLinks,
-  inspectSourceLinks,
-  inspectWidth,
-} from "../documents.js";
+import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "../documents.js";
 import { formatMarkdown } from "../markdown.js";
 
 it.each([
@@ -35,18 +29,6 @@ it.each([
   const inspect = (owner: string) => inspectAddresses("a.yml", address.replace("OWNER", owner));
   expect(inspect("octopii")).toEqual([expect.stringContaining("a.yml:1: ")]);
   expect(inspect("etcd-io")).toEqual([]);
-});
-
-it.each([
-  ["docs/a.md", "[`Options`](../packages/a/src/options.ts)", 1],
-  ["docs/a.md", "[the options](../packages/a/b/src/options.ts#L3)", 1],
-  ["docs/a.md", "[options]: ../packages/a/src/options.ts", 1],
-  ["docs/a.md", "[`Options`](../packages/a/src/options.ts#a:Options)", 0],
-  ["docs/a.md", "[frame.ts](../packages/a/src/frame.ts)", 0],
-  ["docs/a.md", "[a test](../packages/a/test/a.test.ts)", 0],
-  ["docs/architecture.md", "[`Driver`](../packages/a/src/driver.ts)", 0],
-])("in %s, counts %s as %i unwanted links to source", (path, text, count) => {
-  expect(inspectSourceLinks(path, text)).toHaveLength(count);
 });
 
 it("rejects wide prose, which formatMarkdown wraps without padding tables", async () => {
