@@ -16,14 +16,27 @@ export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
 export { nodeOptionNames } from "./options/resolve-options.js";
 export { rethrowQueryError } from "./protocol/encode-rejection.js";
 export { isCallErrorCode, toCallerError } from "./protocol/error-mapping.js";
+export { type FileContent, type FileRecord, getStageIndex } from "./protocol/file-entry.js";
 export { historyMethod } from "./protocol/methods.js";
 export { RetryState } from "./protocol/retry.js";
 export type { Session } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
+export {
+  describeFiles,
+  encodeFiles,
+  LostFileError,
+  splitFile,
+} from "./storage/backup/backup-files.js";
 export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
 export { beginRestore, readBackupState } from "./storage/backup/restore-backup.js";
 export type { StorageDependencies } from "./storage/directory/recover-cluster.js";
-export type { BackupInfo, BackupMoment, BackupProgress, DisplacedHistory } from "./types/backup.js";
+export type {
+  BackupFiles,
+  BackupInfo,
+  BackupMoment,
+  BackupProgress,
+  DisplacedHistory,
+} from "./types/backup.js";
 export type {
   BackedUpNode,
   BackupExtension,
@@ -37,6 +50,7 @@ export {
   executorKey,
   getExecutorHooks,
 } from "./types/executor-hooks.js";
+export type { FileInfo } from "./types/files.js";
 export type { NodeTuning, TransportOptions } from "./types/node-options.js";
 export type {
   Rollout,

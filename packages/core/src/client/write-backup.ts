@@ -3,6 +3,7 @@ import {
   aFunction,
   aPath,
   aSignal,
+  boolean,
   checkArgument,
   checkOptions,
   createArgumentError,
@@ -49,7 +50,7 @@ export async function writeBackup(
   dependencies: WriterDependencies,
 ): Promise<BackupInfo> {
   checkArgument("backup()", "target", target, aTarget);
-  checkOptions("backup()", options, { signal: aSignal, onProgress: aFunction });
+  checkOptions("backup()", options, { signal: aSignal, files: boolean, onProgress: aFunction });
   if (typeof target !== "string") claimStream(target);
   const { signal, onProgress } = options;
   let info: BackupInfo | undefined;

@@ -1,5 +1,7 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { Entry, RaftStatus } from "@octopii/raft";
+import type { FileContent, FileEntry } from "../protocol/file-entry.js";
+import type { FileCatalog } from "../replication/file-catalog.js";
 import type { BackupInfo, BackupMoment, BackupReport, DisplacedHistory } from "./backup.js";
 import type { EmbeddedStateMachine } from "./state-machine.js";
 
@@ -96,18 +98,30 @@ export interface BackedUpNode {
   getClusterVersion(index: number): number;
   /** Reads at least one committed entry of `[from, to]`, or none if `from` has been compacted. */
   readEntries(from: number, to: number): Promise<readonly Entry[]>;
-  /** Keeps the entries after `index` from being compacted, up to 1 GiB of log. */
+  /**
+   * Keeps the entries after `index` from being compacted, up to 1 GiB of log. Also keeps the copies
+   * of the files that they delete, unless space runs out.
+   */
   retainLog(index: number): void;
+  /** The replicated files, as of the last applied entry. */
+  readonly files: FileCatalog;
+  /** Returns null unless an applied entry changes the replicated files. */
+  decodeFileEntry(entry: Entry): FileEntry | null;
+  /** Reads a file from any member, even a deleted one. Throws `FILE_LOST` if none has it. */
+  readFile(file: FileContent, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /** Throws if the node's log conflicts with another member's. */
   expectConsistentLog(): void;
   /** Throws if a majority of the voters has another state. */
   expectMajorityState(): void;
   /** Takes a snapshot of everything that has been applied, and returns its index. */
   takeSnapshot(signal: AbortSignal): Promise<number>;
-  /** Reads the snapshot at an index as a backup file. Read `chunks` to the end, or close it. */
+  /**
+   * Reads the snapshot at an index as a backup file without the bytes of its `files`. Read `chunks`
+   * to the end, or close it.
+   */
   openSnapshot(
     moment: Pick<BackupMoment, "index" | "time">,
-  ): Promise<{ info: BackupInfo; chunks: AsyncIterable<Uint8Array> }>;
+  ): Promise<{ info: BackupInfo; chunks: AsyncIterable<Uint8Array>; files: FileCatalog }>;
   /** Reads the oldest state that the log continues as a backup file. Index 0 is the empty state. */
   openOldestSnapshot(time: number): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }>;
   /** Waits a few seconds at most, and returns whether a majority confirmed the state at `index`. */

@@ -12,6 +12,17 @@ export interface BackupInfo {
   readonly index: number;
   /** The size of the backup. */
   readonly bytes: number;
+  /** Absent if it has no replicated files. */
+  readonly files?: BackupFiles;
+}
+
+/** The replicated files of a backup. */
+export interface BackupFiles {
+  readonly count: number;
+  /** How many of them no member had. After a restore, put each of those again or delete it. */
+  readonly lostCount: number;
+  /** The names of the first 100 of those. */
+  readonly lostNames: readonly string[];
 }
 
 /** How much of a backup has been transferred. */
@@ -24,6 +35,10 @@ export interface BackupProgress {
 export interface BackupOptions {
   /** Cancels the backup, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
+  /**
+   * False leaves out the replicated files, so `restoreBackup` refuses the result. Default: true.
+   */
+  readonly files?: boolean;
   /** Called after each chunk of up to 256 KiB. If it throws, the backup fails. */
   readonly onProgress?: (progress: BackupProgress) => void;
 }

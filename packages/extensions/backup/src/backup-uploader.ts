@@ -1,4 +1,4 @@
-import { sleep } from "@octopii/common";
+import { onAbort, sleep } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { AppliedMoments } from "./applied-moments.js";
 import {
@@ -18,6 +18,7 @@ import {
   readHead,
   StoredObjects,
 } from "./backup-objects.js";
+import { FileUploader } from "./file-uploader.js";
 import { isRestorable } from "./is-restorable.js";
 import { DestinationError } from "./limit-operations.js";
 import { createLink, getTag } from "./links.js";
@@ -40,6 +41,8 @@ const stepMs = 100;
 const maxRetryDelayMs = 5_000;
 /** How often the destination is checked for lost objects, and pruned. */
 const maxPruneIntervalMs = 600_000;
+/** A check of the files lists all of their objects, so it runs less often if there are many. */
+const checkIntervalMsPerFile = 10;
 
 /** The log up to `index` has every write that was acknowledged before `time`. */
 type Barrier = Pick<BackupMoment, "index" | "time">;
@@ -107,6 +110,8 @@ export class BackupUploader {
   #written: BackupHead | undefined;
   /** What a new snapshot would have included when an earlier one was reused. */
   #catchUpIndex = 0;
+  #files: { readonly uploader: FileUploader; readonly stopping: AbortController } | undefined;
+  #filesDueAt = 0;
 
   constructor(
     node: BackedUpNode,
@@ -135,6 +140,7 @@ export class BackupUploader {
   /** Runs until the signal aborts. */
   start(): void {
     const pruneIntervalMs = Math.min(maxPruneIntervalMs, this.#options.retentionMs / 10);
+    onAbort(this.#signal, () => this.#stopFiles());
     void this.#repeat("head", () => this.#step());
     void this.#repeat("snapshot", () => this.#uploadSnapshot());
     void this.#repeat("prune", () => this.#prune(), pruneIntervalMs);
@@ -168,6 +174,13 @@ export class BackupUploader {
   async #step(): Promise<void> {
     const state = this.#state;
     const position = state.name === "owning" ? state.head.position : null;
+    let end = 0;
+    if (position !== null) {
+      const files = this.#getFiles();
+      await files.scan(position.index, this.#moments.lastIndex);
+      end = files.uploadedIndex;
+    }
+    const next = (position?.index ?? Infinity) + 1;
     const step = chooseStep(state, {
       now: this.#node.dependencies.clock.now(),
       maxLagMs: this.#options.maxLagMs,
@@ -175,7 +188,7 @@ export class BackupUploader {
       isUrgent: this.isClosing || this.isCatchingUp,
       hasSnapshot: this.#snapshot.name === "uploaded",
       compactedIndex: this.#node.status().compactedIndex,
-      pendingSince: this.#moments.find((position?.index ?? Infinity) + 1)?.recordedAt,
+      pendingSince: next > end ? undefined : this.#moments.find(next)?.recordedAt,
     });
     if (step === "readHead") return this.#readHead();
     if (step === "wait") return;
@@ -229,6 +242,7 @@ export class BackupUploader {
     // therefore overrides a refusal only for the history that it found first.
     if (claim !== null) claim.replaces ??= head?.history ?? 0;
     if (verdict.action === "refuse" && this.claim?.replaces !== (head?.history ?? 0)) {
+      this.#stopFiles();
       this.#state = { name: "refused", reason: verdict.reason, readAt: clock.now() };
       Object.assign(node.report, { position: null, refusal: verdict.reason });
     } else if (verdict.action === "continue") {
@@ -328,11 +342,15 @@ export class BackupUploader {
     return index === null ? null : { index, time: Math.floor(time) };
   }
 
-  /** Uploads the entries that have been applied, and advances the head after each object. */
+  /**
+   * Uploads the applied entries whose files are stored, and advances the head after each object.
+   */
   async #addLog(barrier: Barrier | null): Promise<void> {
     const { random } = this.#node.dependencies;
     this.#node.expectConsistentLog();
-    for (const end = this.#moments.lastIndex; ; ) {
+    const files = this.#getFiles();
+    await files.scan((this.#owning.head.position as BackupMoment).index, this.#moments.lastIndex);
+    for (const end = files.uploadedIndex; ; ) {
       const { head } = this.#owning;
       const firstIndex = (head.position as BackupMoment).index + 1;
       const entries = await readObjectEntries(this.#node, firstIndex, end);
@@ -393,6 +411,7 @@ export class BackupUploader {
   async #uploadSnapshot(): Promise<void> {
     const node = this.#node;
     const { head } = this.#owning;
+    const files = this.#getFiles();
     const time = node.getClusterTime();
     if (time === null || this.#snapshot.name === "uploaded") return;
     if (this.#snapshot.name !== "taken") {
@@ -418,17 +437,13 @@ export class BackupUploader {
     // The snapshot's name needs a time. If its index has none yet, the next round continues.
     if (index > this.#moments.lastIndex) return;
     const moment = { ...this.#moments.describe(index), id: this.#snapshot.id };
-    const parts = await uploadParts(
-      node,
-      this.#getObjects(head),
-      moment,
-      this.#snapshot.stored,
-      this.#signal,
-    ).catch((error: unknown) => {
-      // The snapshot may be damaged, so a later term must not reuse it.
-      if (!this.#signal.aborted && !(error instanceof DestinationError)) this.#taker.forget();
-      throw error;
-    });
+    const parts = await uploadParts(node, files, moment, this.#snapshot.stored, this.#signal).catch(
+      (error: unknown) => {
+        // The snapshot may be damaged, so a later term must not reuse it.
+        if (!this.#signal.aborted && !(error instanceof DestinationError)) this.#taker.forget();
+        throw error;
+      },
+    );
     this.#snapshot = { name: "uploaded", history: head.history, parts };
   }
 
@@ -454,10 +469,38 @@ export class BackupUploader {
     if (await isRestorable(objects, head)) {
       // An operator may have copied them in for a restore, so they are not deleted again.
       if (prune && copied.length === 0) await pruneBackup(objects, head.last, { time, ageMs });
-      return;
+      return this.#checkFiles();
     }
     this.#node.dependencies.logger.warn({}, "The backup has lost objects; writing a new snapshot");
     if (this.#snapshot.name === "none") this.#snapshot = { name: "lost" };
+  }
+
+  /** Uploads the current files again whose objects were deleted, or that were lost until now. */
+  async #checkFiles(): Promise<void> {
+    const { files, dependencies } = this.#node;
+    if (dependencies.clock.now() < this.#filesDueAt) return;
+    await this.#getFiles().store([...files.view().published]);
+    this.#filesDueAt = dependencies.clock.now() + files.count * checkIntervalMsPerFile;
+  }
+
+  /** Returns the uploader of the current history's files. */
+  #getFiles(): FileUploader {
+    const { head } = this.#owning;
+    this.#signal.throwIfAborted();
+    if (this.#files?.uploader.objects.history === head.history) return this.#files.uploader;
+    this.#stopFiles();
+    const stopping = new AbortController();
+    const objects = this.#getObjects(head);
+    const uploader = new FileUploader(this.#node, objects, stopping.signal, (error) => {
+      this.lastError = error;
+    });
+    this.#files = { uploader, stopping };
+    return uploader;
+  }
+
+  #stopFiles(): void {
+    this.#files?.stopping.abort();
+    this.#files = undefined;
   }
 
   #getObjects(head: BackupHead): StoredObjects {

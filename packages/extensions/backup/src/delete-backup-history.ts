@@ -36,7 +36,7 @@ export async function deleteBackupHistory(
 
 async function deleteHistory(destination: BackupDestination, history: number): Promise<void> {
   // The snapshots go first, so that a partly deleted history has no moment to restore.
-  for (const kind of ["snapshots", "parts", "log", "pruned"])
+  for (const kind of ["snapshots", "parts", "log", "files", "pruned"])
     for await (const name of destination.list(`${history}/${kind}`))
       await destination.delete(`${history}/${kind}/${name}`);
   const field = `.${String(history).padStart(16, "0")}.`;

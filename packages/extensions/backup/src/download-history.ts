@@ -10,7 +10,8 @@ const objectName = /^\d+\/(parts|snapshots|log)\/\d{16}[\w.-]*$/;
 /**
  * Copies one member's snapshot and log to an empty directory, in which `replayBackup` can then
  * select any moment that they cover. The member takes no snapshot. Needs the `admin` role, and is
- * audited as a `backup`.
+ * audited as a `backup`. The bytes of replicated files are not copied, so replay it with
+ * `files: false`.
  * @throws {CoreError} `BACKUP_FAILED`, or as `Client.backup`.
  */
 export async function downloadHistory(

@@ -1,4 +1,5 @@
 import type { SnapshotObject, StoredObjects } from "./backup-objects.js";
+import { pruneFiles } from "./file-objects.js";
 import { createLink, type Link } from "./links.js";
 import { readOutline } from "./read-outline.js";
 
@@ -40,6 +41,8 @@ export async function pruneBackup(
   // The successor that proves the base's place may be deleted next, and a rival that is copied in
   // later would then unlink the base. This record takes over the proof.
   await destination.put(objects.getBaseName(base), new Uint8Array(0));
+  // The files go before the rest, whose presence makes the next round finish an interrupted one.
+  await pruneFiles(objects, base);
   for await (const name of listReplaced(objects, base)) await destination.delete(name);
 }
 

@@ -2,12 +2,9 @@ import { crc32 } from "node:zlib";
 import { ChunkReader } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { Entry } from "@octopii/raft";
-import {
-  measureEntry,
-  partBytes,
-  type SnapshotObject,
-  type StoredObjects,
-} from "./backup-objects.js";
+import { measureEntry, partBytes, type SnapshotObject } from "./backup-objects.js";
+import { putFileList } from "./file-objects.js";
+import type { FileUploader } from "./file-uploader.js";
 
 /** A snapshot whose parts are stored, but which no history has yet. */
 export type SnapshotParts = Omit<SnapshotObject, "previous" | "ageMs">;
@@ -33,17 +30,18 @@ export async function readObjectEntries(
 }
 
 /**
- * Uploads the node's snapshot at `moment`, cut into parts.
+ * Uploads the node's snapshot at `moment`, cut into parts, and the files that it needs.
  * @param stored - The CRC-32 of each part that an earlier attempt has stored, by name.
  */
 export async function uploadParts(
   node: BackedUpNode,
-  objects: StoredObjects,
+  fileUploader: FileUploader,
   moment: BackupMoment & { readonly id: number },
   stored: Map<string, number>,
   signal: AbortSignal,
 ): Promise<SnapshotParts> {
-  const { info, chunks } = await node.openSnapshot(moment);
+  const { objects } = fileUploader;
+  const { info, chunks, files } = await node.openSnapshot(moment);
   const reader = new ChunkReader(chunks);
   let isConfirmed: boolean | undefined;
   try {
@@ -67,6 +65,11 @@ export async function uploadParts(
     await reader.read(1);
   } finally {
     await reader.end();
+  }
+  if (files.index > 0) {
+    const { staged, published } = files.view();
+    await fileUploader.store([...published]);
+    await putFileList(objects, moment, [...staged, ...published]);
   }
   return { ...moment, bytes: info.bytes, isConfirmed: isConfirmed === true };
 }

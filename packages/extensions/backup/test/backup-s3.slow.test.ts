@@ -1,19 +1,12 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
-import {
-  CreateBucketCommand,
-  PutObjectLockConfigurationCommand,
-  S3Client,
-} from "@aws-sdk/client-s3";
+import { CreateBucketCommand, PutObjectLockConfigurationCommand } from "@aws-sdk/client-s3";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueClient, keyValueStore, restoreBackup } from "@octopii/core";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
-import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { createRandom } from "@octopii/testing";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -29,9 +22,9 @@ import { openS3Destination } from "../src/io/s3-destination.js";
 import { openDestination } from "../src/open-destination.js";
 import type { NodeReport } from "./support/backed-up-node.js";
 import { collect, describeDestinationContract } from "./support/destination-contract.js";
+import { startMinio } from "./support/start-minio.js";
 
 const minio = findProgram("minio");
-const [user, password] = ["octopii", "not-a-secret"];
 const wait = { timeout: 60_000, interval: 100 };
 
 /** Forwards connections to a local port. During an outage, it closes them all. */
@@ -73,26 +66,15 @@ it.for([
 });
 
 describe("a backup in MinIO", { timeout: 180_000 }, () => {
-  let server: ChildProcess;
-  let directory: string;
+  let server: Awaited<ReturnType<typeof startMinio>> | undefined;
   let endpoint: string;
   const locate = (path: string): string => `s3://${path}?endpoint=${endpoint}`;
 
   beforeAll(async () => {
     if (minio === null) return;
-    directory = await mkdtemp(join(tmpdir(), "octopii-minio-"));
-    const address = `127.0.0.1:${(await reservePorts(1))[0]}`;
-    endpoint = `http://${address}`;
-    const account = { MINIO_ROOT_USER: user, MINIO_ROOT_PASSWORD: password };
-    const env = { ...account, HOME: directory, MINIO_BROWSER: "off", MINIO_UPDATE: "off" };
-    const args = ["server", join(directory, "data"), "--address", address];
-    server = spawn(minio, args, { env, stdio: "ignore" });
-    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
-    vi.stubEnv("AWS_ACCESS_KEY_ID", user);
-    vi.stubEnv("AWS_SECRET_ACCESS_KEY", password);
-    for (const name of ["AWS_PROFILE", "AWS_SESSION_TOKEN"]) vi.stubEnv(name, undefined);
-    const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true });
-    await vi.waitFor(() => client.send(new CreateBucketCommand({ Bucket: "backups" })), wait);
+    server = await startMinio(minio);
+    const { client } = server;
+    endpoint = server.endpoint;
     await client.send(
       new CreateBucketCommand({ Bucket: "locked", ObjectLockEnabledForBucket: true }),
     );
@@ -101,15 +83,9 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     await client.send(
       new PutObjectLockConfigurationCommand({ Bucket: "locked", ObjectLockConfiguration: lock }),
     );
-    client.destroy();
   }, 90_000);
   beforeEach(({ skip }) => skip(minio === null, "minio is not installed."));
-  afterAll(async () => {
-    if (minio === null) return;
-    vi.unstubAllEnvs();
-    await kill(server);
-    await rm(directory, { recursive: true, force: true });
-  });
+  afterAll(() => server?.stop());
 
   // A bucket with Object Lock also refuses uploads without a checksum.
   describeDestinationContract(({ task }) => {

@@ -46,13 +46,16 @@ export async function checkSnapshot(
 
 /**
  * Reads a snapshot's data. Each chunk has its own buffer and is verified before it is yielded.
+ * @param allowsSuffix - Whether other data may follow the footer.
+ * @returns The position after the footer.
  * @throws {SnapshotError} `SNAPSHOT_CORRUPT` or `SNAPSHOT_VERSION_UNKNOWN`.
  */
 export async function* readSnapshotChunks(
   file: Pick<File, "read">,
   path: string,
   name?: SnapshotName,
-): AsyncGenerator<Uint8Array, void, void> {
+  allowsSuffix = false,
+): AsyncGenerator<Uint8Array, number, void> {
   const header = await readSnapshotHeader(file, path, name);
   let position = header.byteLength;
   let checksum = header.checksum;
@@ -65,8 +68,8 @@ export async function* readSnapshotChunks(
       throw corruptionError(path, position + found.length, "the file is truncated");
     const length = new DataView(block.buffer).getUint32(0, true);
     if (length === 0) {
-      const extent = decodeFooter(found, checksum);
-      if (extent?.chunks === chunks && extent.bytes === bytes) return;
+      const extent = decodeFooter(allowsSuffix ? found.subarray(0, footerBytes) : found, checksum);
+      if (extent?.chunks === chunks && extent.bytes === bytes) return position + footerBytes;
       throw corruptionError(path, position, "the footer does not match the preceding chunks");
     }
     const end = chunkLengthBytes + length;

@@ -3,10 +3,11 @@ import type { RaftMember } from "@octopii/raft-server/internal";
 import { readIdentity } from "@octopii/raft-server/internal";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { ConnectedPeers } from "../../network/lane-routes.js";
-import { encodeNonce } from "../../protocol/envelope.js";
+import { decodeEnvelope, encodeNonce } from "../../protocol/envelope.js";
 import type { BackupReport } from "../../types/backup.js";
 import type { BackedUpNode } from "../../types/backup-extension.js";
 import type { StorageContext } from "../directory/recover-cluster.js";
+import type { FileKeeper } from "../files/file-keeper.js";
 import { expectSpaceForFile } from "../space/expect-space.js";
 import {
   openOldestSnapshot,
@@ -24,6 +25,7 @@ export interface BackupParts extends SnapshotParts {
   readonly timekeeper: Timekeeper;
   readonly peers: ConnectedPeers;
   readonly backup: BackupReport;
+  readonly files: FileKeeper;
 }
 
 /** Runs the steps of a continuous backup that precede the opening of the data directory. */
@@ -48,6 +50,7 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
   const { config, dependencies } = context;
   const { group, backup, bootstrap, timekeeper, wal } = running;
   const { maxCatchUpBytes } = resolveRaftNodeOptions(config.raft);
+  let retainedIndex: number | undefined;
   return {
     id: config.id,
     cluster: config.cluster,
@@ -70,9 +73,20 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     getClusterTime: () => timekeeper.now(),
     getClusterVersion: (index) => group.addressBook.version.getAt(index),
     readEntries: (from, to) => group.history.read(from, to),
-    // Stop retaining at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
-    retainLog: (index) =>
-      group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity),
+    retainLog(index) {
+      if (retainedIndex === undefined)
+        running.files.retain(() => retainedIndex ?? 0, { yieldsToSpace: true });
+      retainedIndex = index;
+      // Stop at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
+      group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity);
+    },
+    files: group.stateMachine.files,
+    decodeFileEntry({ index, kind, data }) {
+      if (kind !== "command") return null;
+      const envelope = decodeEnvelope(data, group.addressBook.version.getAt(index));
+      return envelope.kind === "file" ? envelope.entry : null;
+    },
+    readFile: (file, signal) => running.files.read(file, { signal }),
     expectConsistentLog: () => group.expectConsistentLog(),
     expectMajorityState: () => group.expectMajorityState(),
     takeSnapshot: (signal) => takeSnapshot(context, running, signal),

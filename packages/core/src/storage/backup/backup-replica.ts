@@ -10,6 +10,7 @@ import {
 import { decodeConfigurationChange } from "@octopii/raft/internal";
 import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
+import type { FileEntry, FileRecord } from "../../protocol/file-entry.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
 import { configurationError } from "../../types/errors.js";
@@ -58,6 +59,22 @@ export class BackupReplica {
   /** The entry that the state machine could not apply, if any. Later entries are ignored. */
   get halt(): Halt | null {
     return this.#replica.halt;
+  }
+
+  /** Returns the published files, in the order in which a backup file has them. */
+  listFiles(): FileRecord[] {
+    return [...this.#replica.files.view().published];
+  }
+
+  /** Returns null unless an entry changes the replicated files. */
+  decodeFileEntry({ kind, data }: Entry): FileEntry | null {
+    const envelope = kind === "command" ? decodeEnvelope(data) : null;
+    return envelope?.kind === "file" ? envelope.entry : null;
+  }
+
+  /** Whether an entry is a store's write. */
+  isOwnCommand({ kind, data }: Entry): boolean {
+    return kind === "command" && decodeEnvelope(data).kind === "plain";
   }
 
   /**
@@ -144,8 +161,14 @@ export class BackupReplica {
     return command === envelope.command ? data : command && encodePlain(command);
   }
 
-  /** Returns the state as a backup file, whose size is not known yet. */
-  async encode(createdAt: number): Promise<{
+  /**
+   * Returns the state as a backup file, whose size is not known yet.
+   * @param hasFiles - Whether the caller appends the bytes of the files.
+   */
+  async encode(
+    createdAt: number,
+    hasFiles: boolean,
+  ): Promise<{
     info: Omit<BackupInfo, "bytes"> & { members: number[] };
     chunks: AsyncIterable<Uint8Array>;
   }> {
@@ -153,7 +176,11 @@ export class BackupReplica {
     const source = (await this.#replica.forRaft().snapshot?.()) as SnapshotSource;
     return {
       info: { ...manifest, index: this.index, members: [...this.#members] },
-      chunks: encodeSnapshotFile(this.#metadata, encodeManifest(manifest), splitChunks(source)),
+      chunks: encodeSnapshotFile(
+        this.#metadata,
+        encodeManifest(manifest, hasFiles),
+        splitChunks(source),
+      ),
     };
   }
 

@@ -3,6 +3,7 @@ import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
 import type { Settings } from "../../options/settings.js";
 import { toCallerError, toRpcError } from "../../protocol/error-mapping.js";
+import type { FileRecord } from "../../protocol/file-entry.js";
 import { backupMethod, historyMethod } from "../../protocol/methods.js";
 import { maxCallTimeoutMs, type RetryContext, RetryState } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
@@ -11,11 +12,12 @@ import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { expectSpaceForFile, expectSpaceForSnapshot } from "../space/expect-space.js";
 import { type BackupParts, type BackupSettings, createBackedUpNode } from "./backed-up-node.js";
-import type { EncodedBackup } from "./backup-format.js";
+import { describeFiles, encodeFiles, LostFileError, measureFiles } from "./backup-files.js";
 import {
   confirmationTimeoutMs,
   copyGroup,
   openSnapshotBackup,
+  type SnapshotBackup,
   waitForConfirmation,
 } from "./snapshot-backup.js";
 
@@ -46,14 +48,16 @@ export class NodeBackups {
   }
 
   write(target: BackupTarget, options: BackupOptions): Promise<BackupInfo> {
-    const open = (signal?: AbortSignal): BackupMessages =>
-      typeof target === "string" ? this.#takeForFile(target, signal) : this.#take(signal, false);
+    const open = (signal?: AbortSignal): BackupMessages => {
+      const messages = this.#take(signal, false, options.files !== false);
+      return typeof target === "string" ? this.#expectSpace(target, messages) : messages;
+    };
     return writeBackup(open, target, options, this.#context.dependencies);
   }
 
   /** Serves clients. */
   start(router: RpcRouter): void {
-    router.handleStream(backupMethod, (_requests, { signal }) => this.#serve(signal));
+    router.handleStream(backupMethod, (requests, { signal }) => this.#serve(requests, signal));
     router.handleStream(historyMethod, (_requests, { signal }) => this.#serveHistory(signal));
   }
 
@@ -77,18 +81,22 @@ export class NodeBackups {
     }
   }
 
-  async *#serve(signal: AbortSignal): BackupMessages {
+  async *#serve(requests: AsyncIterable<unknown>, signal: AbortSignal): BackupMessages {
+    let hasFiles = true;
+    for await (const _request of requests) hasFiles = false;
     try {
-      yield* this.#take(signal, true);
+      yield* this.#take(signal, true, hasFiles);
     } catch (error) {
       throw toRpcError(error);
     }
   }
 
-  async *#takeForFile(path: string, signal: AbortSignal | undefined): BackupMessages {
-    for await (const message of this.#take(signal, false)) {
-      if (!(message instanceof Uint8Array))
+  async *#expectSpace(path: string, messages: BackupMessages): BackupMessages {
+    let isFirst = true;
+    for await (const message of messages) {
+      if (isFirst && !(message instanceof Uint8Array))
         await expectSpaceForFile(this.#context, getParentDirectory(path) ?? ".", message.bytes);
+      isFirst = false;
       yield message;
     }
   }
@@ -97,17 +105,25 @@ export class NodeBackups {
    * Takes a snapshot and streams its file. A slow consumer therefore holds one file open, but no
    * transaction or memory of the state machine.
    */
-  async *#take(signal: AbortSignal | undefined, isRemote: boolean): BackupMessages {
+  async *#take(
+    signal: AbortSignal | undefined,
+    isRemote: boolean,
+    hasFiles: boolean,
+  ): BackupMessages {
     const context = this.#context;
     const { config, dependencies } = context;
     const time = Math.floor(dependencies.clock.wallTime());
     await this.#catchUp(signal, isRemote);
     let hasStarted = false;
     for (let attempt = 1; !hasStarted; attempt++) {
+      let releaseFiles: (() => void) | undefined;
       try {
         const running = this.#deps.expectReady();
-        const { info, chunks, first } = await this.#holdCopies(running, async () => {
-          const backup = await this.#open(running, time, signal);
+        // The snapshot's files may be deleted while the backup is read, so keep their copies.
+        const { appliedIndex } = running.group.raft.status();
+        releaseFiles = running.files.retain(() => appliedIndex, { yieldsToSpace: true });
+        const { info, chunks, first, files } = await this.#holdCopies(running, async () => {
+          const backup = await this.#open(running, time, hasFiles, signal);
           // A temporary snapshot may be removed as soon as this callback returns. Read the first
           // chunk now, because that opens the file and keeps it until `chunks` is closed.
           return { ...backup, first: await backup.chunks.next() };
@@ -115,11 +131,14 @@ export class NodeBackups {
         try {
           await this.#expectConfirmed(info.index, signal);
           hasStarted = true;
-          yield info;
+          const published = hasFiles ? files.view().published : [];
+          const described = published.length > 0 && { files: describeFiles(published.length, []) };
+          yield { ...info, bytes: info.bytes + measureFiles(published), ...described };
           for (let next = first; next.done !== true; next = await chunks.next()) {
             this.#deps.expectReady();
             yield next.value;
           }
+          if (described) yield* this.#appendFiles(info, published, signal);
         } finally {
           await chunks.return?.();
         }
@@ -131,8 +150,41 @@ export class NodeBackups {
         if (isCoreError(cause)) throw cause;
         const message = `Node ${config.id} could not read its snapshot for the backup: ${getErrorMessage(cause)}`;
         throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+      } finally {
+        releaseFiles?.();
       }
     }
+  }
+
+  /**
+   * Yields the bytes of the files. A lost one shortens the backup, so a new description follows.
+   */
+  async *#appendFiles(
+    info: BackupInfo,
+    files: readonly FileRecord[],
+    signal: AbortSignal | undefined,
+  ): BackupMessages {
+    const running = this.#deps.expectReady();
+    async function* read(file: FileRecord): AsyncGenerator<Uint8Array, void, void> {
+      try {
+        yield* running.files.read(file, { ...(signal && { signal }) });
+      } catch (cause) {
+        // A deleted file is not lost to the cluster, and the next backup will not need it.
+        const isDeleted = running.group.stateMachine.files.get(file.id) === undefined;
+        if (!isDeleted && isCoreError(cause, "OCTOPII_CORE_FILE_LOST")) throw new LostFileError();
+        const problem = isDeleted ? "it was deleted meanwhile. Retry." : getErrorMessage(cause);
+        const message = `The backup cannot read the file ${JSON.stringify(file.name)}: ${problem}`;
+        throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+      }
+    }
+    const lost: string[] = [];
+    let { bytes } = info;
+    for await (const chunk of encodeFiles(files, read, lost)) {
+      this.#deps.expectReady();
+      bytes += chunk.length;
+      yield chunk;
+    }
+    if (lost.length > 0) yield { ...info, bytes, files: describeFiles(files.length, lost) };
   }
 
   /**
@@ -140,12 +192,17 @@ export class NodeBackups {
    * node's own, it would compact the log, from which an operator may need to undo a mistake. The
    * snapshot storage keeps temporary ones apart, under the group ID `copyGroup`.
    */
-  async #open(running: BackupParts, time: number, signal?: AbortSignal): Promise<EncodedBackup> {
+  async #open(
+    running: BackupParts,
+    time: number,
+    hasFiles: boolean,
+    signal?: AbortSignal,
+  ): Promise<SnapshotBackup> {
     const context = this.#context;
     const { raft } = running.group;
     const { appliedIndex, snapshotIndex } = raft.status();
     if (snapshotIndex >= appliedIndex)
-      return openSnapshotBackup(context, running, { index: snapshotIndex, time });
+      return openSnapshotBackup(context, running, { index: snapshotIndex, time }, hasFiles);
     let index = 0;
     // A snapshot that another backup has started may lack the last writes. Repeat until one has
     // them.
@@ -158,7 +215,7 @@ export class NodeBackups {
       });
       index = await (signal ? orAborted(this.#copying, signal) : this.#copying);
     }
-    return openSnapshotBackup(context, running, { index, time }, copyGroup);
+    return openSnapshotBackup(context, running, { index, time }, hasFiles, copyGroup);
   }
 
   /** Keeps the temporary snapshots during `work`. The last call to finish removes them. */

@@ -4,6 +4,8 @@ import type { StateChecker } from "../../cluster/consistency/state-checker.js";
 import type { Settings } from "../../options/settings.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
+import type { FileCatalog } from "../../replication/file-catalog.js";
+import { readCatalog } from "../../replication/snapshot-layout.js";
 import type { BackupMoment } from "../../types/backup.js";
 import { getExecutorHooks } from "../../types/executor-hooks.js";
 import {
@@ -23,6 +25,8 @@ export interface SnapshotParts extends SpaceParts {
   readonly retryTimers: RetryTimers;
   readonly stateChecker: StateChecker;
 }
+
+export type SnapshotBackup = EncodedBackup & { readonly files: FileCatalog };
 
 /**
  * The group of the snapshot storage that holds the temporary snapshots of backups. The node's own
@@ -53,20 +57,24 @@ export async function takeSnapshot(
 
 /**
  * Encodes one of the node's snapshots as a backup.
+ * @param appendsFiles - Whether the caller appends the bytes of the published `files`.
  * @throws {RaftError} `SNAPSHOT_MISSING` if a newer one replaces it before the first chunk is read.
  */
 export async function openSnapshotBackup(
   context: SnapshotSettings,
   { snapshots }: SnapshotParts,
   { index, time }: Pick<BackupMoment, "index" | "time">,
+  appendsFiles = false,
   group: number = memberGroup,
-): Promise<EncodedBackup> {
+): Promise<SnapshotBackup> {
   const listed = await snapshots.list(group);
   const fileBytes = await snapshots.getFileBytes(group, index);
   const metadata = listed.find((one) => one.index === index);
   if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
   const manifest = createManifest(context, time);
-  return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(group, index) });
+  const files = await readCatalog(snapshots.read(group, index));
+  const snapshot = { fileBytes, chunks: snapshots.read(group, index) };
+  return { ...encodeBackup(manifest, metadata, snapshot, appendsFiles && files.count > 0), files };
 }
 
 /** Encodes the oldest state that the node's log continues as a backup. */

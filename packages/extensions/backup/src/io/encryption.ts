@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { concatBytes, getErrorMessage } from "@octopii/common";
 import { configurationError } from "@octopii/core/internal";
+import { isFileList } from "../file-objects.js";
 import type { BackupDestination } from "../types.js";
 import { reportMissingPackage } from "./missing-package.js";
 
@@ -29,7 +30,7 @@ const startsWith = (bytes: Uint8Array, prefix: Buffer): boolean =>
  * empty object has all of its information in its name.
  *
  * `putHead` and `getHead` pass through unchanged. The head says where the backup ends, and a node
- * must read it without the private key.
+ * must read it without the private key. The same holds for a snapshot's list of files.
  * @throws {CoreError} `CONFIGURATION_INVALID` if a key is invalid or the library is not installed.
  */
 export async function withEncryption(
@@ -48,7 +49,8 @@ export async function withEncryption(
   return {
     ...destination,
     async put(name, bytes) {
-      await destination.put(name, bytes.length > 0 ? await encrypt(bytes, signal) : bytes);
+      const isPlain = bytes.length === 0 || isFileList(name);
+      await destination.put(name, isPlain ? bytes : await encrypt(bytes, signal));
     },
     async get(name) {
       const bytes = await destination.get(name);

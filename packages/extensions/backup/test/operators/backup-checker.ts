@@ -28,6 +28,8 @@ export class BackupChecker {
   #promises: { history: number; revision: number; until: number }[] = [];
   /** False once the clock of a single node was wrong, because it has no other source of time. */
   areTimesRight = true;
+  /** True after a forced recovery, whose survivor may lack files. */
+  mayLoseFiles = false;
   #deletions = 0;
   #deletedHeads = 0;
   readonly #host: SimulatedProcess;
@@ -115,6 +117,7 @@ export class BackupChecker {
     const state = getState();
     const label = `a restore of ${JSON.stringify(target)} reports ${JSON.stringify(info)}`;
     expect({ history, revision, time: target.time }, label).toMatchObject(target);
+    if (!this.mayLoseFiles) expect(info.files?.lostCount ?? 0, label).toBe(0);
     const all = [...(this.owners.get(history) ?? [])];
     const owners = all.filter((site) => cutAtRevision(site.state, revision) === state);
     expect(owners.length, `${label}, but no owner had the state ${state}`).toBeGreaterThan(0);

@@ -1,5 +1,5 @@
 import { hideRaftLimits, sleep } from "@octopii/common";
-import { recoverCluster, restoreBackup } from "@octopii/core";
+import { type Node, recoverCluster, restoreBackup } from "@octopii/core";
 import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import { createSimulation, type DiskImage, type SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
@@ -28,6 +28,7 @@ export class Scenario {
   /** Of 100 requests, how many are slow or fail. */
   #faultRate: number;
   #violation: unknown;
+  readonly #hasFiles: boolean;
 
   constructor(seed: number) {
     this.#world = createSimulation({ seed, transport: { idleTimeoutMs: 3_000 } });
@@ -35,6 +36,7 @@ export class Scenario {
     this.#operator = this.#world.process("operator");
     this.#checker = new BackupChecker(this.#operator);
     this.#faultRate = this.#random.pick([0, 5, 25]);
+    this.#hasFiles = seed % 2 === 0;
   }
 
   async run(): Promise<void> {
@@ -101,6 +103,7 @@ export class Scenario {
       site.start(3);
     },
     recover: async (old, id) => {
+      this.#checker.mayLoseFiles = true;
       const site = this.#addSite([id], [old.getProcess(id).disk.durableImage()]);
       if (this.#random.chance(1, 2)) this.#retire(old);
       await this.#await(recoverCluster(site.getOptions(id), site.getProcess(id)).catch(ignore));
@@ -268,8 +271,19 @@ export class Scenario {
       for (const { leader } of isQuiet ? [] : this.#sites)
         for (let count = this.#random.pick([0, 1, 1, 5]); count > 0; count--)
           void leader?.propose(Buffer.from(`${this.#count++}`)).catch(ignore);
+      for (const { leader } of isQuiet ? [] : this.#sites) this.#changeFile(leader);
       await this.#await(this.#sleep(Math.min(left, 500)));
     }
+  }
+
+  /** A restore verifies the files of its moment, so it fails if the backup lacks one. */
+  #changeFile(leader: Node | undefined): void {
+    if (!this.#hasFiles || !this.#random.chance(1, 4)) return;
+    const name = `file ${this.#random.below(4)}`;
+    const changed = this.#random.chance(1, 4)
+      ? leader?.files.delete(name)
+      : leader?.files.put(name, Buffer.from(`${this.#count++}`), { replace: true });
+    void changed?.catch(ignore);
   }
 
   async #await<Result>(promise: Promise<Result>): Promise<Result> {

@@ -1,6 +1,6 @@
 import { keyValueStore, type NodeOptions } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
-import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { type ClusterSettings, createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
 import { readBackups } from "./backups.js";
@@ -9,12 +9,14 @@ import { readBackups } from "./backups.js";
 export async function start(
   backup: Partial<ContinuousBackupOptions> = {},
   { size = 3, ...options }: Partial<NodeOptions> & { size?: number } = {},
+  simulation: ClusterSettings["simulation"] = {},
 ) {
   const destination = new MemoryDestination();
   const digests = new Map<number, string>();
   const cluster = withWrites(
     createCluster(keyValueStore, {
       size,
+      simulation,
       options: { tickMs: 100, backup: { destination, ...backup }, ...options },
       dependencies: (id) => ({
         continuousBackup,

@@ -119,6 +119,7 @@ export async function withBackupFile<Result>(
       revision,
       history,
       start,
+      files: purpose === "restore" || purpose === "verify",
       stateDirectory,
       cache: moment.cache,
       onProgress: (done: number, total: number) =>

@@ -3,7 +3,7 @@ import { beginRestore } from "@octopii/core/internal";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command/command.js";
 import { readStoppedNodeConfig } from "../config/node-config.js";
-import { describeBackup } from "./backup-command.js";
+import { describeBackup, warnOfLostFiles } from "./backup-command.js";
 import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.js";
 
 const help = `
@@ -48,6 +48,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
           : "Restore the other initial members with the same backup and moment, then start all of them";
       const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
       io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);
+      warnOfLostFiles(info, io);
       io.stderr.write(revocationWarning);
     });
 }

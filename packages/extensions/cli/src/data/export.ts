@@ -91,7 +91,7 @@ export async function takeBackup(
   const client = await connect(call.config, call.timeoutMs);
   try {
     const onProgress = (done: BackupProgress) => progress.update("Taking a backup", done);
-    return await client.backup(path, { signal, onProgress });
+    return await client.backup(path, { signal, onProgress, files: false });
   } finally {
     await client.close();
   }

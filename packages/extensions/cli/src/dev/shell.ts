@@ -249,7 +249,7 @@ export class Shell {
   async #checkSchema(module: string): Promise<boolean> {
     const signal = this.#signal;
     const print = (line: string) => this.#output.print(wrap(`  ${line}`, this.#output.columns()));
-    const backup = (path: string) => this.#cluster.client.backup(path, { signal });
+    const backup = (path: string) => this.#cluster.client.backup(path, { signal, files: false });
     try {
       const result = await runCheck({ module, backup }, signal, (line) => print(escapeText(line)));
       const report = acceptFindings(result, this.#harm.accepted);

@@ -56,7 +56,11 @@ async function checkModule(module: string, check: Command, io: Io): Promise<Sche
   return withProgress(io, "It was interrupted.", async (progress, signal) => {
     const takeBackup = (path: string) =>
       withCluster(check, io, ({ client }) =>
-        client.backup(path, { signal, onProgress: (done) => progress.update("Copying", done) }),
+        client.backup(path, {
+          signal,
+          files: false,
+          onProgress: (done) => progress.update("Copying", done),
+        }),
       );
     try {
       const target = { module, exportName, limits, backup: backup ?? takeBackup };

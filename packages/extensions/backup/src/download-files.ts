@@ -1,0 +1,82 @@
+import { getErrorMessage } from "@octopii/common";
+import { encodeFiles, type FileRecord, LostFileError, splitFile } from "@octopii/core/internal";
+import type { StoredObjects } from "./backup-objects.js";
+import { countParts, filePartBytes, findIncomplete, getFileName } from "./file-objects.js";
+import { DestinationError } from "./limit-operations.js";
+
+const maxPartsAhead = 32;
+const maxBytesAhead = 4 * filePartBytes;
+
+/** The destination lacks files, or they are damaged. */
+export class MissingFilesError extends Error {
+  readonly files: readonly FileRecord[];
+  readonly isAbsent: boolean;
+
+  /** @param damage - What is wrong with the only file, unless the listing lacks objects. */
+  constructor(files: readonly FileRecord[], damage?: string) {
+    const problem = damage ?? "an object is missing";
+    const more = files.length > 1 ? `, and ${files.length - 1} more files lack objects too` : "";
+    super(`cannot read the file ${JSON.stringify(files[0]?.name)}, because ${problem}${more}`);
+    this.files = files;
+    this.isAbsent = damage === undefined;
+  }
+}
+
+/**
+ * Returns what follows the snapshot in a backup file.
+ * @param lost - Receives the names of the files that are recorded as lost.
+ * @throws {MissingFilesError} here or from the iterator.
+ */
+export async function downloadFiles(
+  objects: StoredObjects,
+  files: readonly FileRecord[],
+  lost: string[],
+  onProgress?: (done: number, total: number) => void,
+): Promise<AsyncIterable<Uint8Array>> {
+  const incomplete = await findIncomplete(objects, files);
+  const missing = incomplete.filter(({ isLost }) => !isLost).map(({ file }) => file);
+  if (missing.length > 0) throw new MissingFilesError(missing);
+  const skipped = new Set(incomplete.map(({ file }) => file));
+  const stored = files.filter((file) => !skipped.has(file));
+  const total = stored.reduce((sum, file) => sum + countParts(file), 0);
+  const downloads = downloadParts(objects, stored);
+  let done = 0;
+  async function* readParts(file: FileRecord): AsyncGenerator<Uint8Array, void, void> {
+    for (let left = countParts(file); left > 0; left--) {
+      const part = await downloads.next().value;
+      if (!part) throw new Error("an object is missing");
+      onProgress?.(++done, total);
+      yield part;
+    }
+  }
+  async function* read(file: FileRecord): AsyncGenerator<Uint8Array, void, void> {
+    if (skipped.has(file)) throw new LostFileError();
+    try {
+      yield* splitFile(file, readParts(file), filePartBytes);
+    } catch (error) {
+      if (error instanceof DestinationError) throw error;
+      throw new MissingFilesError([file], getErrorMessage(error));
+    }
+  }
+  return encodeFiles(files, read, lost);
+}
+
+/** Yields the download of each part, once the next few have started too. */
+function* downloadParts(
+  { destination, history }: StoredObjects,
+  files: readonly FileRecord[],
+): Generator<Promise<Uint8Array | null>, void, void> {
+  const ahead: { started: Promise<Uint8Array | null>; bytes: number }[] = [];
+  for (const file of files)
+    for (let number = 0; number < countParts(file); number++) {
+      const started = destination.get(getFileName(history, file.id, number));
+      // A failure is reported only by the read that needs the object.
+      started.catch(() => undefined);
+      ahead.push({ started, bytes: Math.min(file.size, filePartBytes) });
+      const isFull = (): boolean =>
+        ahead.length > maxPartsAhead ||
+        ahead.reduce((sum, { bytes }) => sum + bytes, 0) > maxBytesAhead;
+      while (isFull()) yield* ahead.splice(0, 1).map((one) => one.started);
+    }
+  yield* ahead.map((one) => one.started);
+}

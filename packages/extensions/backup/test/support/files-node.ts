@@ -1,0 +1,88 @@
+/** A node in a process of its own. Its messages name one of `actions`, and it sends the result. */
+
+import { createCipheriv, createHash } from "node:crypto";
+import { noopLogger } from "@octopii/common";
+import { createNode, keyValueStore, type Node, restoreBackup } from "@octopii/core";
+import { continuousBackup, replayBackup } from "../../src/index.js";
+
+const options = JSON.parse(process.argv[2] as string);
+const zeros = Buffer.alloc(64 * 1024);
+let node: Node;
+let baseline = 0;
+let peak = 0;
+setInterval(() => {
+  peak = Math.max(peak, process.memoryUsage.rss());
+}, 20);
+
+/** Yields random bytes that depend only on the name, so that any process can check them. */
+async function* generate(name: string, size: number): AsyncGenerator<Uint8Array> {
+  const key = createHash("sha256").update(name).digest();
+  const cipher = createCipheriv("aes-256-ctr", key, zeros.subarray(0, 16));
+  for (let left = size; left > 0; left -= zeros.length)
+    yield cipher.update(zeros.subarray(0, left));
+}
+
+async function hash(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const digest = createHash("sha256");
+  for await (const chunk of chunks) digest.update(chunk);
+  return digest.digest("hex");
+}
+
+async function forEach<Item>(items: Item[], run: (item: Item) => Promise<unknown>): Promise<void> {
+  const queue = items.values();
+  const work = async (): Promise<void> => {
+    for (const item of queue) await run(item);
+  };
+  await Promise.all(Array.from({ length: 64 }, work));
+}
+
+const actions = {
+  async start() {
+    const logger = { ...noopLogger, error: console.error };
+    node = createNode(options, { stateMachine: keyValueStore(), continuousBackup, logger });
+    await node.start();
+  },
+  status: async () => node.status(),
+  /** Repeats a put whose outcome a change of leader has left unknown. */
+  put: (names: string[], size: number) =>
+    forEach(names, async (name) => {
+      const put = () => node.files.put(name, generate(name, size), { replace: true });
+      await put().catch(put).catch(put);
+    }),
+  /** Reads every file, and returns their number and size. Throws if one has other bytes. */
+  async verify() {
+    const found = { count: 0, bytes: 0 };
+    for (let page = await node.files.list(); page.length > 0; ) {
+      await forEach(page, async ({ name, size, checksum }) => {
+        const expected = await hash(generate(name, size));
+        if (checksum !== expected || (await hash(await node.files.open(name))) !== expected)
+          throw new Error(`${name} has other bytes`);
+        found.count++;
+        found.bytes += size;
+      });
+      page = await node.files.list({ after: page.at(-1)?.name as string });
+    }
+    return found;
+  },
+  backup: (path: string) => node.backup(path),
+  replay: (source: { destination: string; privateKey: string }, path: string) =>
+    replayBackup(source, path, { createStateMachine: keyValueStore }),
+  restore: (path: string) => restoreBackup(path, options),
+  /** Returns by how many bytes the resident memory has peaked since the last call. */
+  async measureMemory() {
+    const growth = Math.max(0, peak - baseline);
+    baseline = process.memoryUsage.rss();
+    peak = baseline;
+    return growth;
+  },
+};
+
+export type Actions = typeof actions;
+
+process.on("message", ({ id, name, args }: { id: number; name: keyof Actions; args: unknown[] }) =>
+  (Reflect.apply(actions[name], undefined, args) as Promise<unknown>).then(
+    (result) => process.send?.({ id, result }),
+    (error: Error) => process.send?.({ id, error: error.stack }),
+  ),
+);
+process.on("disconnect", () => process.exit());
