@@ -13,13 +13,18 @@ import type { Consistency } from "../types/call-options.js";
 import type { FileInfo, PutProgress } from "../types/files.js";
 import { type FileContent, type FileRecord, isFileContent } from "./file-entry.js";
 
-/** Bytes travel in messages of this size, which fit in a frame with any `maxEntryBytes`. */
-const messageBytes = 63 * 1024;
+/** A frame has this much room beyond `maxEntryBytes`. */
+const minMessageBytes = 64 * 1024;
+const maxMessageBytes = 1024 * 1024;
 
-/** Yields views of `bytes` that each fit in a message. */
-export function* splitBytes(bytes: Uint8Array): Generator<Uint8Array, void, void> {
-  for (let at = 0; at < bytes.length; at += messageBytes)
-    yield bytes.subarray(at, at + messageBytes);
+/**
+ * Yields views of `bytes` that each fit in a message. Large messages cost less CPU, and a stream
+ * carries at least one in each round trip.
+ * @param maxEntryBytes - The receiver's limit, if it is known.
+ */
+export function* splitBytes(bytes: Uint8Array, maxEntryBytes = 0): Generator<Uint8Array> {
+  const step = Math.min(maxMessageBytes, Math.max(minMessageBytes, maxEntryBytes));
+  for (let at = 0; at < bytes.length; at += step) yield bytes.subarray(at, at + step);
 }
 
 /** A client's call. The receiving node validates it by passing it to its own `files`. */

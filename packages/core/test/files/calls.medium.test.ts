@@ -195,6 +195,26 @@ it("continues a client's download on another member", async () => {
   expect(sha256(Buffer.concat(await run(stream.toArray())))).toBe(sha256(content));
 });
 
+it("publishes no part of the upload of a client that dies", async () => {
+  const { files, world, run, leader, countCopies } = await setUp("client");
+  async function* source() {
+    yield large;
+    await new Promise(() => undefined);
+  }
+  void files.put("f", source());
+  await world.runFor(1_000);
+  expect(countCopies()).toEqual([1, 0, 0]);
+  world.processes().at(-1)?.crash();
+  await world.runFor(3_000);
+  expect([await run(leader().files.list()), countCopies()]).toEqual([[], [0, 0, 0]]);
+});
+
+it("moves files with a small maxEntryBytes", async () => {
+  const { files, run } = await setUp("client", { maxEntryBytes: 4_096 });
+  await run(files.put("f", large));
+  expect(sha256(await run(readAll(files, "f")))).toBe(sha256(large));
+});
+
 describe("permissions", () => {
   const denied = { code: "OCTOPII_PERMISSION_DENIED", outcome: "failed" };
 

@@ -296,3 +296,14 @@ it("has removed a deleted file when a purge resolves", async () => {
   await run(connect("admin").purgeLogAt("n1:7000"));
   expect(listCopies(1)).toEqual([]);
 });
+
+it("continues a copy after a short outage, without starting over", async () => {
+  const { run, leader, world } = await startFiles({ options: slowCopies });
+  const { id, files } = leader();
+  const put = files.put("f", large, { timeoutMs: 8_000 });
+  await world.runFor(15_000);
+  world.network.isolate(`n${id}`);
+  await world.runFor(3_000);
+  world.network.heal();
+  expect(await run(put)).toMatchObject({ checksum: sha256(large) });
+});

@@ -55,7 +55,7 @@ export function serveFiles(
       const { start, end = start } = request;
       if (![start, end].every(Number.isSafeInteger) || start < 0) throw createMalformedError();
       for await (const message of backend.open(request, context.signal))
-        yield* ArrayBuffer.isView(message) ? splitBytes(message) : [message];
+        yield* ArrayBuffer.isView(message) ? splitBytes(message, config.maxEntryBytes) : [message];
     }),
   );
   router.handleStream(putFileMethod, (requests, context) =>

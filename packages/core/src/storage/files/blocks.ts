@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { freeBytes, readU32, writeU32 } from "@octopii/common";
-import type { File } from "@octopii/interfaces";
+import type { File, FileSystem } from "@octopii/interfaces";
 import { type FileContent, getTag } from "../../protocol/file-entry.js";
 
 /**
@@ -34,6 +34,7 @@ export async function readBlock(
 export class BlockWriter {
   readonly #file: File;
   readonly #tag: string;
+  readonly #hasDurableWrites: boolean;
   readonly #hash = createHash("sha256");
   #buffer: Uint8Array;
   #spare: Uint8Array | undefined;
@@ -42,8 +43,20 @@ export class BlockWriter {
   #writing: Promise<void> | undefined;
   #syncing: Promise<void> | undefined;
 
-  /** @param maxBytes - The size of the file, if it is less than a block. */
-  constructor(file: File, tag: string, maxBytes: number) {
+  static async create(
+    fileSystem: FileSystem,
+    path: string,
+    tag: string,
+    maxBytes: number,
+  ): Promise<BlockWriter> {
+    // A file of one block takes one write, so a durable write saves the separate fsync.
+    const durableWrites = maxBytes <= blockBytes;
+    const file = await fileSystem.open(path, { mode: "create", durableWrites });
+    return new BlockWriter(file, tag, maxBytes, durableWrites);
+  }
+
+  private constructor(file: File, tag: string, maxBytes: number, hasDurableWrites: boolean) {
+    this.#hasDurableWrites = hasDurableWrites;
     this.#file = file;
     this.#tag = tag;
     this.#buffer = Buffer.allocUnsafeSlow(Math.min(maxBytes, blockBytes) + 4);
@@ -73,7 +86,7 @@ export class BlockWriter {
   async finish(): Promise<string> {
     await this.#write();
     await Promise.all([this.#writing, this.#syncing]);
-    await this.#file.sync();
+    if (!this.#hasDurableWrites) await this.#file.sync();
     return this.#hash.digest("hex");
   }
 

@@ -34,6 +34,10 @@ export interface CopyReaderOwner {
   onDamage(id: string, error: unknown): void;
 }
 
+const fastBlockMs = 200;
+const retryMs = 200;
+const maxRetries = 50;
+
 type Bytes = AsyncGenerator<Uint8Array, void, void>;
 
 /** Reads verified bytes from this node's copies and from those of the other members. */
@@ -61,13 +65,22 @@ export class CopyReader {
     const ownId = this.#context.config.id;
     /** The members that have failed at the current offset. */
     const failures = new Map<NodeId, unknown>();
+    // A read that has begun waits for an outage to end, so that a large copy need not start over.
+    let retriesLeft = 0;
     const unpin = cleaner.pin(id);
     try {
       for (let start = options.start ?? 0; start < end; ) {
         const members = listMembers(group.raft.status().configuration);
         const preferred = [ownId, ...members.filter((one) => one === node), ...members];
         const member = preferred.find((one) => !failures.has(one));
-        if (member === undefined) throw createReadError(id, failures);
+        if (member === undefined) {
+          const error = createReadError(id, failures);
+          if (error.code !== "OCTOPII_UNAVAILABLE" || retriesLeft === 0) throw error;
+          retriesLeft--;
+          failures.clear();
+          await sleep(this.#context.dependencies.scheduler, retryMs, signal);
+          continue;
+        }
         const request = { id, size, checksum, start, end };
         try {
           const chunks =
@@ -75,6 +88,7 @@ export class CopyReader {
           for await (const chunk of chunks) {
             signal?.throwIfAborted();
             failures.clear();
+            retriesLeft = maxRetries;
             start += chunk.length;
             yield chunk;
           }
@@ -114,17 +128,23 @@ export class CopyReader {
 
   /** Yields the messages of `copyMethod`, at no more than the shipping lane's rate. */
   async *serve(request: CopyRequest, signal: AbortSignal): Bytes {
-    const { scheduler } = this.#context.dependencies;
+    const { config, dependencies } = this.#context;
+    const { clock, scheduler } = dependencies;
     const { maxBytesPerSecond } = this.#limits;
     let owedMs = 0;
-    for await (const block of this.readOwn(request))
-      for (const message of splitBytes(block)) {
+    // A put sees progress only in whole messages, so they stay small unless the link is fast.
+    let isFast = false;
+    for await (const block of this.readOwn(request)) {
+      const startedAt = clock.now();
+      for (const message of splitBytes(block, isFast ? config.maxEntryBytes : 0)) {
         yield message;
         if (maxBytesPerSecond > 0) owedMs += (1_000 * message.length) / maxBytesPerSecond;
         if (owedMs < 10) continue;
         await sleep(scheduler, Math.round(owedMs), signal);
         owedMs = 0;
       }
+      isFast = clock.now() - startedAt < fastBlockMs;
+    }
   }
 
   async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {

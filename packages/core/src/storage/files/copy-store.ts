@@ -182,8 +182,10 @@ export class CopyStore {
     try {
       await this.#folders.make(folder).catch(throwDiskError);
       await claim.ensure(expected?.size ?? 0);
-      const file = await this.#fileSystem.open(path, { mode: "create" }).catch(throwDiskError);
-      writer = new BlockWriter(file, tag, expected?.size ?? blockBytes);
+      const maxBytes = expected?.size ?? Infinity;
+      writer = await BlockWriter.create(this.#fileSystem, path, tag, maxBytes).catch(
+        throwDiskError,
+      );
       let size = 0;
       for await (const chunk of chunks) {
         signal?.throwIfAborted();

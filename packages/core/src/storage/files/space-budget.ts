@@ -1,7 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
+import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.js";
 import { CoreError } from "../../types/errors.js";
-import { minFreeInodes } from "../space/disk-gauge.js";
-import { getMinFreeBytes } from "../space/expect-space.js";
 
 interface Settings {
   readonly fileSystem: FileSystem;
@@ -67,8 +66,7 @@ export class SpaceBudget {
   }
 
   #check({ freeBytes, totalBytes, totalInodes = 0, freeInodes = -1 }: Space, bytes: number): void {
-    const { minFreeBytes = null } = this.#settings;
-    const marginBytes = Math.ceil(2 * getMinFreeBytes({ minFreeBytes }, totalBytes));
+    const marginBytes = Math.ceil(2 * getMinFreeBytes(this.#settings, totalBytes));
     const neededBytes = this.#claimedBytes + bytes;
     const minInodes = marginBytes === 0 ? 0 : 2 * Math.min(minFreeInodes, totalInodes / 10);
     const lacksInodes = freeInodes >= 0 && freeInodes < minInodes;

@@ -1,7 +1,5 @@
-import { getMinFreeBytes, getSpace, type SpaceSettings } from "./expect-space.js";
-
-/** Far more than a node creates in a round. At most a tenth of the file system's inodes. */
-export const minFreeInodes = 1_000;
+import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.js";
+import { getSpace, type SpaceSettings } from "./expect-space.js";
 
 /** The free space of the file system that contains `path`. */
 export interface DiskSpace {

@@ -2,6 +2,7 @@ import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import { cborCodec, defineOneWay, type OneWayMethod, type Rpc } from "@octopii/rpc";
+import { getMinFreeBytes } from "../../options/min-free-space.js";
 import type { Settings } from "../../options/settings.js";
 import { decodeEnvelope } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
@@ -12,7 +13,6 @@ import type { DiskUsage } from "../../types/status.js";
 import { applicationFolder } from "../directory/application-folder.js";
 import { blobsFolder } from "../files/copy-store.js";
 import { DiskGauge, type DiskSpace } from "./disk-gauge.js";
-import { getMinFreeBytes } from "./expect-space.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
 
 /** A report expires, so that a voter that is down does not block writes. */

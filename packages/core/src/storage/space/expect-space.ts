@@ -1,11 +1,11 @@
 import type { FileSystem } from "@octopii/interfaces";
 import type { FileSnapshotStorage } from "@octopii/raft-server";
 import { memberGroup } from "@octopii/raft-server/internal";
+import { getMinFreeBytes } from "../../options/min-free-space.js";
 import type { Settings } from "../../options/settings.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 
-const defaultMinFreeBytes = 256 * 1024 * 1024;
 /** Kept free beside a snapshot or a rewritten log, because a full disk fails the next append. */
 export const reservedBytes: number = 128 * 1024;
 
@@ -15,12 +15,6 @@ export interface SpaceParts {
   readonly group: RaftGroup;
   readonly snapshots: FileSnapshotStorage;
 }
-
-/** Returns the `minFreeBytes` option, or its default for a file system of `totalBytes`. */
-export const getMinFreeBytes = (
-  config: Pick<SpaceSettings["config"], "minFreeBytes">,
-  totalBytes: number,
-): number => config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
 export async function getSpace(

@@ -17,7 +17,7 @@ export interface PurgeParts extends SpaceParts {
   readonly retryTimers: RetryTimers;
   readonly backup: BackupReport;
   /** If present, a purge also waits for the removal of deleted files. */
-  readonly files?: Pick<FileKeeper, "cleaner">;
+  readonly files?: Pick<FileKeeper, "cleaner" | "load">;
 }
 
 /**
@@ -88,6 +88,7 @@ export async function purgeLog(
     // Release the entries up to `index`, which Raft may still be retaining for the backup.
     raft.retainLog(index);
   }
+  if (group.stateMachine.files.index > 0) await running.files?.load();
   await waitUntil(
     () => running.files?.cleaner.isClean(index) ?? true,
     "a deleted file is still on the disk, because it is being read. Retry when that has finished",
