@@ -20,6 +20,7 @@ export { type FileContent, type FileRecord, getStageIndex } from "./protocol/fil
 export { historyMethod } from "./protocol/methods.js";
 export { RetryState } from "./protocol/retry.js";
 export type { Session } from "./protocol/session.js";
+export { createStoredCodec } from "./protocol/stored-codec.js";
 export type { LogEntry } from "./replication/log-entries.js";
 export {
   describeFiles,

@@ -1,4 +1,5 @@
-import { type CborCodec, cborCodec } from "@octopii/rpc";
+import { createStoredCodec } from "@octopii/core/internal";
+import type { CborCodec } from "@octopii/rpc";
 import { withoutExpiry } from "./expiry.js";
 import { decodeKey, encodeKey, getTableName } from "./keys.js";
 import { decodeValue, encodeValue, valueLimits } from "./values.js";
@@ -124,7 +125,7 @@ export class Structures {
   }
 
   #getCodec(): CborCodec<unknown> {
-    this.#codec ??= cborCodec({
+    this.#codec ??= createStoredCodec({
       ...valueLimits,
       trusted: this.#isTrusted,
       structures: { list: this.#list, select: (fields) => this.#select(fields) },

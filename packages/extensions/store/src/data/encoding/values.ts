@@ -1,12 +1,13 @@
 import { describeCause } from "@octopii/common";
-import { type Codec, cborCodec } from "@octopii/rpc";
+import { createStoredCodec } from "@octopii/core/internal";
+import type { Codec } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 
 /** The limits bound the stack and the memory that decoding one value needs. */
 export const valueLimits = { maxDepth: 256, maxItems: 1_000_000 } as const;
-const plainCodec: Codec<unknown> = cborCodec(valueLimits);
-const inputCodec: Codec<unknown> = cborCodec({ ...valueLimits, dataClasses: true });
-const trustedCodec: Codec<unknown> = cborCodec({ trusted: true });
+const plainCodec: Codec<unknown> = createStoredCodec(valueLimits);
+const inputCodec: Codec<unknown> = createStoredCodec({ ...valueLimits, dataClasses: true });
+const trustedCodec: Codec<unknown> = createStoredCodec({ trusted: true });
 
 /**
  * Encodes a value as CBOR.
