@@ -12,7 +12,7 @@ import { createAsyncError } from "./define-store.js";
 import { StoreError } from "./errors.js";
 
 /** @throws {StoreError} `HANDLER_FAILED` if `result` is a promise. */
-export function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
+function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
   if (!isThenable(result)) return result as T;
   // The async handler keeps running, and throws when it next uses its closed context. Catch that,
   // because an unhandled rejection would end the process.
