@@ -1,6 +1,8 @@
 import { getAddress } from "@octopii/test-helpers/simulated-cluster";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { VoterGuard } from "../../src/cluster/membership/voter-guard.js";
 import type { Node } from "../../src/index.js";
+import { StageGate } from "../../src/replication/stage-gate.js";
 import { startFileCluster } from "./failing-cluster.js";
 
 const content = Buffer.alloc(100, 7);
@@ -58,8 +60,9 @@ it("removes a member that lacks a file, also while it is down", async () => {
 });
 
 it("checks a change against the voters that a concurrent one leaves", async () => {
-  const { run, leader, listVoters } = await startFileCluster(new Set([4]), 4);
+  const { run, world, leader, listVoters } = await startFileCluster(new Set([4]), 4);
   await run(leader.files.put("a", content));
+  for (const host of ["n2", "n3", "n4"]) world.network.configureLink(host, "n1", { minDelayMs: 20 });
   const results = await run(Promise.allSettled([leader.remove(2), leader.remove(3)]));
   expect(results.filter(({ status }) => status === "rejected")).toMatchObject([
     { reason: timeout },
@@ -100,4 +103,40 @@ it("names a file that no member has, and accepts the change once it is deleted",
   });
   await run(node(1).files.delete("photos/7"));
   await run(node(1).remove(3));
+});
+
+/** Removes node 3 on a new leader whose last entry, perhaps a stage, is not committed yet. */
+function removeOnNewLeader(onSleep: (status: Record<string, unknown>) => void) {
+  const status = {
+    ...{ role: "leader", currentTerm: 2, configuration: { voters: [1, 2, 3] } },
+    ...{ lastIndex: 9, commitIndex: 8, appliedIndex: 8 },
+  };
+  const catalog = { index: 0 };
+  const holdsAll = vi.fn(async () => true);
+  const sleep = async () => {
+    Object.assign(status, { commitIndex: 9, appliedIndex: 9 });
+    catalog.index = 9;
+    onSleep(status);
+  };
+  const raft = { status: () => status, stoppedBy: null };
+  const guard = new VoterGuard(
+    { config: { requestTimeoutMs: 1_000 }, dependencies: { clock: { now: () => 0 } } } as never,
+    {
+      group: { raft, stageGate: new StageGate(), stateMachine: { files: catalog } },
+      retryTimers: { sleep },
+      files: { holdsAll, status: () => undefined },
+    } as never,
+  );
+  return { holdsAll, done: guard.run({ removed: 3 }, { timeoutMs: 1_000 }, (wait) => wait()) };
+}
+
+it("checks the files up to the end of the leader's log", async () => {
+  const { holdsAll, done } = removeOnNewLeader(() => undefined);
+  await done;
+  expect(holdsAll).toHaveBeenCalledWith(2, 9, expect.anything());
+});
+
+it("gives up if another leader may have staged a file meanwhile", async () => {
+  const { done } = removeOnNewLeader((status) => Object.assign(status, { currentTerm: 4 }));
+  await expect(done).rejects.toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
 });
