@@ -43,6 +43,8 @@ interface ServiceProfile extends Profile {
   readonly isAsync?: boolean;
   /** Starts the nodes on an older release of Octopii, and upgrades them. */
   readonly isUpgraded?: boolean;
+  /** Adds replicated files, with the checks of `withFiles`. Half of the seeds have a backup. */
+  readonly hasFiles?: boolean;
   /** Runs the key-value state machine on `startRaftServer` instead of a node of core. */
   readonly isStandalone?: boolean;
   /** Gives each node ID several data directories, with the faults and checks of `directories/`. */
@@ -139,6 +141,43 @@ const directories: ServiceProfile = {
   tuning: { tickMs: 60, electionTicks: 4, heartbeatTicks: 1, snapshotBytesPerSecond: 0 },
   fixed: { valueBytes: 0, lossPerMillion: 0, spares: 0, learners: 0, ...withoutCore },
 };
+
+const files: ServiceProfile = {
+  ...everything,
+  name: "files",
+  summary: "replicated files under crashes, lost disks and changes of voters",
+  hasFiles: true,
+  sizes: [1, 3, 3, 3, 3, 5],
+  // These faults damage any number of copies silently, which no majority survives.
+  faults: without(...dataLossFaults, "staleBackup"),
+  operations: [150, 250],
+  tuning: { snapshotBytesPerSecond: 0 },
+  fixed: { clients: 1, maxBurst: 1, valueBytes: 0, streamWindowBytes: 256 * 1024, ...withoutCore },
+};
+
+/** Members lose their disks in two thirds of the seeds, and are replaced in half of those. */
+const drawFileFaults = (seed: number): Partial<Profile> =>
+  createRandom(`${seed}/variant`).pick<Partial<Profile>>([
+    {},
+    {
+      sizes: [3, 3, 5],
+      changes: nonMembershipChanges,
+      fixed: {
+        ...files.fixed,
+        faults: ["wipedDisk", "lostLog", "corruptFile", "blackout", "isolate", "slowDisk"],
+        meanMsBetweenFaults: 400,
+      },
+    },
+    {
+      faults: [...operator.faults, "blackout", "slowDisk", "slowLink", "pause"],
+      fixed: {
+        ...files.fixed,
+        changes: ["voter", "demote", "remove", "replace", "replace", "wipe", "transfer"],
+        meanMsBetweenChanges: 100,
+        spares: 5,
+      },
+    },
+  ]);
 
 /**
  * Every profile, by name. In most that run core, one seed in six also runs a continuous backup
@@ -485,6 +524,14 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     fixed: { ...deployProfile.fixed, meanMsBetweenFaults: 400 },
     faults: without(...dataLossFaults),
   },
+  files: { ...files, vary: drawFileFaults },
+  "store-files": {
+    ...files,
+    name: "store-files",
+    summary: "replicated files beside a store with checkpoints and repairs",
+    service: "bank",
+    faults: [...files.faults, ...storeFaults],
+  },
   // The nodes start with cluster version 1 only. Every replica must apply an entry under the same
   // version, and the healed cluster must reach version 2. No mix includes this profile.
   upgrade: {
@@ -506,7 +553,8 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
 };
 
 const rotation = Object.values(profiles).filter(
-  ({ service, isAsync }) => isAsync || (service !== "keyValue" && service !== "typedMap"),
+  ({ service, isAsync, hasFiles }) =>
+    isAsync || hasFiles || (service !== "keyValue" && service !== "typedMap"),
 );
 
 /** The key-value profile of each mix. */

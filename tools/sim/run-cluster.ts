@@ -23,6 +23,7 @@ import { tableService } from "./workloads/table-service.js";
 import { typedMapService } from "./workloads/typed/typed-map-service.js";
 import { typedService } from "./workloads/typed/typed-service.js";
 import { withBackup } from "./workloads/with-backup.js";
+import { withFiles } from "./workloads/with-files.js";
 import { withUpgrade } from "./workloads/with-upgrade.js";
 
 /** One seed in this many has a backup, which makes a run longer. */
@@ -56,16 +57,16 @@ export function createPlan({ seed, profile = "swarm", plan }: ClusterRunOptions)
   const ranges = { ...selected, ...selected.vary?.(seed) };
   const rate = drawPlan(seed, ranges).tuning.snapshotBytesPerSecond ?? 0;
   const isSlow = rate > 0 && rate < minStoreBackupBytesPerSecond;
-  if (!isSlow || selected.service === "keyValue" || drawBackup(seed) === null)
+  if (!isSlow || selected.service === "keyValue" || drawBackup(seed, selected.hasFiles) === null)
     return drawPlan(seed, ranges, plan);
   const tuning = { ...ranges.tuning, snapshotBytesPerSecond: minStoreBackupBytesPerSecond };
   return drawPlan(seed, { ...ranges, tuning }, plan);
 }
 
 /** Returns the random numbers of a seed's backup, or null if it has none. */
-function drawBackup(seed: number): SeededRandom | null {
+function drawBackup(seed: number, hasFiles = false): SeededRandom | null {
   const random = createRandom(`${seed}/backup`);
-  return random.chance(1, backupPeriod) ? random : null;
+  return random.chance(1, hasFiles ? 2 : backupPeriod) ? random : null;
 }
 
 /**
@@ -74,7 +75,7 @@ function drawBackup(seed: number): SeededRandom | null {
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   const plan = createPlan(options);
-  const { service, isAsync, isStandalone, isUpgraded, hasDirectories } = getProfile(
+  const { service, isAsync, isStandalone, isUpgraded, hasDirectories, hasFiles } = getProfile(
     options.profile ?? "swarm",
   );
   if (hasDirectories) return runDirectories(options, plan, isStandalone === true);
@@ -83,8 +84,9 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
     ...(isAsync && { source: createAsyncMachine }),
     ...(isStandalone && { source: standaloneServerHost }),
   };
-  const plain = isUpgraded ? withUpgrade(base, createRandom(`${options.seed}/upgrade`)) : base;
-  const random = drawBackup(options.seed);
+  const upgraded = isUpgraded ? withUpgrade(base, createRandom(`${options.seed}/upgrade`)) : base;
+  const plain = hasFiles ? withFiles(upgraded, createRandom(`${options.seed}/files`)) : upgraded;
+  const random = drawBackup(options.seed, hasFiles);
   // Only core has backups, and the checks of a flood allow for no other load.
   if (random === null || service === "overload" || isStandalone)
     return runService(options, plan, plain);

@@ -115,6 +115,19 @@ it.each([
     ],
   ],
   [
+    "files",
+    [
+      "files: put on a leader",
+      "files: put on a follower",
+      "files: put on a client",
+      "files: get on a client",
+      "files: delete on a follower",
+      "files: bit flipped",
+      "files: majority checked",
+      "files: read after a restore",
+    ],
+  ],
+  [
     "upgrade",
     [
       "upgrade: rolled back",

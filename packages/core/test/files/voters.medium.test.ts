@@ -62,7 +62,8 @@ it("removes a member that lacks a file, also while it is down", async () => {
 it("checks a change against the voters that a concurrent one leaves", async () => {
   const { run, world, leader, listVoters } = await startFileCluster(new Set([4]), 4);
   await run(leader.files.put("a", content));
-  for (const host of ["n2", "n3", "n4"]) world.network.configureLink(host, "n1", { minDelayMs: 20 });
+  for (const host of ["n2", "n3", "n4"])
+    world.network.configureLink(host, "n1", { minDelayMs: 20 });
   const results = await run(Promise.allSettled([leader.remove(2), leader.remove(3)]));
   expect(results.filter(({ status }) => status === "rejected")).toMatchObject([
     { reason: timeout },

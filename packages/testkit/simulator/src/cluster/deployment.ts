@@ -37,7 +37,8 @@ export class Deployment {
     for (const [member, repairedIndex] of this.#wiped) {
       const status = member.isStarted && member.hasHistory ? member.node?.status() : undefined;
       const matchIndex = listed?.find(({ id }) => id === member.id)?.matchIndex ?? 0;
-      if (status === undefined || status.isRecovering) this.#wiped.set(member, null);
+      if (status === undefined || status.isRecovering || status.files?.isComplete === false)
+        this.#wiped.set(member, null);
       else if (repairedIndex === null) this.#wiped.set(member, status.lastIndex);
       else if (matchIndex > repairedIndex) this.#wiped.delete(member);
     }

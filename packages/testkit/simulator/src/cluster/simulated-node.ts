@@ -4,7 +4,7 @@ import type { RaftNode } from "@octopii/raft";
 /** One member, as seen by a {@link SimulatedNode}. */
 export type ListedMember = Omit<MemberStatus, "transports" | "connectionError">;
 
-/** The part of a node's status that the simulator reads. Only core has `alarms`. */
+/** The part of a node's status that the simulator reads. Only core has `alarms` and `files`. */
 export interface SimulatedStatus
   extends Pick<
       NodeStatus,
@@ -17,7 +17,7 @@ export interface SimulatedStatus
       | "isRecovering"
       | "cannotUseState"
     >,
-    Partial<Pick<NodeStatus, "snapshotIndex" | "compactedIndex" | "alarms">> {
+    Partial<Pick<NodeStatus, "snapshotIndex" | "compactedIndex" | "alarms" | "files">> {
   readonly members: readonly ListedMember[];
 }
 

@@ -94,7 +94,7 @@ class ClusterRun {
     const { workload, source, sideTasks = [] } = service;
     const tracer = options.onTrace && new Tracer(options.onTrace, () => this.world.now(), workload);
     this.tracer = tracer;
-    const world = makeWorld(options.seed, plan, tracer);
+    const world = makeWorld(options.seed, plan, tracer, service.usesStreams);
     this.world = world;
     this.oracle = new RaftOracle(createInitialConfiguration(plan.nodes), {
       holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index),
@@ -335,11 +335,17 @@ function createInitialConfiguration(nodes: number): Configuration {
 }
 
 /** Creates the world of a run, with the network and disks of its plan. */
-export function makeWorld(seed: number, plan: ClusterPlan, tracer: Tracer | undefined): World {
+export function makeWorld(
+  seed: number,
+  plan: ClusterPlan,
+  tracer: Tracer | undefined,
+  usesStreams = false,
+): World {
   const { lossPerMillion, duplicatePerMillion, meanDelayMs, streamWindowBytes } = plan;
   const hasTcp = plan.faults.includes("blockTcp");
   return createSimulation({
     seed,
+    microtasks: usesStreams ? "portable" : "auto",
     network: { lossPerMillion, duplicatePerMillion, meanDelayMs },
     disk: getHealthyDiskConfig(plan),
     transport: { idleTimeoutMs: 1_000, connectTimeoutMs: 400, streamWindowBytes, hasTcp },
