@@ -290,7 +290,12 @@ export class BackupUploader {
 
   async #writeHead(next: BackupHead, expected: string | null): Promise<void> {
     const { nonces, report, dependencies } = this.#node;
-    const writer = { nonce: this.#nonce, index: nonces.getLastIndex(this.#nonce) };
+    const nonce = this.#nonce;
+    // Raft's own empty entries, as after a replaced disk, do not move a nonce's last index. An idle
+    // leader could never pass them, so it repeats its nonce. That fails if it has been deposed.
+    if (getEnd(next).index > nonces.getLastIndex(nonce))
+      await this.#node.proposeNonce({ nonce, headNonce: 0, ownerId: 0 }, this.#signal);
+    const writer = { nonce, index: nonces.getLastIndex(nonce) };
     // A deposed leader goes on to apply its successor's entries, which lie beyond `writer.index`.
     // `judgeHead` checks a log only up to that index, so a copy of the cluster that lacks them
     // could continue the history. The head must therefore not include them.

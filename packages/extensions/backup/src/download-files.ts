@@ -5,7 +5,7 @@ import { countParts, filePartBytes, findIncomplete, getFileName } from "./file-o
 import { DestinationError } from "./limit-operations.js";
 
 const maxPartsAhead = 32;
-const maxBytesAhead = 4 * filePartBytes;
+const maxBytesAhead = 2 * filePartBytes;
 
 /** The destination lacks files, or they are damaged. */
 export class MissingFilesError extends Error {

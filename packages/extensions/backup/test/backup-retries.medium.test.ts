@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import { partBytes } from "../src/backup-objects.js";
 import { continuousBackup } from "../src/index.js";
 import { readBackups } from "./support/backups.js";
+import { start } from "./support/start-cluster.js";
 
 describe.each([
   ["parts/", "request"],
@@ -71,4 +72,16 @@ it("continues a snapshot at the part that failed, even after a long outage", asy
   await cluster.world.runUntil(() => destination.find("/parts/").length > 1);
   const parts = destination.puts.filter((name) => name.includes("/parts/"));
   expect(parts).toEqual([...new Set(parts)]);
+});
+
+it("passes the empty entry that an idle leader appends for a replaced disk", async () => {
+  const cluster = await start();
+  await cluster.write();
+  const { id } = cluster.follower();
+  const { appliedIndex } = cluster.leader().status();
+  cluster.wipe(id);
+  await cluster.start(id);
+  await cluster.world.runFor(15_000);
+  expect(cluster.getAlarms()).toEqual([]);
+  expect((await cluster.replay()).index).toBeGreaterThan(appliedIndex);
 });

@@ -22,7 +22,10 @@ type Member = Awaited<ReturnType<typeof forkMember>>;
 
 async function forkMember(real: RealCluster, id: number, options: object = {}) {
   const script = new URL("./support/files-node.ts", import.meta.url);
-  const child = await real.fork(script, id, options, { stdio: "inherit" });
+  const child = await real.fork(script, id, options, {
+    stdio: "inherit",
+    env: { ...process.env, NODE_NO_WARNINGS: "1" },
+  });
   const pending = new Map<number, (reply: { result?: unknown; error?: string }) => void>();
   child.on("message", (reply: { id: number }) => pending.get(reply.id)?.(reply as object));
   child.on("exit", () => {
@@ -36,7 +39,7 @@ async function forkMember(real: RealCluster, id: number, options: object = {}) {
       );
       child.send(request);
     });
-  await call("measureMemory");
+  await call("resetMemory");
   return { id, call, kill: () => kill(child) };
 }
 
@@ -53,11 +56,14 @@ it("keeps a large file and many small ones through a lost leader, a lost disk an
   const members = new Map<number, Member>();
   const expected = { count: 0, bytes: 0 };
 
-  /** Prints a step's time and memory. The catalog of the small files is not within the limit. */
+  /**
+   * Prints a step's time, and each member's peak growth in memory since its start. The limit holds
+   * for the large file, and not for the catalog of the small ones.
+   */
   async function step(title: string, run: () => Promise<unknown>, own?: Member): Promise<void> {
     const measure = () =>
       Promise.all((own ? [own] : [...members.values()]).map((one) => one.call("measureMemory")));
-    await measure();
+    await own?.call("resetMemory");
     const startedAt = performance.now();
     await run();
     const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
@@ -68,7 +74,7 @@ it("keeps a large file and many small ones through a lost leader, a lost disk an
   async function start(id: number): Promise<void> {
     const member = await forkMember(real, id, { backup });
     await member.call("start");
-    await member.call("measureMemory");
+    await member.call("resetMemory");
     members.set(id, member);
   }
   const listStatuses = () => Promise.all([...members.values()].map((one) => one.call("status")));
@@ -142,6 +148,7 @@ it("keeps a large file and many small ones through a lost leader, a lost disk an
     await restore("a backup file", (path) =>
       step("Write a backup file", async () => (await findLeader()).call("backup", path)),
     );
+    await waitForBackup();
     await restore("S3", (path, own) =>
       step("Download from S3", () => own.call("replay", { destination, privateKey }, path), own),
     );
@@ -149,8 +156,10 @@ it("keeps a large file and many small ones through a lost leader, a lost disk an
 
   await Promise.all([1, 2, 3].map(start));
   await waitForBackup();
+  for (const member of members.values()) await member.call("resetMemory");
   await putAndKill(["large"], largeBytes);
   await survive();
+  if (smallCount === 0) return;
   const names = Array.from({ length: smallCount }, (_, at) => `small/${at}`);
   await putAndKill(names, smallBytes);
   await survive();

@@ -1,6 +1,9 @@
 /** A node in a process of its own. Its messages name one of `actions`, and it sends the result. */
 
 import { createCipheriv, createHash } from "node:crypto";
+// Loaded now, so that their code does not count as the memory of a file.
+import "@aws-sdk/client-s3";
+import "age-encryption";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueStore, type Node, restoreBackup } from "@octopii/core";
 import { continuousBackup, replayBackup } from "../../src/index.js";
@@ -38,7 +41,9 @@ async function forEach<Item>(items: Item[], run: (item: Item) => Promise<unknown
 
 const actions = {
   async start() {
-    const logger = { ...noopLogger, error: console.error };
+    const error = (fields: object, message: string) =>
+      console.error(`  Node ${options.id}: ${message} ${JSON.stringify(fields).slice(0, 160)}`);
+    const logger = { ...noopLogger, error };
     node = createNode(options, { stateMachine: keyValueStore(), continuousBackup, logger });
     await node.start();
   },
@@ -68,13 +73,12 @@ const actions = {
   replay: (source: { destination: string; privateKey: string }, path: string) =>
     replayBackup(source, path, { createStateMachine: keyValueStore }),
   restore: (path: string) => restoreBackup(path, options),
-  /** Returns by how many bytes the resident memory has peaked since the last call. */
-  async measureMemory() {
-    const growth = Math.max(0, peak - baseline);
+  async resetMemory() {
     baseline = process.memoryUsage.rss();
     peak = baseline;
-    return growth;
   },
+  /** Returns by how many bytes the peak of the resident memory exceeds that at the last reset. */
+  measureMemory: async () => peak - baseline,
 };
 
 export type Actions = typeof actions;
