@@ -1,7 +1,8 @@
-import { objectOrEmpty } from "@octopii/common";
+import { markAllocating, objectOrEmpty } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   bytesCodec,
+  type Codec,
   cborCodec,
   defineMethod,
   defineStream,
@@ -54,6 +55,20 @@ export interface PutRequest extends FileRequest {
   readonly wantsProgress?: boolean;
 }
 
+/**
+ * Encodes a header as CBOR, and bytes as a 0 followed by them. CBOR would copy the bytes once more
+ * on each side. No header starts with a 0, which is a number in CBOR.
+ */
+function createContentCodec<Header extends object>(): Codec<Header | Uint8Array> {
+  const cbor = cborCodec<Header>();
+  return {
+    encode: markAllocating((value) =>
+      ArrayBuffer.isView(value) ? Buffer.concat([Buffer.of(0), value]) : cbor.encode(value),
+    ),
+    decode: (bytes) => (bytes[0] === 0 ? bytes.subarray(1) : cbor.decode(bytes)),
+  };
+}
+
 export const fileCallMethod: Method<FileCall, unknown> = defineMethod("octopii.file", {
   request: cborCodec<FileCall>(),
   response: cborCodec<unknown>(),
@@ -64,7 +79,7 @@ export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> 
   "octopii.file-open",
   {
     request: cborCodec<OpenRequest>(),
-    response: cborCodec<FileRecord | Uint8Array>(),
+    response: createContentCodec<FileRecord>(),
     cancelOnClose: true,
   },
 );
@@ -72,7 +87,7 @@ export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> 
 /** Takes the request and then the bytes. Streams the progress, and then the result. */
 export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutProgress | FileInfo> =
   defineStream("octopii.file-put", {
-    request: cborCodec<PutRequest | Uint8Array>(),
+    request: createContentCodec<PutRequest>(),
     response: cborCodec<PutProgress | FileInfo>(),
   });
 
@@ -107,7 +122,8 @@ export const holdMethod: Method<HoldRequest, HoldState> = defineMethod("octopii.
 /** Streams a member's own copy. Fails with `FILE_LOST` where that is missing or damaged. */
 export const copyMethod: StreamMethod<CopyRequest, Uint8Array> = defineStream("octopii.file-copy", {
   request: cborCodec({ check: checkContent<CopyRequest> }),
-  response: bytesCodec,
+  // Each block is read into a buffer of its own, so RPC need not copy it.
+  response: { ...bytesCodec, encode: markAllocating(bytesCodec.encode) },
   cancelOnClose: true,
 });
 
