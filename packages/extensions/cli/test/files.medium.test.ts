@@ -26,7 +26,7 @@ it("puts, gets, lists and deletes files, and replaces none by accident", async (
   const putText = (...args: string[]) =>
     octopiiWithInput(new PassThrough().end("text"), "files", "put", ...args);
   expect(await putText(oddName, "-")).toEqual({ code: 0, stdout: "", stderr: "" });
-  expect(await putText("builds/1", "-")).toMatchObject(failure(1, "replace"));
+  expect(await putText("builds/1", "-")).toMatchObject(failure(1, "--replace"));
   for (const path of [folder, target])
     expect(await octopii("files", "put", "other", path)).toMatchObject(failure(1, "octopii: E"));
 

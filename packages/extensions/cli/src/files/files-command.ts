@@ -1,6 +1,6 @@
 import { lstatSync } from "node:fs";
 import { open } from "node:fs/promises";
-import type { FileInfo } from "@octopii/core";
+import { type FileInfo, isCoreError } from "@octopii/core";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
@@ -85,6 +85,10 @@ async function put(name: string, path: string, replace: boolean, call: ClusterCa
       ),
     );
     if (json) io.stdout.write(`${JSON.stringify(info)}\n`);
+  } catch (error) {
+    if (!isCoreError(error, "OCTOPII_CORE_FILE_EXISTS")) throw error;
+    const message = `${showKey(name)} exists with other content. Use another name, or pass --replace.`;
+    throw new CliError("OCTOPII_CLI_FAILED", message);
   } finally {
     await file?.close();
   }
