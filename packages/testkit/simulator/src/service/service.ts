@@ -93,7 +93,7 @@ export interface SimulatedService<Input = unknown, Output = unknown> {
    * call is slow, and is then skipped. Default: false.
    */
   readonly hasPureHandlers?: boolean;
-  /** Whether it awaits Node.js streams, which need the slower `portable` microtasks. Default: false. */
+  /** Whether it awaits Node.js streams, which need `portable` microtasks. Default: false. */
   readonly usesStreams?: boolean;
   /** How far all wall clocks jump, halfway through the operations and after them. Default: 0. */
   readonly timeJumpMs?: number | undefined;
