@@ -49,3 +49,26 @@ it.each([
       .catch(() => hasYielded),
   ).toBe(true);
 });
+
+it("delays a typed client's refusal with the scheduler of its node, client or session", async () => {
+  const { world, run, leader } = await startCluster(counter);
+  const addresses = members.map(({ address }) => address);
+  const client = createClient({ addresses }, getSystem(world.process("client")));
+  const app = defineStateMachine({
+    name: "app",
+    state: {},
+    commands: { run: () => 1 },
+    queries: {},
+  });
+  const again = new Error("Other.");
+  for (const target of [leader(), client, await run(client.openSession())]) {
+    let isSettled = false;
+    const refused = app
+      .client(target)
+      .run(undefined, { again, idempotencyKey: 1 as never })
+      .catch(() => (isSettled = true));
+    await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
+    expect(isSettled).toBe(false);
+    expect(await run(refused)).toBe(true);
+  }
+});
