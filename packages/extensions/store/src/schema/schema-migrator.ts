@@ -1,4 +1,4 @@
-import { isNewer, isSameRelease, type Release, sleep } from "@octopii/common";
+import { isNewer, isSameRelease, type Release, settlesWithin, sleep } from "@octopii/common";
 import { CoreError, type NodeEvent } from "@octopii/core";
 import type {
   Rollout,
@@ -50,6 +50,11 @@ export const codeService: Service<{
 
 /** The interval and the timeout of a leader's requests for the voters' releases. */
 const pollMs = 500;
+/**
+ * How long a voter's response waits for its trial to start. That takes several round trips, which
+ * exceed `pollMs` between regions, and a voter that responds too late counts for no majority.
+ */
+const maxTrialWaitMs = 50;
 
 /**
  * The store's side of a rollout. Core's controller decides which node leads, and when to try or
@@ -86,7 +91,11 @@ export class SchemaMigrator implements Rollout {
     this.migratesFrom = definition.version;
     while (definition.migrations[this.migratesFrom] !== undefined) this.migratesFrom--;
     cluster.serve(codeService, {
-      schema: async () => this.#createReport(await this.#getController().report()),
+      schema: async () => {
+        const controller = this.#getController();
+        await settlesWithin(controller.report(), maxTrialWaitMs, scheduler);
+        return this.#createReport(controller.code);
+      },
       announce: async ([{ id, version, number }, manifest, keepsNewer]) => {
         if (this.#leading.aborted) return false;
         await recorder.record(id, manifest, keepsNewer);

@@ -3,6 +3,10 @@ import { describe, expect, it } from "vitest";
 import { defineLedger, type Ledger, scale } from "./ledger.js";
 
 const rows = 30;
+const defaultTiming = {
+  options: { tickMs: 100, requestTimeoutMs: 10_000 },
+  simulation: { transport: {} },
+};
 
 async function startLedger(definition = defineLedger(1)) {
   const cluster = await startCluster(definition);
@@ -94,14 +98,13 @@ describe("a rolling deploy", () => {
 
   it("resumes a migration after its leader crashes, while requests and timers wait", async () => {
     const cursors: unknown[] = [];
-    const next = defineLedger(2, { 2: scale((cursor) => cursors.push(cursor)) });
     const { world, run, node, nodes, deploy, restart, total } = await startLedger();
-    await deploy(next, 1);
+    // Count only the real steps, and not the followers' trials.
+    const next = (id: number) =>
+      defineLedger(2, { 2: scale((cursor) => node(id).cluster.isLeader && cursors.push(cursor)) });
+    await deploy(next(1), 1);
     await run(node(3).commands.addLater("k39"));
-    await restart(2, next);
-    // Count only the real steps, which follow the two trials.
-    await world.runUntil(() => !node(2).cluster.status().cannotUseState);
-    cursors.length = 0;
+    await restart(2, next(2));
     await world.runUntil(() => cursors.length === 3);
     const crashed = nodes.find(({ cluster }) => cluster.isLeader)?.cluster.id as number;
     const other = 3 - crashed;
@@ -160,6 +163,27 @@ describe("a rolling deploy", () => {
     });
     await deploy(defineLedger(1), 2);
     expect(await total(2)).toEqual({ version: 1, total: rows + 1 });
+  });
+
+  it.each([150, 400])("migrates after a full restart, with round trips of %i ms", async (ms) => {
+    const cluster = await startCluster(defineLedger(1), defaultTiming);
+    const { world, run, node, crash, create } = cluster;
+    await run(node(1).commands.add("k10"));
+    world.network.configure({ minDelayMs: ms / 2 });
+    crash(1, 2, 3);
+    const application = defineLedger(2, { 2: scale() });
+    await run(Promise.all([1, 2, 3].map((id) => create(id, { application }).start())));
+    const total = node(1).queries.total(undefined, { timeoutMs: 30_000 });
+    expect(await run(total)).toEqual({ version: 2, total: 1 });
+  });
+
+  it("hands over to a new release however short closeTimeoutMs is", async () => {
+    const options = { ...defaultTiming.options, closeTimeoutMs: 100 };
+    const cluster = await startCluster(defineLedger(1), { ...defaultTiming, options });
+    cluster.world.network.configure({ minDelayMs: 20 });
+    const { id } = cluster.follower().cluster;
+    const canary = await cluster.restart(id, { ...defineLedger(1), release: 1 });
+    expect(await cluster.run(canary.commands.add("k10"))).toBe(1);
   });
 
   it("refuses to run older code on migrated data", async () => {
