@@ -5,7 +5,7 @@ import { printToStderr } from "@octopii/system";
 /** A server of `node:http` or `node:https`, such as the result of Hono's `serve`. */
 export interface DrainableServer {
   close(): unknown;
-  prependListener(event: string, listener: (...args: never[]) => void): unknown;
+  prependListener(event: string, listener: (...args: unknown[]) => void): unknown;
 }
 
 interface ServedNode {
@@ -38,7 +38,8 @@ const maxLoggedRequests = 10;
 export function drainServer(server: DrainableServer, node: ServedNode): () => Promise<void> {
   const open = new Set<Exchange>();
   let isStopping = false;
-  server.prependListener("request", (request: IncomingMessage, response: ServerResponse) => {
+  server.prependListener("request", (...args) => {
+    const [request, response] = args as [IncomingMessage, ServerResponse];
     const exchange = trackExchange(request, response);
     open.add(exchange);
     response.once("close", () => open.delete(exchange));
