@@ -167,7 +167,10 @@ it("reports a file as lost until it is put again, but not while a member is down
   const open = () => run(leader().files.open("f"));
   await expect(open()).rejects.toMatchObject({ code: "OCTOPII_UNAVAILABLE" });
   await start(id);
-  await expect(open()).rejects.toMatchObject({ code: "OCTOPII_CORE_FILE_LOST" });
+  await expect(open()).rejects.toMatchObject({
+    code: "OCTOPII_CORE_FILE_LOST",
+    message: expect.stringContaining('the file "f"'),
+  });
   await world.runFor(3_000);
   expect(leader().status().files).toMatchObject({ lostCount: 1, isComplete: false });
   await run(leader().files.put("f", small));

@@ -58,7 +58,7 @@ export class CopyReader {
    * @throws {CoreError} `FILE_LOST` if every member responded that it lacks a block, or else
    *   `UNAVAILABLE`.
    */
-  async *read(file: WantedFile, options: ReadOptions = {}): Bytes {
+  async *read(file: WantedFile & { readonly name?: string }, options: ReadOptions = {}): Bytes {
     const { id, size, checksum, node } = file;
     const { group, cleaner, closed } = this.#owner;
     const { end = size, signal } = options;
@@ -74,7 +74,7 @@ export class CopyReader {
         const preferred = [ownId, ...members.filter((one) => one === node), ...members];
         const member = preferred.find((one) => !failures.has(one));
         if (member === undefined) {
-          const error = createReadError(id, failures);
+          const error = createReadError(id, file.name, failures);
           if (error.code !== "OCTOPII_UNAVAILABLE" || retriesLeft === 0) throw error;
           retriesLeft--;
           failures.clear();
@@ -173,9 +173,14 @@ export class CopyReader {
   }
 }
 
-function createReadError(id: string, failures: Map<NodeId, unknown>): CoreError {
+function createReadError(
+  id: string,
+  name: string | undefined,
+  failures: Map<NodeId, unknown>,
+): CoreError {
   const reasons = [...failures].map(([member, one]) => `Node ${member}: ${getErrorMessage(one)}`);
-  const message = `No member delivered the file with ID ${id}. ${reasons.join(" ")}`;
+  const file = name === undefined ? "the file" : `the file ${JSON.stringify(name)}`;
+  const message = `No member delivered ${file} with ID ${id}. ${reasons.join(" ")}`;
   return [...failures.values()].every((one) => isCoreError(one, "OCTOPII_CORE_FILE_LOST"))
     ? new CoreError("OCTOPII_CORE_FILE_LOST", `${message} Put the file again, or delete it.`)
     : new CoreError("OCTOPII_UNAVAILABLE", `${message} Retry when the members are connected.`);
