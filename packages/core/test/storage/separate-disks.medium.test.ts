@@ -102,3 +102,20 @@ it.each(["/data/log", "/data/snapshots"])("raises diskLow for the disk of %s", a
     message: expect.stringContaining(`in ${folder} than`),
   });
 });
+
+it("keeps the text of diskLow while the free space of one disk varies", async () => {
+  const cluster = createCluster(keyValueStore, { size: 1 });
+  await cluster.start();
+  const node = await cluster.elect();
+  let calls = 0;
+  cluster.getProcess(1).fileSystem.getSpace = async () => ({
+    totalBytes: 2 ** 40,
+    freeBytes: 2 ** 20 + (calls++ % 5),
+  });
+  const messages = new Set<string | undefined>();
+  for (let round = 0; round < 6; round++) {
+    await cluster.world.runFor(1_100);
+    messages.add(node.status().alarms.find(({ type }) => type === "diskLow")?.message);
+  }
+  expect([...messages]).toEqual([expect.stringContaining("disk space than minFreeBytes")]);
+});

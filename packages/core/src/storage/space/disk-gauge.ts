@@ -1,9 +1,8 @@
 import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.js";
 import { getSpace, type SpaceSettings } from "./expect-space.js";
 
-/** The free space of the file system that contains `path`. */
+/** The free space of the file system that contains a path. */
 export interface DiskSpace {
-  readonly path: string;
   readonly freeBytes: number;
   readonly totalBytes: number;
   /** Null if the file system does not limit the number of files. */
@@ -45,6 +44,14 @@ export class DiskGauge {
     return fullest;
   }
 
+  /**
+   * Returns the first path that was low when it was measured. Folders on one disk take turns at
+   * being the fullest while others write to it, and an alarm is logged again if its text changes.
+   */
+  findLowPath(): string | null {
+    return this.#paths.find((path) => isLow(this.#disks.get(path) ?? null)) ?? null;
+  }
+
   async #measure(path: string): Promise<DiskSpace | null> {
     const disk = await measureDisk(this.#context, path);
     this.#disks.set(path, disk);
@@ -62,7 +69,7 @@ async function measureDisk(context: SpaceSettings, path: string): Promise<DiskSp
   const minInodes = config.minFreeBytes === 0 ? 0 : Math.min(minFreeInodes, totalInodes / 10);
   const lacksBytes = freeBytes < getMinFreeBytes(config, totalBytes);
   const lacksInodes = freeInodes !== null && freeInodes < minInodes;
-  return { path, freeBytes, totalBytes, freeInodes, lacksBytes, lacksInodes };
+  return { freeBytes, totalBytes, freeInodes, lacksBytes, lacksInodes };
 }
 
 const isLow = (disk: DiskSpace | null): boolean =>

@@ -55,8 +55,8 @@ export class DiskMonitor {
   /** The other voters that are low on space, with the rounds until their reports expire. */
   readonly #lowVoters = new Map<NodeId, number>();
   #isLow = false;
-  /** The folder whose disk `usage` describes. */
-  #measuredPath: string | null = null;
+  /** The folder that the alarm names. */
+  #lowPath: string | null = null;
   #logPosition = "";
   /** The rounds since the log changed. */
   #idleRounds = 0;
@@ -118,8 +118,8 @@ export class DiskMonitor {
       ? "writes that grow the data are rejected. Free or add space on that node, or delete data"
       : "all commands are rejected. Free or add space on that node";
     const { config } = this.#context;
-    const isOwnDisk = id === config.id && this.#measuredPath !== config.directory;
-    const place = isOwnDisk ? ` in ${this.#measuredPath}` : "";
+    const isOwnDisk = id === config.id && this.#lowPath !== config.directory;
+    const place = isOwnDisk ? ` in ${this.#lowPath}` : "";
     return `Node ${id} has less free disk space${place} than minFreeBytes, or too few inodes (see df -i), so ${advice}.`;
   }
 
@@ -144,7 +144,7 @@ export class DiskMonitor {
       if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
       const { usage, disk } = await this.#measure();
       this.usage = usage;
-      this.#measuredPath = disk?.path ?? null;
+      this.#lowPath = this.#gauge.findLowPath();
       if (raft.stoppedBy === null) this.#checkFreeSpace(usage, disk);
     } catch (error) {
       logger.debug({ error }, "Failed to measure the disk");
