@@ -294,6 +294,26 @@ describe("a continuous backup", () => {
     expect(await (await restore({ revision: brief - 1 })).readFiles()).toEqual(earlier);
   });
 
+  it.for(["missing", "damaged"])("says how to restore without a %s file", async (fault) => {
+    const { put, world, destination, restore, replay, expected } = await startWithFiles();
+    await put("old");
+    await world.runFor(2_000);
+    const [part = ""] = destination.find("/files/");
+    await put("later");
+    await world.runFor(2_000);
+    if (fault === "missing") destination.objects.delete(part);
+    else destination.objects.set(part, new Uint8Array(100));
+    const message = await replay().then(String, String);
+    expect(message).toContain(`delete any objects ${part.replace(/\d+$/, "*")}`);
+    destination.objects.delete(part);
+    destination.objects.set(
+      /create the empty object (\S+)\./.exec(message)?.[1] ?? "",
+      Buffer.of(),
+    );
+    const files = await (await restore()).readFiles();
+    expect(files).toEqual({ ...expected, old: "OCTOPII_CORE_FILE_LOST" });
+  });
+
   it("replays without the files, but restores no such result", async () => {
     const { put, world, destination, replay, run, host, getOptions } = await startWithFiles();
     await put("a");
