@@ -83,7 +83,7 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
 
 /** Returns why the backup may have writes that the node lacks, or null if it has none. */
 async function compareWithBackup(
-  { clusterId, lastIndex, commitIndex }: RecoveryInfo,
+  { clusterId, lastIndex, commitIndex, missingFiles }: RecoveryInfo,
   { destination }: BackupSource,
 ): Promise<string | null> {
   const current = await listBackups({ destination }).then(
@@ -96,9 +96,12 @@ async function compareWithBackup(
     return "The destination has no continuous backup. Check its name, and that it is mounted.";
   if (current?.clusterId !== clusterId)
     return 'The continuous backup has lost its head, or belongs to another cluster, which may have replaced this one. Look at it with "octopii backup list".';
+  const remedy = 'Use another survivor, or run "octopii restore" with an empty directory.';
   // Entries that are not known to be committed may differ from those that the backup has.
-  if (end.index <= Math.min(lastIndex, commitIndex)) return null;
-  return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. Use another survivor, or run "octopii restore" with an empty directory.`;
+  if (end.index > Math.min(lastIndex, commitIndex))
+    return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. ${remedy}`;
+  if (missingFiles === undefined) return null;
+  return `The continuous backup may have the files that this node lacks. ${remedy} The folder "blobs" of a restored directory can be copied too.`;
 }
 
 function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): string {
