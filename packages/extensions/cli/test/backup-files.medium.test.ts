@@ -1,4 +1,4 @@
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
@@ -89,6 +89,8 @@ it("restores a store's files from a backup file, and as of a revision or a time"
   expect(await client.backup(join(directory, "rows"), { files: false })).not.toHaveProperty(
     "files",
   );
+  const exported = await octopii("data", "export", "-", "--config", config);
+  expect(exported.stderr).toContain("leaves out the replicated files");
   await setTimeout(20);
   await node.cluster.files.delete("a");
   await node.close();
@@ -99,6 +101,17 @@ it("restores a store's files from a backup file, and as of a revision or a time"
   expect(await restore(destination)).toEqual(["second"]);
   expect(await restore(destination, "--at-revision", `${revision}`)).toEqual(["first"]);
   expect(await restore(destination, "--at", time)).toEqual(["first", "second"]);
+
+  const survivor = join(directory, "old.json");
+  writeFileSync(survivor, JSON.stringify({ ...getOptions("old"), ...paths, backup: destination }));
+  rmSync(join(directory, "old", "blobs"), { recursive: true });
+  expect(await octopii("recover", "--yes", "--config", survivor)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("may have the files that this node lacks"),
+  });
+  cpSync(join(directory, "from-code/blobs"), join(directory, "old/blobs"), { recursive: true });
+  expect((await octopii("recover", "--yes", "--config", survivor)).code).toBe(0);
+  expect(await readFiles("old")).toEqual(["second"]);
 
   const history = readdirSync(destination).find((name) => /^\d+$/.test(name)) as string;
   rmSync(join(destination, history, "files"), { recursive: true });

@@ -86,10 +86,14 @@ interface LiveRequest {
 export async function takeBackup(
   path: string,
   call: Pick<AdminCall, "config" | "timeoutMs">,
-  { progress, signal }: Export,
+  { io, progress, signal }: Export,
 ): Promise<BackupInfo> {
   const client = await connect(call.config, call.timeoutMs);
   try {
+    // A node of an earlier release has no files, and refuses the call.
+    const files = await client.files.list({ limit: 1, signal }).catch(() => []);
+    if (files.length > 0)
+      io.stderr.write('The export leaves out the replicated files. "octopii backup" has them.\n');
     const onProgress = (done: BackupProgress) => progress.update("Taking a backup", done);
     return await client.backup(path, { signal, onProgress, files: false });
   } finally {
