@@ -270,6 +270,20 @@ describe("a continuous backup", () => {
     expect(files).toEqual({ ...cluster.expected, lost: "OCTOPII_CORE_FILE_LOST" });
   });
 
+  it("gives up a deleted file's copy early once the disk is low", async () => {
+    const cluster = await startWithFiles({}, { minFreeBytes: mebibyte });
+    const { world, leader, listCopies } = cluster;
+    cluster.pauseUploads("/log/");
+    await cluster.put("a", 2 * mebibyte);
+    await cluster.remove("a");
+    await world.runFor(5_000);
+    expect(await listCopies()).toHaveLength(1);
+    cluster.leaderProcess().disk.configure({ capacityBytes: 2.875 * mebibyte });
+    await world.runFor(10_000);
+    expect(await listCopies()).toEqual([]);
+    expect(leader().status().alarms.map(({ type }) => type)).not.toContain("diskLow");
+  });
+
   it.for(["missing", "damaged"])("names the last whole moment if a file is %s", async (fault) => {
     const { put, remove, world, destination, restore, replay, expected } = await startWithFiles();
     await put("whole");

@@ -214,6 +214,8 @@ export class FileKeeper implements Feature {
     this.#round++;
     if (this.#requiredIndex === null) void this.#catchUp();
     else this.#startWorkers();
+    // A low disk blocks the cluster's commands, which is worse than a backup without deleted files.
+    if (this.#parts.group.alarms.get("diskLow")) this.copies.space.isShort = true;
     this.track(() => this.cleaner.run(this.closed)).catch((error: unknown) =>
       this.#context.dependencies.logger.warn({ error }, "Failed to remove a deleted file"),
     );
