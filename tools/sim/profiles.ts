@@ -21,6 +21,7 @@ import {
   swarmProfile,
 } from "../../packages/testkit/simulator/src/plan/profile.js";
 import { createRandom } from "../../packages/testkit/testing/src/index.js";
+import { drawFileFaults, fileProfile } from "./file-profile.js";
 
 /** A profile that `--profile` can select, with the service that it runs. */
 interface ServiceProfile extends Profile {
@@ -141,43 +142,6 @@ const directories: ServiceProfile = {
   tuning: { tickMs: 60, electionTicks: 4, heartbeatTicks: 1, snapshotBytesPerSecond: 0 },
   fixed: { valueBytes: 0, lossPerMillion: 0, spares: 0, learners: 0, ...withoutCore },
 };
-
-const files: ServiceProfile = {
-  ...everything,
-  name: "files",
-  summary: "replicated files under crashes, lost disks and changes of voters",
-  hasFiles: true,
-  sizes: [1, 3, 3, 3, 3, 5],
-  // These faults damage any number of copies silently, which no majority survives.
-  faults: without(...dataLossFaults, "staleBackup"),
-  operations: [150, 250],
-  tuning: { snapshotBytesPerSecond: 0 },
-  fixed: { clients: 1, maxBurst: 1, valueBytes: 0, streamWindowBytes: 256 * 1024, ...withoutCore },
-};
-
-/** Members lose their disks in two thirds of the seeds, and are replaced in half of those. */
-const drawFileFaults = (seed: number): Partial<Profile> =>
-  createRandom(`${seed}/variant`).pick<Partial<Profile>>([
-    {},
-    {
-      sizes: [3, 3, 5],
-      changes: nonMembershipChanges,
-      fixed: {
-        ...files.fixed,
-        faults: ["wipedDisk", "lostLog", "corruptFile", "blackout", "isolate", "slowDisk"],
-        meanMsBetweenFaults: 400,
-      },
-    },
-    {
-      faults: [...operator.faults, "blackout", "slowDisk", "slowLink", "pause"],
-      fixed: {
-        ...files.fixed,
-        changes: ["voter", "demote", "remove", "replace", "replace", "wipe", "transfer"],
-        meanMsBetweenChanges: 100,
-        spares: 5,
-      },
-    },
-  ]);
 
 /**
  * Every profile, by name. In most that run core, one seed in six also runs a continuous backup
@@ -524,13 +488,20 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     fixed: { ...deployProfile.fixed, meanMsBetweenFaults: 400 },
     faults: without(...dataLossFaults),
   },
-  files: { ...files, vary: drawFileFaults },
+  files: {
+    ...fileProfile,
+    summary: "replicated files under crashes, lost disks and changes of voters",
+    service: "keyValue",
+    hasFiles: true,
+    vary: drawFileFaults,
+  },
   "store-files": {
-    ...files,
+    ...fileProfile,
     name: "store-files",
     summary: "replicated files beside a store with checkpoints and repairs",
     service: "bank",
-    faults: [...files.faults, ...storeFaults],
+    hasFiles: true,
+    faults: [...fileProfile.faults, ...storeFaults],
   },
   // The nodes start with cluster version 1 only. Every replica must apply an entry under the same
   // version, and the healed cluster must reach version 2. No mix includes this profile.

@@ -1,0 +1,52 @@
+import {
+  dataLossFaults,
+  faultKinds,
+  nonMembershipChanges,
+} from "../../packages/testkit/simulator/src/plan/kinds.js";
+import { type Profile, swarmProfile } from "../../packages/testkit/simulator/src/plan/profile.js";
+import { createRandom } from "../../packages/testkit/testing/src/index.js";
+
+const partitions = ["halves", "isolate", "dropInbound", "dropOutbound", "bridge", "clog"] as const;
+
+/** The ranges of the profiles with replicated files. */
+export const fileProfile: Profile = {
+  ...swarmProfile,
+  name: "files",
+  sizes: [1, 3, 3, 3, 3, 5],
+  // These faults damage any number of copies silently, which no majority survives.
+  faults: faultKinds.filter((kind) => ![...dataLossFaults, "staleBackup"].includes(kind)),
+  operations: [150, 250],
+  tuning: { snapshotBytesPerSecond: 0 },
+  fixed: {
+    clients: 1,
+    maxBurst: 1,
+    valueBytes: 0,
+    streamWindowBytes: 256 * 1024,
+    remoteClients: 0,
+    meanMsBetweenShipments: 0,
+  },
+};
+
+/** Members lose their disks in two thirds of the seeds, and are replaced in half of those. */
+export const drawFileFaults = (seed: number): Partial<Profile> =>
+  createRandom(`${seed}/variant`).pick<Partial<Profile>>([
+    {},
+    {
+      sizes: [3, 3, 5],
+      changes: nonMembershipChanges,
+      fixed: {
+        ...fileProfile.fixed,
+        faults: ["wipedDisk", "lostLog", "corruptFile", "blackout", "isolate", "slowDisk"],
+        meanMsBetweenFaults: 400,
+      },
+    },
+    {
+      faults: [...partitions, "power", "kill", "blackout", "slowDisk", "slowLink", "pause"],
+      fixed: {
+        ...fileProfile.fixed,
+        changes: ["voter", "demote", "remove", "replace", "replace", "wipe", "transfer"],
+        meanMsBetweenChanges: 100,
+        spares: 5,
+      },
+    },
+  ]);
