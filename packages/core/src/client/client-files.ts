@@ -8,7 +8,7 @@ import {
   putFileMethod,
   splitBytes,
 } from "../protocol/file-methods.js";
-import { maxCallTimeoutMs } from "../protocol/retry.js";
+import { maxCallTimeoutMs, withOutcome } from "../protocol/retry.js";
 import { CoreError } from "../types/errors.js";
 import type { Files } from "../types/files.js";
 
@@ -34,11 +34,11 @@ export function createClientFiles(
       }),
     async put(name, source, { signal, onProgress, replace, timeoutMs = requestTimeoutMs }) {
       const request = { name, replace, timeoutMs, wantsProgress: onProgress !== undefined };
-      const sourceErrors: unknown[] = [];
+      const read: SourceState = { errors: [], isUnfinished: !ArrayBuffer.isView(source) };
       // The channel can send an array again, on another node.
       const messages = ArrayBuffer.isView(source)
         ? [request, ...splitBytes(source)]
-        : prependRequest(request, source, sourceErrors);
+        : prependRequest(request, source, read);
       try {
         for await (const reply of channel.stream(putFileMethod, messages, signal && { signal })) {
           if ("checksum" in reply) return reply;
@@ -46,7 +46,8 @@ export function createClientFiles(
         }
       } catch (error) {
         // RPC wraps the source's error, and cannot know that a put without its end has no effect.
-        throw sourceErrors.length > 0 ? sourceErrors[0] : error;
+        if (read.errors.length > 0) throw read.errors[0];
+        throw read.isUnfinished ? withOutcome(error, "failed") : error;
       }
       const message = "The node ended the put without a result. Check the file with stat().";
       throw new CoreError("OCTOPII_INTERNAL", message, { outcome: "unknown" });
@@ -54,16 +55,22 @@ export function createClientFiles(
   });
 }
 
+interface SourceState {
+  readonly errors: unknown[];
+  isUnfinished: boolean;
+}
+
 async function* prependRequest(
   request: PutRequest,
   source: AsyncIterable<Uint8Array>,
-  errors: unknown[],
+  state: SourceState,
 ): AsyncGenerator<PutRequest | Uint8Array, void, void> {
   yield request;
   try {
     for await (const chunk of source) yield* splitBytes(chunk);
+    state.isUnfinished = false;
   } catch (error) {
-    errors.push(error);
+    state.errors.push(error);
     throw error;
   }
 }

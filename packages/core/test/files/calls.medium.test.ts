@@ -1,4 +1,4 @@
-import { Readable } from "node:stream";
+import { PassThrough, Readable } from "node:stream";
 import { createRpc } from "@octopii/rpc";
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
@@ -183,6 +183,69 @@ it("queues a burst of puts", async () => {
   await run(Promise.all(Array.from({ length: 600 }, (_, at) => files.put(`${at}`, small))));
   await settle();
   expect(countCopies()).toEqual([600, 600, 600]);
+});
+
+it("fails a whole queue of puts within two timeouts of an outage", async () => {
+  const { files, run, world, crash, nodes, leader } = await setUp("leader");
+  for (const { id } of nodes.filter((one) => one !== leader())) crash(id);
+  let failures = 0;
+  for (let at = 0; at < 300; at++)
+    files.put(`${at}`, small, { timeoutMs: 1_000 }).catch(() => failures++);
+  await world.runFor(2_200);
+  expect(failures).toBe(300);
+  await expect(run(files.put("f", small))).rejects.toMatchObject({ outcome: "failed" });
+});
+
+it("runs a put beside hundreds of stalled sources", async () => {
+  const { files, world } = await setUp("follower");
+  const content = createContent(50_000);
+  async function* stall() {
+    yield content;
+    await new Promise(() => undefined);
+  }
+  for (let at = 0; at < 260; at++) files.put(`${at}`, stall()).catch(() => undefined);
+  await world.runFor(500);
+  void files.put("f", content);
+  await world.runFor(3_000);
+  expect(await world.runUntilSettled(files.stat("f"))).toMatchObject({ size: 50_000 });
+});
+
+it("removes a deleted file while the scrub is reading it", async () => {
+  const { files, run, world, countCopies } = await setUp("leader");
+  await run(files.put("f", createContent(16 * mib)));
+  await world.runFor(60_000);
+  await run(files.delete("f"));
+  await world.runFor(1_800);
+  expect(countCopies()).toEqual([0, 0, 0]);
+});
+
+describe("a client's upload", () => {
+  async function startUpload() {
+    const cluster = await setUp("client");
+    await cluster.run(cluster.files.list());
+    await cluster.world.runFor(500);
+    const source = new PassThrough();
+    source.write(large);
+    const put = cluster.files.put("f", source);
+    put.catch(() => undefined);
+    await cluster.world.runFor(1_000);
+    return { ...cluster, source, put, receiver: cluster.countCopies().indexOf(1) + 1 };
+  }
+
+  it("outlasts a pause that costs its node the leadership", async () => {
+    const { run, world, getProcess, source, put, receiver } = await startUpload();
+    getProcess(receiver).pause();
+    await world.runFor(800);
+    getProcess(receiver).resume();
+    source.end();
+    expect(await run(put)).toMatchObject({ checksum: sha256(large) });
+  });
+
+  it("is known to have failed if its node dies before the source ends", async () => {
+    const { run, crash, put, receiver } = await startUpload();
+    crash(receiver);
+    await expect(run(put)).rejects.toMatchObject({ outcome: "failed" });
+  });
 });
 
 it("continues a client's download on another member", async () => {

@@ -6,6 +6,7 @@ import {
   orAborted,
   quoteStart,
   Semaphore,
+  settlesWithin,
   toAbortError,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
@@ -22,13 +23,15 @@ import {
 import { RetryState, withOutcome } from "../../protocol/retry.js";
 import { maxFiles } from "../../replication/file-catalog.js";
 import { blockBytes } from "../../storage/files/blocks.js";
-import { CoreError } from "../../types/errors.js";
-import type { FileInfo, PutOptions } from "../../types/files.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import type { FileInfo, PutOptions, PutProgress } from "../../types/files.js";
 import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
 import { commitEntry, type FileHost } from "./commit-entry.js";
 
 /** A file up to this size stays in memory, and reaches the voters inside the `hold` call. */
 const maxInlineBytes = 48 * 1024;
+/** A source that is silent for this long stops counting against the limit on running puts. */
+const stalledMs = 1_000;
 
 /** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
 type Received = Omit<FileContent, "id"> & { readonly bytes?: Uint8Array };
@@ -42,9 +45,13 @@ const ignore = (): void => undefined;
 export class FilePutter {
   readonly #context: Settings<"clock" | "scheduler" | "random">;
   readonly #host: FileHost;
-  /** A burst waits here, outside its timeout. Slow sources do not hold up the puts behind them. */
+  /** A burst waits here, outside its timeout. */
   readonly #receiving = new Semaphore(256);
   readonly #replicating = new Semaphore(64);
+  /** When the cluster last advanced any put. */
+  #progressAt = -Infinity;
+  /** The error of the last put that has timed out since then. */
+  #outage: CoreError | undefined;
   #random: Random | undefined;
 
   constructor(context: Settings<"clock" | "scheduler" | "random">, host: FileHost) {
@@ -77,7 +84,7 @@ export class FilePutter {
       await this.#expectVersion(parts, limits);
       received = await this.#receive(parts, tag, readSource(source, stop.signal), limits);
       const { bytes, ...content } = received;
-      await this.#replicating.acquire(stop.signal);
+      await this.#waitForTurn(limits);
       const createdAt = Math.floor(dependencies.clock.wallTime());
       const stage: StageEntry = {
         type: "stage",
@@ -104,6 +111,22 @@ export class FilePutter {
     await attempts.run(async () => this.#host.expectClusterVersion(orderVersion));
   }
 
+  /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
+  async #waitForTurn({ timeoutMs, signal }: PutLimits): Promise<void> {
+    const { clock } = this.#context.dependencies;
+    const queuedAt = clock.now();
+    await this.#replicating.acquire(signal);
+    const idleMs = clock.now() - Math.max(queuedAt, this.#progressAt);
+    if (this.#outage === undefined || idleMs <= timeoutMs) return;
+    this.#replicating.release();
+    throw new CoreError(this.#outage.code, this.#outage.message, { cause: this.#outage });
+  }
+
+  #recordProgress(): void {
+    this.#progressAt = this.#context.dependencies.clock.now();
+    this.#outage = undefined;
+  }
+
   async #receive(
     { files }: FileParts,
     tag: string,
@@ -121,16 +144,30 @@ export class FilePutter {
       // The source may reuse its buffer for the next chunk.
       head.push(size <= maxInlineBytes ? copyBytes(value) : value);
     }
+    const { config, dependencies } = this.#context;
+    let hasPermit = true;
+    const release = (): void => {
+      if (hasPermit) this.#receiving.release();
+      hasPermit = false;
+    };
     async function* all(): AsyncGenerator<Uint8Array, void, void> {
       yield* head.splice(0);
+      const { scheduler } = dependencies;
+      while (hasPermit) {
+        const next = chunks.next();
+        if (!(await settlesWithin(next, stalledMs, scheduler))) release();
+        const { done, value } = await next;
+        if (done) return;
+        yield value;
+      }
       yield* chunks;
     }
-    const member = this.#context.config.id;
+    const member = config.id;
     const onBytes = (bytes: number) => onProgress({ member, bytes, size: null, isDurable: false });
     await files.load();
     await this.#receiving.acquire(signal);
     const received = files.track(() => files.copies.receive(tag, all(), { signal, onBytes }));
-    return received.finally(() => this.#receiving.release());
+    return received.finally(release);
   }
 
   async #replicate(
@@ -160,18 +197,20 @@ export class FilePutter {
         throw createExistsError(name);
       const file = { id, size, checksum };
       if (bytes === undefined) await files.adopt(file);
-      await collectMajority(
-        this.#context,
-        parts,
-        { ...file, node, ...(bytes && { bytes }) },
-        limits,
-      );
+      const onProgress = (progress: PutProgress): void => {
+        this.#recordProgress();
+        limits.onProgress(progress);
+      };
+      const request = { ...file, node, ...(bytes && { bytes }) };
+      await collectMajority(this.#context, parts, request, { ...limits, onProgress });
       const publish = { type: "publish", ...file, replace } as const;
       const result = await commitEntry(host, publish, limits, publishing);
       if (result === "exists") throw createExistsError(name);
       if (result !== id) throw createDroppedError();
       id = undefined;
     } catch (error) {
+      if (isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_TIMEOUT"))
+        this.#outage = error;
       // If this entry is lost, the leader drops the file itself; see `dropAbandoned`.
       if (id !== undefined && id !== "full")
         commitEntry(host, { type: "drop", id }, { timeoutMs: limits.timeoutMs }).catch(ignore);

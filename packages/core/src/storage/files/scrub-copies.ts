@@ -23,8 +23,11 @@ export async function scrubCopies(
     for (const file of [...published.slice(first), ...published.slice(0, first)]) {
       if (closed.aborted) return;
       try {
-        for await (const { length } of reader.readOwn({ ...file, start: 0, end: file.size }))
+        for await (const { length } of reader.readOwn({ ...file, start: 0, end: file.size })) {
           await sleep(scheduler, Math.max(minPauseMs, Math.ceil(length / bytesPerMs)), closed);
+          // A reader keeps a deleted copy on the disk, and this one may take hours.
+          if (catalog.isGone(file.id)) break;
+        }
       } catch {
         // The reader has reported any damage.
         await sleep(scheduler, minPauseMs, closed);
