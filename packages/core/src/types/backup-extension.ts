@@ -1,7 +1,5 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { Entry, RaftStatus } from "@octopii/raft";
-import type { FileContent, FileEntry } from "../protocol/file-entry.js";
-import type { FileCatalog } from "../replication/file-catalog.js";
 import type { BackupInfo, BackupMoment, BackupReport, DisplacedHistory } from "./backup.js";
 import type { EmbeddedStateMachine } from "./state-machine.js";
 
@@ -52,6 +50,27 @@ export interface RunningBackup {
    * @throws {CoreError} `UNAVAILABLE` unless this node leads, `TIMEOUT` or `BACKUP_FAILED`.
    */
   claim(limits: { timeoutMs: number; signal?: AbortSignal }): Promise<DisplacedHistory | null>;
+}
+
+interface FileContent {
+  readonly id: string;
+  readonly size: number;
+  readonly checksum: string;
+}
+
+/** What a backup reads of an entry that changes the replicated files. */
+type FileEntry =
+  | { readonly type: "stage"; readonly tag: string }
+  | ({ readonly type: "publish" } & FileContent)
+  | { readonly type: "drop" | "delete"; readonly id: string };
+
+/** What a backup reads of the catalog of files. */
+interface FileCatalog {
+  /** The last entry that changed it, or 0. */
+  readonly index: number;
+  readonly count: number;
+  get(id: string): FileContent | undefined;
+  view(): Record<"staged" | "published", readonly FileContent[]>;
 }
 
 /** What a continuous backup may use of a started node. */

@@ -124,8 +124,7 @@ export class FileUploader {
         const failure = await this.#putParts(file, upload).finally(() => slots.release());
         if (failure === null) return;
         if (isNeeded) {
-          const name = files.get(file.id)?.name;
-          if (name === undefined) deletedAttempts++;
+          if (files.get(file.id) === undefined) deletedAttempts++;
           const isLost = getErrorCode(failure.error) === "OCTOPII_CORE_FILE_LOST";
           if (isLost || deletedAttempts > maxDeletedAttempts) return await this.#recordLoss(file);
           const problem = `cannot read the file ${file.id}: ${getErrorMessage(failure.error)}`;

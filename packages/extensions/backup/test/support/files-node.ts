@@ -83,10 +83,12 @@ const actions = {
 
 export type Actions = typeof actions;
 
-process.on("message", ({ id, name, args }: { id: number; name: keyof Actions; args: unknown[] }) =>
-  (Reflect.apply(actions[name], undefined, args) as Promise<unknown>).then(
-    (result) => process.send?.({ id, result }),
-    (error: Error) => process.send?.({ id, error: error.stack }),
-  ),
+process.on(
+  "message",
+  ({ id, name, args }: { id: number; name: keyof Actions; args: unknown[] }) =>
+    void (Reflect.apply(actions[name], undefined, args) as Promise<unknown>).then(
+      (result) => process.send?.({ id, result }),
+      (error: Error) => process.send?.({ id, error: error.stack }),
+    ),
 );
 process.on("disconnect", () => process.exit());

@@ -12,7 +12,7 @@ export const createBytes = (seed: string, size: number): Buffer =>
 export const hash = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
 /** Reads every file, and returns the hash of its bytes or the code of its error, by name. */
-export async function readFiles({ files }: Pick<Node, "files">): Promise<Record<string, string>> {
+async function readFiles({ files }: Pick<Node, "files">): Promise<Record<string, string>> {
   const found: Record<string, string> = {};
   for (const { name } of await files.list())
     try {
