@@ -70,7 +70,8 @@ export interface ListFilesOptions extends FileReadOptions {
 export interface Files {
   /**
    * Stores a file. Resolves once a majority of the voters has fsynced it and its name has
-   * committed. The other members fetch it in the background.
+   * committed. The other members fetch it in the background. A client's put fails if its node does.
+   * Putting the same content again is safe.
    * @param source - Bytes, which must not change until the call settles, or an async iterable of
    *   bytes, such as a Node.js or web stream. The call closes it, and throws its error unchanged.
    * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, or `NO_SPACE` if this node or too many voters

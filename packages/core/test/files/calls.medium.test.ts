@@ -197,14 +197,23 @@ it("fails a whole queue of puts within two timeouts of an outage", async () => {
 });
 
 it("runs a put beside hundreds of stalled sources", async () => {
-  const { files, world } = await setUp("follower");
+  const { files, world, countCopies } = await setUp("follower");
   const content = createContent(50_000);
+  const active = new PassThrough();
+  active.write(content);
+  files.put("active", active).catch(() => undefined);
+  await world.runFor(100);
   async function* stall() {
     yield content;
     await new Promise(() => undefined);
   }
   for (let at = 0; at < 260; at++) files.put(`${at}`, stall()).catch(() => undefined);
-  await world.runFor(500);
+  // While one source delivers, the others may only be slow, so the open files stay limited.
+  for (let step = 0; step < 5; step++) {
+    active.write(small);
+    await world.runFor(500);
+  }
+  expect(Math.max(...countCopies())).toBe(256);
   void files.put("f", content);
   await world.runFor(3_000);
   expect(await world.runUntilSettled(files.stat("f"))).toMatchObject({ size: 50_000 });

@@ -30,7 +30,10 @@ import { commitEntry, type FileHost } from "./commit-entry.js";
 
 /** A file up to this size stays in memory, and reaches the voters inside the `hold` call. */
 const maxInlineBytes = 48 * 1024;
-/** A source that is silent for this long stops counting against the limit on running puts. */
+/**
+ * If all sources that count against the limit are silent for this long, they stop counting. One
+ * silent source may only be waiting for the others, with which it shares a disk or a connection.
+ */
 const stalledMs = 1_000;
 
 /** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
@@ -48,6 +51,8 @@ export class FilePutter {
   /** A burst waits here, outside its timeout. */
   readonly #receiving = new Semaphore(256);
   readonly #replicating = new Semaphore(64);
+  /** The number of chunks that the puts in {@link #receiving} have read. */
+  #chunkCount = 0;
   /** When the cluster last advanced any put. */
   #progressAt = -Infinity;
   /** The error of the last put that has timed out since then. */
@@ -144,30 +149,41 @@ export class FilePutter {
       // The source may reuse its buffer for the next chunk.
       head.push(size <= maxInlineBytes ? copyBytes(value) : value);
     }
-    const { config, dependencies } = this.#context;
     let hasPermit = true;
     const release = (): void => {
       if (hasPermit) this.#receiving.release();
       hasPermit = false;
     };
+    const isStalled = (next: Promise<unknown>): Promise<boolean> => this.#isStalled(next);
     async function* all(): AsyncGenerator<Uint8Array, void, void> {
       yield* head.splice(0);
-      const { scheduler } = dependencies;
       while (hasPermit) {
         const next = chunks.next();
-        if (!(await settlesWithin(next, stalledMs, scheduler))) release();
+        if (await isStalled(next)) release();
         const { done, value } = await next;
         if (done) return;
         yield value;
       }
       yield* chunks;
     }
-    const member = config.id;
+    const member = this.#context.config.id;
     const onBytes = (bytes: number) => onProgress({ member, bytes, size: null, isDurable: false });
     await files.load();
     await this.#receiving.acquire(signal);
     const received = files.track(() => files.copies.receive(tag, all(), { signal, onBytes }));
     return received.finally(release);
+  }
+
+  /** Resolves with false once `next` has a chunk, and with true if no source has one in time. */
+  async #isStalled(next: Promise<unknown>): Promise<boolean> {
+    const { scheduler } = this.#context.dependencies;
+    for (let seen = -1; seen !== this.#chunkCount; ) {
+      seen = this.#chunkCount;
+      if (!(await settlesWithin(next, stalledMs, scheduler))) continue;
+      this.#chunkCount++;
+      return false;
+    }
+    return true;
   }
 
   async #replicate(
