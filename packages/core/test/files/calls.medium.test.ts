@@ -187,6 +187,7 @@ it("queues a burst of puts", async () => {
 
 it("fails a whole queue of puts within two timeouts of an outage", async () => {
   const { files, run, world, crash, nodes, leader } = await setUp("leader");
+  await run(files.put("first", small));
   for (const { id } of nodes.filter((one) => one !== leader())) crash(id);
   let failures = 0;
   for (let at = 0; at < 300; at++)
@@ -211,11 +212,11 @@ it("runs a put beside hundreds of stalled sources", async () => {
   // While one source delivers, the others may only be slow, so the open files stay limited.
   for (let step = 0; step < 5; step++) {
     active.write(small);
-    await world.runFor(500);
+    await world.runFor(3_000);
   }
   expect(Math.max(...countCopies())).toBe(256);
   void files.put("f", content);
-  await world.runFor(3_000);
+  await world.runFor(21_000);
   expect(await world.runUntilSettled(files.stat("f"))).toMatchObject({ size: 50_000 });
 });
 

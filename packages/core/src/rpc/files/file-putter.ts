@@ -34,7 +34,7 @@ const maxInlineBytes = 48 * 1024;
  * If all sources that count against the limit are silent for this long, they stop counting. One
  * silent source may only be waiting for the others, with which it shares a disk or a connection.
  */
-const stalledMs = 1_000;
+const stalledMs = 10_000;
 
 /** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
 type Received = Omit<FileContent, "id"> & { readonly bytes?: Uint8Array };
