@@ -137,6 +137,11 @@ export class BackupUploader {
     return this.#state.name === "owning" && getEnd(this.#state.head).index < this.#catchUpIndex;
   }
 
+  /** The last index that the head may reach without a quorum: the last write of this term. */
+  get ownIndex(): number {
+    return this.#node.nonces.getLastIndex(this.#nonce);
+  }
+
   /** Runs until the signal aborts. */
   start(): void {
     const pruneIntervalMs = Math.min(maxPruneIntervalMs, this.#options.retentionMs / 10);
@@ -181,13 +186,23 @@ export class BackupUploader {
       end = files.uploadedIndex;
     }
     const next = (position?.index ?? Infinity) + 1;
+    const { compactedIndex } = this.#node.status();
+    // A snapshot beyond `ownIndex` needs a quorum, which a closing cluster may have lost. It must
+    // therefore not hold up the last writes.
+    const isLogFirst =
+      this.isClosing &&
+      state.name === "owning" &&
+      next <= this.ownIndex &&
+      !hasGap(state.head, compactedIndex);
+    const snapshot = this.#snapshot;
     const step = chooseStep(state, {
       now: this.#node.dependencies.clock.now(),
       maxLagMs: this.#options.maxLagMs,
       isHeadDue: this.claim !== null || this.#isHeadDue,
       isUrgent: this.isClosing || this.isCatchingUp,
-      hasSnapshot: this.#snapshot.name === "uploaded",
-      compactedIndex: this.#node.status().compactedIndex,
+      hasSnapshot:
+        snapshot.name === "uploaded" && !(isLogFirst && snapshot.parts.index > this.ownIndex),
+      compactedIndex,
       pendingSince: next > end ? undefined : this.#moments.find(next)?.recordedAt,
     });
     if (step === "readHead") return this.#readHead();
@@ -288,14 +303,19 @@ export class BackupUploader {
     this.#state = owning;
   }
 
+  /**
+   * Raft's own empty entries, as after a replaced disk, do not move `ownIndex`. An idle leader
+   * could never pass them, so it repeats its nonce. That fails if it has been deposed. Call this
+   * before storing an object that ends at `index`, so that the head can then name the object.
+   */
+  async #extendOwnIndex(index: number): Promise<void> {
+    if (index <= this.ownIndex) return;
+    await this.#node.proposeNonce({ nonce: this.#nonce, headNonce: 0, ownerId: 0 }, this.#signal);
+  }
+
   async #writeHead(next: BackupHead, expected: string | null): Promise<void> {
-    const { nonces, report, dependencies } = this.#node;
-    const nonce = this.#nonce;
-    // Raft's own empty entries, as after a replaced disk, do not move a nonce's last index. An idle
-    // leader could never pass them, so it repeats its nonce. That fails if it has been deposed.
-    if (getEnd(next).index > nonces.getLastIndex(nonce))
-      await this.#node.proposeNonce({ nonce, headNonce: 0, ownerId: 0 }, this.#signal);
-    const writer = { nonce, index: nonces.getLastIndex(nonce) };
+    const { report, dependencies } = this.#node;
+    const writer = { nonce: this.#nonce, index: this.ownIndex };
     // A deposed leader goes on to apply its successor's entries, which lie beyond `writer.index`.
     // `judgeHead` checks a log only up to that index, so a copy of the cluster that lacks them
     // could continue the history. The head must therefore not include them.
@@ -358,9 +378,12 @@ export class BackupUploader {
     for (const end = files.uploadedIndex; ; ) {
       const { head } = this.#owning;
       const firstIndex = (head.position as BackupMoment).index + 1;
-      const entries = await readObjectEntries(this.#node, firstIndex, end);
+      // The entries beyond `ownIndex` need a quorum, so the writes before them go first.
+      const lastIndex = firstIndex <= this.ownIndex ? Math.min(end, this.ownIndex) : end;
+      const entries = await readObjectEntries(this.#node, firstIndex, lastIndex);
       if (entries.length === 0) return;
       const position = this.#moments.describe(firstIndex + entries.length - 1);
+      await this.#extendOwnIndex(position.index);
       const object = { ...position, firstIndex, ...createLink(head.last, createId(random)) };
       const name = this.#getObjects(head).getLogName(object);
       const { currentTerm } = this.#node.status();
@@ -389,6 +412,7 @@ export class BackupUploader {
     ) {
       const { index, time, revision, bytes, isConfirmed } = uploaded.parts;
       const { logger } = this.#node.dependencies;
+      await this.#extendOwnIndex(index);
       const link = createLink(head.last, uploaded.parts.id);
       const object = { ...uploaded.parts, ...link, ageMs: this.#getAge() };
       await putHistory(this.#destination, head);

@@ -59,7 +59,8 @@ export class NodeBackup implements RunningBackup {
     }
     // A node that has had no leader since its start knows nothing about the backup.
     const isKnown = wasLeading || report.position !== null || report.refusal !== null;
-    if (isKnown && !isUploaded()) this.#reportMissingWrites(appliedIndex);
+    if (isKnown && !isUploaded() && (await this.#lacksWrites(appliedIndex)))
+      this.#reportMissingWrites(appliedIndex);
     this.#isStopped = true;
     this.#leading?.stopping.abort();
     this.#stopping.abort();
@@ -88,6 +89,13 @@ export class NodeBackup implements RunningBackup {
     if (node.isStopped || !voters.includes(node.id)) return false;
     const others = voters.filter((id) => id !== node.id && node.isConnected(id));
     return others.includes(leaderId) && others.length === Math.floor(voters.length / 2);
+  }
+
+  /** Whether the backup lacks more than Raft's empty entries, up to `appliedIndex`. */
+  async #lacksWrites(appliedIndex: number): Promise<boolean> {
+    const from = (this.#node.report.position?.index ?? 0) + 1;
+    const entries = await this.#node.readEntries(from, appliedIndex).catch(() => []);
+    return entries.at(-1)?.index !== appliedIndex || entries.some(({ data }) => data.length > 0);
   }
 
   /** Logs the entries that the backup lacks, unless another leader is responsible for them. */
@@ -154,14 +162,16 @@ export class NodeBackup implements RunningBackup {
   /**
    * When a whole cluster stops, its leader loses the quorum and steps down, and no successor would
    * upload the last entries. The closing node therefore finishes that upload. The entries are
-   * committed, and the conditional write of the head fails if a successor has written it.
+   * committed, and the conditional write of the head fails if a successor has written it. It stops
+   * at `ownIndex`, because later entries need a quorum.
    */
   #isFinishingUpload(): boolean {
     const uploader = this.#leading?.uploader;
     if (this.#isStopped || !uploader?.isClosing || uploader.state.name !== "owning") return false;
     const { head } = uploader.state;
     const { leaderId, compactedIndex } = this.#node.status();
-    const hasEntries = (head.position?.index ?? 0) < this.#moments.lastIndex;
+    const lastIndex = Math.min(this.#moments.lastIndex, uploader.ownIndex);
+    const hasEntries = (head.position?.index ?? 0) < lastIndex;
     return leaderId === 0 && hasEntries && !hasGap(head, compactedIndex);
   }
 

@@ -41,6 +41,27 @@ describe("close()", () => {
     expect(cluster.logs.join()).not.toContain(report);
   });
 
+  it("uploads a write that only an empty entry follows, without a quorum", async () => {
+    const cluster = await start({ maxLagMs: 60_000 });
+    const { world } = cluster;
+    const leader = cluster.leader();
+    await writeLast(cluster);
+    // The leader appends an empty entry for a member that has lost its disk.
+    const { id } = cluster.follower();
+    const { appliedIndex } = leader.status();
+    cluster.wipe(id);
+    await cluster.start(id);
+    await world.runUntil(() => leader.status().appliedIndex > appliedIndex);
+    for (const other of [1, 2, 3]) if (other !== leader.id) cluster.crash(other);
+    const onClosed = vi.fn();
+    void leader.close().then(onClosed);
+    await world.runFor(4_000);
+    expect(onClosed).toHaveBeenCalled();
+    expect(cluster.logs.join()).not.toContain(report);
+    const { rows, problems } = await cluster.replay();
+    expect([rows.get("last"), problems]).toEqual(["write", []]);
+  });
+
   it.each(["leader", "follower"] as const)(
     "does not delay the restart of one %s for a hung destination",
     async (role) => {
