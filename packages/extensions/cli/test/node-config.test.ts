@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, readClientConfig } from "../src/config/client-config.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import type { CliError } from "../src/errors.js";
@@ -40,6 +40,18 @@ async function collectProblems(read: () => unknown): Promise<readonly string[]> 
 }
 
 describe("readNodeConfig", () => {
+  it("reads allowFileClients from the file, or else from its variable", async () => {
+    const read = (allowFileClients?: unknown) =>
+      readNodeConfig(write({ ...good, allowFileClients })).allowFileClients;
+    expect([read(), read(true)]).toEqual([undefined, true]);
+    expect(await collectProblems(() => read("false"))).toEqual([
+      'allowFileClients must be true or false, but it is "false"',
+    ]);
+    vi.stubEnv("OCTOPII_ALLOW_FILE_CLIENTS", "true");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect([read(), read(false)]).toEqual([true, undefined]);
+  });
+
   it("accepts discovery in place of id and members, but not beside them", async () => {
     const discovery = { name: "shop.svc:7001", size: 3, hostname: "shop-1" };
     const replica = { ...good, id: undefined, members: undefined, discovery };

@@ -14,7 +14,7 @@ import { usageError } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
 import { readCertificatesOption } from "./certificate-config.js";
-import { ConfigFile, createConfigError } from "./config-file.js";
+import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
 import { hasSecret, readSecretSource } from "./secret-config.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
@@ -32,10 +32,15 @@ const singleNode = {
   cluster: "development",
   members: [{ id: 1, address: "127.0.0.1:7001" }],
 };
+/** The fields that are not options of `createNode`. */
+const ownFields = [...paths, "allowFileClients"];
 /** All fields allowed in a node configuration. */
-export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths].filter(
+export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...ownFields].filter(
   (name) => name !== "credentials",
 );
+
+/** `allowFileClients` belongs in the node's dependencies. */
+type NodeConfig = NodeOptions & { readonly allowFileClients?: true };
 
 /**
  * Reads the configuration of `octopii node` from a file. Options that the file omits come from the
@@ -43,8 +48,10 @@ export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths
  * @param transport - Overrides the configuration, whose transport module is then not loaded.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
-export function readNodeConfig(path: string | undefined, transport?: TransportChoice): NodeOptions {
-  return readNodeOptions(openNodeConfig(path), transport);
+export function readNodeConfig(path: string | undefined, transport?: TransportChoice): NodeConfig {
+  const file = openNodeConfig(path);
+  const options = readNodeOptions(file, transport);
+  return file.get("allowFileClients") ? { ...options, allowFileClients: true } : options;
 }
 
 /** The options that make a node the member of a cluster. */
@@ -71,10 +78,15 @@ function readNodeOptions(
 ): NodeOptions {
   const plain = Object.fromEntries(
     file.names
-      .filter((name) => ![...paths, "credentials"].includes(name))
+      .filter((name) => ![...ownFields, "credentials"].includes(name))
       .map((name) => [name, file.get(name)]),
   );
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
+  const allowFileClients = file.get("allowFileClients");
+  if (allowFileClients !== undefined && typeof allowFileClients !== "boolean")
+    file.problems.push(
+      `allowFileClients must be true or false, but it is ${formatValue(allowFileClients)}`,
+    );
   // `octopii restore` needs OCTOPII_BACKUP_PRIVATE_KEY also for a node that has no backup itself.
   if (Object.keys(objectOrEmpty(plain.backup)).join() === "privateKey") delete plain.backup;
   const options = {
@@ -111,7 +123,7 @@ function openNodeConfig(path: string | undefined): ConfigFile {
  * @param extraNames - More options to accept without a warning.
  */
 export function readNodeVariables(extraNames: readonly string[] = []): Record<string, unknown> {
-  const names = [...paths, ...extraNames];
+  const names = [...ownFields, ...extraNames];
   const defaults: Record<string, unknown> = readEnvironment({ names });
   // Paths in variables are relative to the working directory, not to the file.
   for (const name of paths) if (name in defaults) defaults[name] = resolve(String(defaults[name]));
