@@ -1,5 +1,10 @@
-import type { Release } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+
+/** Repeats the type of `@octopii/common`, which published declarations cannot import. */
+interface Release {
+  readonly version: number;
+  readonly number: number;
+}
 
 /** How far the migrations of a replicated state have come. */
 export interface StoredVersion {

@@ -3,7 +3,6 @@ import type { Settings } from "../../options/settings.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import type { RetryTimers } from "../../protocol/retry-timers.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
-import type { FileKeeper } from "../../storage/files/file-keeper.js";
 import { CoreError } from "../../types/errors.js";
 
 const minPollMs = 5;
@@ -12,7 +11,11 @@ const maxPollMs = 200;
 interface Parts {
   readonly group: RaftGroup;
   readonly retryTimers: RetryTimers;
-  readonly files: Pick<FileKeeper, "holdsAll" | "listMissing" | "status">;
+  readonly files: {
+    holdsAll(member: NodeId, index: number, limits: AttemptLimits): Promise<boolean>;
+    listMissing(limit: number): readonly { readonly name: string }[];
+    status(): { readonly lostCount: number } | undefined;
+  };
 }
 
 /** The voters that a change adds and removes. */
