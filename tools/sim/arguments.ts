@@ -3,8 +3,9 @@ import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
+import { chooseProfile } from "./choose-profile.js";
 import { deriveFirstSeed, getCommit } from "./commit.js";
-import { chooseProfile, hasHistory, mixes, profiles } from "./profiles.js";
+import { hasHistory, mixes, profiles } from "./profiles.js";
 import { createPlan } from "./run-cluster.js";
 
 /** The text that `--help` prints. */

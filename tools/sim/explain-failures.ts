@@ -9,8 +9,9 @@ import {
 import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
 import { describeSize } from "../../packages/testkit/simulator/src/run/options.js";
 import type { Arguments } from "./arguments.js";
+import { chooseProfile } from "./choose-profile.js";
 import { getCommit } from "./commit.js";
-import { chooseProfile, hasHistory } from "./profiles.js";
+import { hasHistory } from "./profiles.js";
 import { createPlan } from "./run-cluster.js";
 import { SeedThread } from "./seed-thread.js";
 import type { SeedFailure } from "./summary.js";

@@ -523,36 +523,11 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
 };
 
-const rotation = Object.values(profiles).filter(
-  ({ service, isAsync, hasFiles }) =>
-    isAsync || hasFiles || (service !== "keyValue" && service !== "typedMap"),
-);
-
 /** The key-value profile of each mix. */
 export const mixes: ReadonlyMap<string, string> = new Map([
   ["mix", "swarm"],
   ["nightly-mix", "nightly"],
 ]);
-
-/**
- * Returns the name of the profile that a seed runs. A mix has five groups of profiles. The groups
- * take turns, and so do the profiles of each, which gives `typed` four seeds of every 15.
- * @param name - a profile or a mix.
- * @throws {RangeError} if it is neither.
- */
-export function chooseProfile(name: string, seed: number): string {
-  const keyValue = mixes.get(name);
-  if (keyValue === undefined) return getProfile(name).name;
-  const groups = [
-    rotation.map((profile) => profile.name),
-    ["typed", "directories", "server-directories"],
-    [keyValue],
-    ["typed"],
-    ["server", "operator", "server-operator"],
-  ];
-  const group = groups[seed % groups.length] as string[];
-  return group[Math.floor(seed / groups.length) % group.length] as string;
-}
 
 /**
  * Returns a profile by name.

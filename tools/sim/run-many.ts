@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type Arguments, standardOutput } from "./arguments.js";
+import { chooseProfile } from "./choose-profile.js";
 import { explainFailures } from "./explain-failures.js";
-import { chooseProfile } from "./profiles.js";
 import { SeedThread } from "./seed-thread.js";
 import { type SimulationSummary, SummaryBuilder, summaryLine } from "./summary.js";
 

@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
+import { chooseProfile } from "../choose-profile.js";
 import { deriveFirstSeed, getCommit } from "../commit.js";
-import { chooseProfile, mixes, profiles } from "../profiles.js";
+import { mixes, profiles } from "../profiles.js";
 
 const memberProfiles = [
   "server",
