@@ -64,7 +64,11 @@ function createProject(name: string, isolate: boolean, include: string[], except
     include,
     exclude: [...exclude, ...except],
     pool: "forks",
-    setupFiles: ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"],
+    setupFiles: [
+      "./tools/suite/hide-node-logs.ts",
+      "./tools/suite/seed-properties.ts",
+      "./tools/suite/restore-environment.ts",
+    ],
     testTimeout: timeout,
     hookTimeout: timeout,
     expect: { poll: { timeout: 20_000 } },

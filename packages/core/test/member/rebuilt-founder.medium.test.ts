@@ -40,8 +40,11 @@ describe.each(kinds)("a founder of %s that is rebuilt with its list of one", (ki
     settings.onInfo = (message) => {
       if (!message.startsWith("Listening for an existing cluster")) return;
       pauses++;
-      world.scheduler().setTimer(0, () => world.process("n1").pause());
-      world.scheduler().setTimer(pauseMs, () => world.process("n1").resume());
+      // Timers that are due together fire in any order, so the pause sets the second one.
+      world.scheduler().setTimer(0, () => {
+        world.process("n1").pause();
+        world.scheduler().setTimer(pauseMs, () => world.process("n1").resume());
+      });
     };
     await start(1, [1]);
     expect(pauses).toBe(1);

@@ -281,7 +281,11 @@ describe("a continuous backup", () => {
     cluster.leaderProcess().disk.configure({ capacityBytes: 2.875 * mebibyte });
     await world.runFor(10_000);
     expect(await listCopies()).toEqual([]);
-    expect(leader().status().alarms.map(({ type }) => type)).not.toContain("diskLow");
+    expect(
+      leader()
+        .status()
+        .alarms.map(({ type }) => type),
+    ).not.toContain("diskLow");
   });
 
   it.for(["missing", "damaged"])("names the last whole moment if a file is %s", async (fault) => {

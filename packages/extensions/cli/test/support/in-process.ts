@@ -25,7 +25,10 @@ export async function octopiiWithInput(
   ...args: string[]
 ): Promise<{ code: number; stdout: string; stderr: string }> {
   // Nothing reads stdout until the command has ended, so it must hold a long output.
-  const streams = { stdout: new PassThrough({ highWaterMark: 1024 * 1024 }), stderr: new PassThrough() };
+  const streams = {
+    stdout: new PassThrough({ highWaterMark: 1024 * 1024 }),
+    stderr: new PassThrough(),
+  };
   const io = { ...streams, stdin, env: {} } as unknown as Parameters<typeof run>[1];
   const code = await run(args, io);
   return {
