@@ -182,8 +182,9 @@ it.for([
   await run.seen(/dashboard is at/);
   const page = await open(/http:\S+/.exec(run.output.stdout)?.[0] ?? "");
   await waitFor(page, "#summary", /is the leader.*3 of 3 up/);
-  const cells = await page.locator("#versions tr:first-child td").allTextContents();
-  expect(cells).toEqual(["Node 1", ...versions, "unbuilt"]);
+  // A new cluster has a leader a moment before it has logged its initial state.
+  const readCells = () => page.locator("#versions tr:first-child td").allTextContents();
+  await expect.poll(readCells, { timeout: 30_000 }).toEqual(["Node 1", ...versions, "unbuilt"]);
   expect(await page.locator("#pages").count()).toBe(0);
   if (kind === "typed") await saveScreenshots(page, kind);
   run.child.kill("SIGTERM");
