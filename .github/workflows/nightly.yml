@@ -66,6 +66,7 @@ jobs:
           - frameworks
           - upgrade
           - model
+          - files
           - windows
           - mutation-1
           - mutation-2

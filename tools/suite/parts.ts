@@ -83,6 +83,11 @@ function listLongParts(directory: string): Part[] {
     createVitestPart(directory, "upgrade", ["--project=long", "--maxWorkers=1", "compatibility/"]),
     createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "slow-links", ["--project=long", "slow-links.long"]),
+    // A hosted runner lacks the disk space for the full size.
+    {
+      ...createVitestPart(directory, "files", ["--project=long", "files.long"]),
+      env: { FILES_LARGE_MIB: "512", FILES_SMALL_COUNT: "10000" },
+    },
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
     ...createShards("mutation", 4, (name) => ({ name, command: mutation })),
