@@ -177,8 +177,8 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
 
   async "backup#take-a-backup"(page, shop) {
     await shop.run(page.block("backup"));
-    await shop.run(`cp today.backup copy; ${page.check("verify")} copy`);
-    await shop.fail(`truncate -s -1 copy; ${page.check("verify")} copy`);
+    await shop.run("cp today.backup copy; octopii backup verify copy");
+    await shop.fail("truncate -s -1 copy; octopii backup verify copy");
     // An earlier file must not hide that the backup has failed.
     await shop.fail(`OCTOPII_SECRET_FILE=shop.secret\n${page.block("backup")}`);
     await shop.setSeats(6);
@@ -225,7 +225,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
     shop.configure(`unset ${page.span("_JOIN")}`);
     for (const id of [1, 6]) await shop.run(onHost(id, restore));
     await shop.start(1, 6);
-    await shop.run(page.check("status").replace("--voters 3", "--voters 2"));
+    await shop.run(page.span("octopii status").replace("--voters 3", "--voters 2"));
     await expectVoters(shop, 1, 6);
     await shop.expectSeats(5, 6);
   },
@@ -259,9 +259,9 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
 };
 
 it("has a scenario for every task with commands that no other test runs", () => {
-  // The CLI's tests run its examples, and the backup's sections that have no final check.
+  // The CLI's tests run its examples, and the backup's other sections.
   const tasks = [...sections]
-    .filter(([name, text]) => !/^(cli|backup)#/.test(name) || text.includes("# Check the result"))
+    .filter(([name]) => !/^(cli#|backup#(?!take-a-backup$|restore$))/.test(name))
     .map(([name]) => name)
     .filter((name) => new TaskPage(name).unused.size > 0);
   expect(Object.keys(scenarios)).toEqual(expect.arrayContaining(tasks));

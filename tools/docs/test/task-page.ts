@@ -26,40 +26,28 @@ export function readSections(): Map<string, string> {
 /** The commands of a section from {@link readSections}. */
 export class TaskPage {
   readonly text: string;
-  /** The blocks and the final checks that a test must still run. */
+  /** The blocks that a test must still run. */
   readonly unused: Set<string>;
   readonly #blocks: readonly string[];
-  readonly #checks: readonly string[];
 
   constructor(name: string) {
     this.text = readSections().get(name) ?? expect.fail(`docs/operate has no section ${name}.`);
     const [runHere = ""] = this.text.split(/<!-- (?:tested in|not run)/);
     const required = parseCodeBlocks(name, runHere).filter(({ language }) => language === "sh");
     this.#blocks = parseCodeBlocks(name, this.text).map(({ code }) => code);
-    const [, result = ""] = this.text.split("## Check the result");
-    this.#checks = listCodeSpans(result).filter((code) => /^(octopii|kubectl) /.test(code));
-    this.unused = new Set([...required.map(({ code }) => code), ...this.#checks]);
+    this.unused = new Set(required.map(({ code }) => code));
   }
 
   /** Returns the code block that contains `phrase`. */
   block(phrase: string): string {
-    return this.#use(this.#blocks, phrase);
-  }
-
-  /** Returns the command under "Check the result" that contains `phrase`. */
-  check(phrase: string): string {
-    return this.#use(this.#checks, phrase);
+    const code = selectOne(this.#blocks, phrase);
+    this.unused.delete(code);
+    return code;
   }
 
   /** Returns the code within a sentence or a table that contains `phrase`. */
   span(phrase: string): string {
     return selectOne(listCodeSpans(this.text), phrase);
-  }
-
-  #use(codes: readonly string[], phrase: string): string {
-    const code = selectOne(codes, phrase);
-    this.unused.delete(code);
-    return code;
   }
 }
 
