@@ -18,6 +18,8 @@ const maxGrowthMb = 100;
 /** The download runs outside a node. The S3 client and the decryption each leave garbage. */
 const maxDownloadGrowthMb = 150;
 const wait = { timeout: 1_800_000, interval: 500 };
+// Removing several hundred thousand files takes minutes.
+vi.setConfig({ hookTimeout: 900_000 });
 
 type RealCluster = Awaited<ReturnType<typeof createRealCluster>>;
 type Member = Awaited<ReturnType<typeof forkMember>>;

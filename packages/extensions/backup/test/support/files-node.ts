@@ -1,6 +1,7 @@
 /** A node in a process of its own. Its messages name one of `actions`, and it sends the result. */
 
 import { createCipheriv, createHash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
 // Loaded now, so that their code does not count as the memory of a file.
 import "@aws-sdk/client-s3";
 import "age-encryption";
@@ -21,8 +22,11 @@ setInterval(() => {
 async function* generate(name: string, size: number): AsyncGenerator<Uint8Array> {
   const key = createHash("sha256").update(name).digest();
   const cipher = createCipheriv("aes-256-ctr", key, zeros.subarray(0, 16));
-  for (let left = size; left > 0; left -= zeros.length)
+  for (let left = size; left > 0; left -= zeros.length) {
     yield cipher.update(zeros.subarray(0, left));
+    // Hashing a large file in microtasks would block the node until its other calls time out.
+    if (left > zeros.length) await nextTurn();
+  }
 }
 
 async function hash(chunks: AsyncIterable<Uint8Array>): Promise<string> {
