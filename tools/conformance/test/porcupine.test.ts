@@ -3,6 +3,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { run } from "../porcupine.js";
+import { parseEdn } from "../porcupine-edn.js";
+import { parseEtcdLog, parseKeyValueLog } from "../porcupine-histories.js";
 import { CountingReport } from "../report.js";
 
 let dir = "";
@@ -46,6 +48,16 @@ describe("the Porcupine runner", () => {
     expect(summary).toMatchObject({ passed: 4, failed: 0, notes: [] });
   });
 
+  it("passes an empty history, and one whose process continues after a failed read", async () => {
+    const summary = await runCases({
+      "jepsen-etcd/a.log": "",
+      "jepsen-etcd/b.log": etcd("1 :invoke :read nil", "1 :fail :read :timed-out") + valid,
+      "jepsen-etcd/expected.json": '{"linearizable":{"a.log":true,"b.log":true}}',
+      "kv/empty-ok.txt": "\n",
+    });
+    expect(summary).toMatchObject({ passed: 3, failed: 0 });
+  });
+
   it("reports the file and reason for a wrong verdict", async () => {
     const summary = await runCases({
       "jepsen-etcd/a.log": stale,
@@ -68,6 +80,20 @@ describe("the Porcupine runner", () => {
     );
   });
 
+  it("only counts etcd histories that have no expected verdict", async () => {
+    const summary = await runCases({
+      "test_data/jepsen/a.log": valid,
+      "test_data/jepsen/b.log": stale,
+      "test_data/kv/c1-ok.txt": createKeyValueLog("a b"),
+    });
+    expect(summary).toMatchObject({ passed: 1, failed: 0 });
+    expect(summary.notes).toEqual([
+      expect.stringMatching(
+        /^2 etcd histories have no expected verdict.*1 linearizable, 1 not, 0 unknown/,
+      ),
+    ]);
+  });
+
   it("fails on unreadable files instead of skipping them", async () => {
     const summary = await runCases({
       "jepsen-etcd/empty.log": "nothing here\n",
@@ -87,5 +113,51 @@ describe("the Porcupine runner", () => {
 
   it("fails on a folder without known test data", async () => {
     expect(await runCases({ "readme.txt": "" })).toMatchObject({ passed: 0, failed: 1 });
+  });
+});
+
+describe("history parsers", () => {
+  it("treats a write timeout as unknown, a failed cas as a result and a failed read as failed", () => {
+    const events = parseEtcdLog(
+      etcd(
+        "0 :invoke :cas [1 2]",
+        "0 :fail :cas [1 2]",
+        "1 :invoke :write 3",
+        "1 :info :write :timed-out",
+        "2 :invoke :read nil",
+        "2 :fail :read :timed-out",
+      ),
+    );
+    expect(events.map(({ type, output }) => [type, output])).toEqual([
+      ["invoke", undefined],
+      ["ok", { kind: "cas", swapped: false }],
+      ["invoke", undefined],
+      ["info", undefined],
+      ["invoke", undefined],
+      ["fail", undefined],
+    ]);
+  });
+
+  it("reports the line number of a syntax error", () => {
+    expect(() => parseEtcdLog(`${valid}INFO  jepsen.util - 3\t:ok\t:read\t1\n`)).toThrow(
+      /Line 5 completes an operation that was not invoked/,
+    );
+    expect(() => parseEtcdLog("INFO  jepsen.util - 3 :nemesis :start 1 2\n")).toThrow(/Line 1/);
+    expect(() => parseKeyValueLog('{:process 0, :type :invoke, :f :pop, :key "k"}')).toThrow(
+      /Line 1 calls pop/,
+    );
+  });
+
+  it("parses valid EDN and rejects invalid EDN", () => {
+    expect(parseEdn(':a nil -1.5 "q\\"" [1 [2]] {:k true}')).toEqual([
+      { keyword: "a" },
+      null,
+      -1.5,
+      'q"',
+      [1, [2]],
+      new Map([["k", true]]),
+    ]);
+    for (const bad of ["[1", "]", '"open', "{:k}", "{1 2}", "word", "[".repeat(40)])
+      expect(() => parseEdn(bad), bad).toThrow(SyntaxError);
   });
 });

@@ -1,6 +1,10 @@
-import { describe, expect, it } from "vitest";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { create } from "tar";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Manifest } from "../../shared/workspace.js";
-import { findReachableFiles, inspectContents } from "../tarball-contents.js";
+import { extractTarball, findReachableFiles, inspectContents } from "../tarball-contents.js";
 
 const manifest: Manifest = {
   name: "@octopii/sample",
@@ -103,6 +107,49 @@ describe("inspectContents", () => {
     ],
   ])("rejects %j", (changes, problem) => {
     expect(problems(changes)).toEqual([problem]);
+  });
+});
+
+describe("extractTarball", () => {
+  let directory = "";
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "octopii-tarball-"));
+    mkdirSync(join(directory, "package/d"), { recursive: true });
+    writeFileSync(join(directory, "package/a.js"), "x".repeat(600));
+    writeFileSync(join(directory, "package/d/b"), "");
+  });
+
+  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+
+  function pack(paths: string[], gzip: boolean): string {
+    const file = join(directory, "archive");
+    create({ file, cwd: directory, gzip, sync: true }, paths);
+    return file;
+  }
+
+  it("extracts files and returns them by path", () => {
+    const files = extractTarball(
+      pack(["package/a.js", "package/d/b"], true),
+      join(directory, "out"),
+    );
+    expect([...files].map(([path, bytes]) => [path, bytes.length])).toEqual([
+      ["a.js", 600],
+      ["d/b", 0],
+    ]);
+    expect(readFileSync(join(directory, "out/a.js"))).toHaveLength(600);
+  });
+
+  it("rejects an entry that is not a regular file", () => {
+    expect(() => extractTarball(pack(["package/d"], true), join(directory, "out"))).toThrow(
+      "only files are expected",
+    );
+  });
+
+  it("rejects a truncated tarball", () => {
+    const file = pack(["package/a.js"], false);
+    truncateSync(file, 1024);
+    expect(() => extractTarball(file, join(directory, "out"))).toThrow(/truncated/i);
   });
 });
 

@@ -1,0 +1,56 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, it, vi } from "vitest";
+import type { Arguments } from "../arguments.js";
+import { runMany } from "../run-many.js";
+
+const directory = mkdtempSync(join(tmpdir(), "octopii-watchdog-"));
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+it("times out seeds that hang in a worker, in a rerun or while being traced", async () => {
+  const json = join(directory, "verdict.json");
+  const options: Arguments = {
+    help: false,
+    seeds: 4,
+    start: 1,
+    profile: "swarm",
+    minutes: 1,
+    workers: 2,
+    repeat: 4,
+    seedLimitMs: 3_000,
+    untilFailure: false,
+    shrinkSeconds: 0,
+    json,
+    report: join(directory, "report"),
+    seed: null,
+    plan: {},
+    trace: null,
+    view: null,
+    history: null,
+  };
+  const output: string[] = [];
+  vi.spyOn(process.stderr, "write").mockImplementation((text) => output.push(String(text)) > 0);
+  vi.spyOn(process.stdout, "write").mockImplementation(() => true);
+  expect(await runMany(options, new URL("./hanging-program.mjs", import.meta.url))).toBe(false);
+  vi.restoreAllMocks();
+  expect(JSON.parse(readFileSync(json, "utf8")).failures).toEqual(
+    // On a busy machine, other seeds may time out too.
+    expect.arrayContaining([
+      { seed: 2, oracle: "watchdog", message: "no result after 3 s" },
+      { seed: 3, oracle: "watchdog", message: "no result after 3 s in another process" },
+      { seed: 4, oracle: "commit", message: "commit: lost" },
+    ]),
+  );
+  expect(output.join("")).toContain("no trace written: no result after 3 s");
+  const readReport = (name: string): unknown =>
+    JSON.parse(readFileSync(join(directory, "report", `${name}.json`), "utf8"));
+  expect(readReport("seed-2-watchdog")).toMatchObject({
+    seed: 2,
+    configuration: { nodes: expect.any(Number) },
+    shrunk: null,
+  });
+});
