@@ -51,6 +51,7 @@ export interface OpenFileOptions extends FileReadOptions {
 
 /** Options of {@link Files.list}. */
 export interface ListFilesOptions extends FileReadOptions {
+  /** Lists only the names that start with this text. Default: all. */
   readonly prefix?: string;
   /** Lists the names after this one. Pass the last name of the previous page. */
   readonly after?: string;
@@ -106,6 +107,7 @@ export interface Files {
 
 /** The replicated files, as one node sees them. */
 export interface FilesStatus {
+  /** The number of files in the cluster, without those of running puts. */
   readonly count: number;
   /** The total size of the files. */
   readonly bytes: number;
