@@ -1,7 +1,6 @@
 import { ChunkReader } from "@octopii/common";
 import { AddressBook } from "@octopii/raft-server/internal";
 import { BackupNonces } from "./backup-nonces.js";
-import type { CommandApplier } from "./command-applier.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
 import { type CatalogView, encodeCatalog, FileCatalog } from "./file-catalog.js";
 import { RevokedCertificates } from "./revoked-certificates.js";
@@ -9,33 +8,48 @@ import { SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
 
 /**
- * Core's own state precedes the application's in a snapshot: the address book, the catalog of
- * files, and then the sections of {@link listSections}.
+ * Core's own replicated state. It precedes the application's in a snapshot: the address book, the
+ * catalog of files, and then the other sections.
  */
-type OwnState = Pick<
-  CommandApplier,
-  "files" | "hashes" | "nonces" | "revoked" | "sessions" | "skipped"
->;
+export class OwnState {
+  readonly addressBook: AddressBook;
+  readonly files: FileCatalog = new FileCatalog();
+  readonly skipped: SkippedEntries = new SkippedEntries();
+  readonly sessions: SessionTable;
+  readonly hashes: ResultHashes = new ResultHashes();
+  readonly revoked: RevokedCertificates = new RevokedCertificates();
+  readonly nonces: BackupNonces = new BackupNonces();
 
-/** Their order is the snapshot format. */
-function listSections(state: OwnState) {
-  return [state.skipped, state.sessions, state.hashes, state.revoked, state.nonces];
-}
-
-/** Captures the state now. The catalog may be large, so it is encoded as the result is read. */
-export function encodeOwnState(
-  addressBook: AddressBook,
-  state: OwnState,
-  catalog: CatalogView,
-): Iterable<Uint8Array> {
-  const addresses = encodeSection(addressBook);
-  const rest = listSections(state).flatMap(encodeSection);
-  function* encode(): Generator<Uint8Array> {
-    yield* addresses;
-    yield* encodeCatalog(catalog);
-    yield* rest;
+  constructor(addressBook: AddressBook, sessions: SessionTable = new SessionTable()) {
+    this.addressBook = addressBook;
+    this.sessions = sessions;
   }
-  return encode();
+
+  /** Their order is the snapshot format. */
+  get #sections() {
+    return [this.skipped, this.sessions, this.hashes, this.revoked, this.nonces];
+  }
+
+  /** Captures the state now. The catalog may be large, so it is encoded as the result is read. */
+  encodeOwnState(catalog: CatalogView): Iterable<Uint8Array> {
+    const addresses = encodeSection(this.addressBook);
+    const rest = this.#sections.flatMap(encodeSection);
+    function* encode(): Generator<Uint8Array> {
+      yield* addresses;
+      yield* encodeCatalog(catalog);
+      yield* rest;
+    }
+    return encode();
+  }
+
+  /** @param addressBook - Receives the snapshot's addresses. */
+  async restoreOwnState(
+    reader: ChunkReader,
+    addressBook: AddressBook = this.addressBook,
+  ): Promise<void> {
+    for (const section of [addressBook, this.files, ...this.#sections])
+      await section.restore(reader);
+  }
 }
 
 function encodeSection(section: { encode(): Uint8Array | Iterable<Uint8Array> }): Uint8Array[] {
@@ -43,27 +57,11 @@ function encodeSection(section: { encode(): Uint8Array | Iterable<Uint8Array> })
   return ArrayBuffer.isView(encoded) ? [encoded] : [...encoded];
 }
 
-export async function restoreOwnState(
-  reader: ChunkReader,
-  addressBook: AddressBook,
-  state: OwnState,
-): Promise<void> {
-  for (const section of [addressBook, state.files, ...listSections(state)])
-    await section.restore(reader);
-}
-
 /** Reads past what a snapshot has before the application's state, and returns its catalog. */
 export async function skipOwnState(reader: ChunkReader): Promise<FileCatalog> {
-  const files = new FileCatalog();
-  await restoreOwnState(reader, new AddressBook([]), {
-    files,
-    hashes: new ResultHashes(),
-    nonces: new BackupNonces(),
-    revoked: new RevokedCertificates(),
-    sessions: new SessionTable(),
-    skipped: new SkippedEntries(),
-  });
-  return files;
+  const state = new OwnState(new AddressBook([]));
+  await state.restoreOwnState(reader);
+  return state.files;
 }
 
 /** Restores `files` and `addressBook` from the start of a snapshot, and closes it. */

@@ -8,28 +8,24 @@ import type { ApplyWork, CommandApplier } from "./command-applier.js";
 import type { Damage, DamageObserver } from "./damage.js";
 import type { History } from "./history.js";
 import { captureInitialState, readUntilAborted } from "./machine-snapshots.js";
-import { restoreOwnState } from "./snapshot-layout.js";
+import type { OwnState } from "./snapshot-layout.js";
 
 /** Receives state changes of a `ReplicatedStateMachine`. */
 export interface StateMachineObserver extends DamageObserver {
   /** The address book may have changed. */
   addressesChanged(): void;
-  halted(halt: Halt, error: unknown): void;
+  readonly halted: (halt: Halt, error: unknown) => void;
   /** A halted state machine is applying entries again. */
   resumed(): void;
 }
 
-/** What the classes behind a `ReplicatedStateMachine` share. */
-export interface ReplicaParts {
+/** The parts of a `ReplicatedStateMachine` that a rebuild uses. */
+interface Replica extends OwnState {
   readonly machine: EmbeddedStateMachine;
-  readonly addressBook: AddressBook;
   readonly history: History;
   readonly events: StateMachineObserver;
   readonly applier: CommandApplier;
   readonly checkpointer: Checkpointer | null;
-}
-
-interface Owner {
   readonly damage: Damage;
   readonly onChange: (() => void) | undefined;
 }
@@ -55,45 +51,31 @@ const maxInitialStateBytes = 1024 * 1024;
 export class StateRebuilder {
   /** True while the state is being replaced. Queries must not see a partial state. */
   isRestoring = false;
-  readonly #machine: EmbeddedStateMachine;
-  readonly #addressBook: AddressBook;
-  readonly #events: StateMachineObserver;
-  readonly #applier: CommandApplier;
-  readonly #checkpointer: Checkpointer | null;
-  readonly #owner: Owner;
-  readonly #history: History;
+  readonly #replica: Replica;
   /** Resets the state machine to its initial state; null if only a restart can do that. */
   #reset: (() => void | Promise<void>) | null = null;
 
-  constructor(parts: ReplicaParts, owner: Owner) {
-    this.#machine = parts.machine;
-    this.#addressBook = parts.addressBook;
-    this.#events = parts.events;
-    this.#applier = parts.applier;
-    this.#checkpointer = parts.checkpointer;
-    this.#owner = owner;
-    this.#history = parts.history;
+  constructor(replica: Replica) {
+    this.#replica = replica;
   }
 
   /** Resets the state machine. Call it before anything is restored or applied. */
   async initialize(): Promise<void> {
-    const machine = this.#machine;
+    const { machine, checkpointer } = this.#replica;
     this.#reset =
       machine.reset === undefined
         ? await captureInitialState(machine, maxInitialStateBytes)
         : () => machine.reset?.();
-    await this.#checkpointer?.discardStored();
+    await checkpointer?.discardStored();
     await machine.reset?.();
   }
 
   /** Continues from a persisted state, in place of {@link initialize}. */
   async resume(state: Uint8Array): Promise<void> {
-    this.#reset = () => this.#machine.reset?.();
-    await this.#restoreOwnState(
-      new ChunkReader(openChunks("resume()", [state])),
-      this.#addressBook,
-    );
-    this.#events.addressesChanged();
+    const { machine, events } = this.#replica;
+    this.#reset = () => machine.reset?.();
+    await this.#restoreOwnState(new ChunkReader(openChunks("resume()", [state])));
+    events.addressesChanged();
   }
 
   /**
@@ -101,16 +83,15 @@ export class StateRebuilder {
    * @throws if the snapshot or the log cannot be read, or the state cannot be written.
    */
   repair(): Promise<void> {
-    const getEnd = (): Index => Math.max(this.#applier.receivedIndex, this.#history.appliedIndex);
+    const { applier, history, damage } = this.#replica;
+    const getEnd = (): Index => Math.max(applier.receivedIndex, history.appliedIndex);
     // A repair skips no entry, so any snapshot may be its start (`Infinity`).
-    return this.#owner.damage.runIfIdle(() =>
-      this.#rebuild(Infinity, getEnd, () => this.#owner.damage.clear()),
-    );
+    return damage.runIfIdle(() => this.#rebuild(Infinity, getEnd, () => damage.clear()));
   }
 
   /** Rebuilds the state without the entry at `index`, as the skip entry at `decidedAt` orders. */
   async skipEntry(index: Index, decidedAt: Index): Promise<void> {
-    this.#applier.skipped.decide(index);
+    this.#replica.skipped.decide(index);
     this.isRestoring = true;
     try {
       await this.#rebuild(index, () => decidedAt - 1);
@@ -124,8 +105,9 @@ export class StateRebuilder {
    * @param onDone - Called before Raft can pass another entry.
    */
   async #rebuild(index: Index, getEnd: () => Index, onDone?: () => void): Promise<void> {
-    const { signal } = this.#owner.damage;
-    const wasHalted = this.#applier.halt !== null;
+    const { applier, damage, events } = this.#replica;
+    const { signal } = damage;
+    const wasHalted = applier.halt !== null;
     try {
       // `start` is the index of the last rollback, and `applied` the end of the replay since then.
       // Both are -1 at first, so the first pass rolls back.
@@ -135,7 +117,7 @@ export class StateRebuilder {
           applied = end;
           // Raft keeps passing entries during a repair, which moves the end. A replay waits for the
           // disk, so under steady load it would never catch up. Hold back new entries for the rest.
-          this.#owner.damage.pauseEntries();
+          damage.pauseEntries();
           continue;
         }
         // If the log was compacted during the replay, start again from the newer snapshot.
@@ -146,7 +128,7 @@ export class StateRebuilder {
         if (from > getEnd()) return;
         if (from === start)
           throw new Error(`Cannot rebuild the state: entry ${from + 1} is missing from the log.`);
-        this.#applier.halt = null;
+        applier.halt = null;
         start = applied = from;
       }
       signal.throwIfAborted();
@@ -155,14 +137,15 @@ export class StateRebuilder {
       throw error;
     }
     onDone?.();
-    this.#owner.onChange?.();
-    if (wasHalted && this.#applier.halt === null) this.#events.resumed();
+    this.#replica.onChange?.();
+    if (wasHalted && applier.halt === null) events.resumed();
   }
 
   #awaitRestart(index: Index): void {
     const reason =
       "the cluster has skipped this entry, but the state machine cannot roll back. Restart this node.";
-    this.#applier.halt = { index, term: this.#applier.halt?.term ?? 0, reason, needsRestart: true };
+    const { applier } = this.#replica;
+    applier.halt = { index, term: applier.halt?.term ?? 0, reason, needsRestart: true };
   }
 
   /**
@@ -170,24 +153,25 @@ export class StateRebuilder {
    * @returns The last index in the restored state; null if only a restart can roll back.
    */
   async #rollBackBefore(index: Index, signal: AbortSignal): Promise<Index | null> {
-    await this.#applier.lock.drain();
-    if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
-    const { snapshotIndex } = this.#history;
+    const { applier, checkpointer, history, sessions, skipped, hashes } = this.#replica;
+    await applier.lock.drain();
+    if (checkpointer !== null) await checkpointer.invalidate();
+    const { snapshotIndex } = history;
     if (snapshotIndex >= index) {
       const message = `Cannot skip entry ${index}: this node has applied it and has no earlier snapshot. Remove the node and add a new one with a different ID.`;
       throw new Error(message);
     }
     if (snapshotIndex > 0) {
-      const chunks = readUntilAborted(this.#history.snapshot(snapshotIndex), signal);
+      const chunks = readUntilAborted(history.snapshot(snapshotIndex), signal);
       // Keep the current member addresses, which are newer than those in the snapshot.
       await this.#restore(chunks, new AddressBook([]));
       return snapshotIndex;
     }
     if (this.#reset === null) return null;
-    this.#applier.sessions.clear();
-    this.#applier.skipped.restart();
-    this.#applier.hashes.clear();
-    this.#applier.digests.restart(0);
+    sessions.clear();
+    skipped.restart();
+    hashes.clear();
+    applier.digests.restart(0);
     await this.#reset();
     return 0;
   }
@@ -197,51 +181,53 @@ export class StateRebuilder {
    * @returns False if some of them have been compacted.
    */
   async #replay(from: Index, to: Index, signal: AbortSignal): Promise<boolean> {
+    const { applier, checkpointer, history } = this.#replica;
     for (let next = from; next <= to; ) {
-      const entries = await this.#history.read(next, to);
+      const entries = await history.read(next, to);
       if (entries.length === 0) return false;
       const commands = entries.filter(({ kind }) => kind === "command");
       const work: ApplyWork = { commands, results: [], replay: signal };
-      while (work.results.length < commands.length) await this.#applier.applyBatch(work);
+      while (work.results.length < commands.length) await applier.applyBatch(work);
       signal.throwIfAborted();
       next += entries.length;
       // A state machine buffers its writes until `persist()`, so a long replay would pile them up
       // in memory. Persist them with an empty checkpoint, because the state is not complete yet.
-      if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
+      if (checkpointer !== null) await checkpointer.invalidate();
     }
     return true;
   }
 
   /** Replaces the state with a snapshot, loaded at startup or sent by the leader. */
   async install(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { applier, checkpointer, damage, events } = this.#replica;
     this.isRestoring = true;
-    await this.#applier.lock.drain();
-    if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
-    await this.#restore(chunks, this.#addressBook);
+    await applier.lock.drain();
+    if (checkpointer !== null) await checkpointer.invalidate();
+    await this.#restore(chunks);
     this.isRestoring = false;
     // Clearing the damage allows checkpoints again, but the checkpointer still has the index of the
     // old state. Block it until Raft reports the snapshot's index.
-    this.#checkpointer?.expectApplied();
-    this.#owner.damage.clear();
-    const wasHalted = this.#applier.halt !== null;
-    this.#applier.halt = null;
-    this.#events.addressesChanged();
-    if (wasHalted) this.#events.resumed();
+    checkpointer?.expectApplied();
+    damage.clear();
+    const wasHalted = applier.halt !== null;
+    applier.halt = null;
+    events.addressesChanged();
+    if (wasHalted) events.resumed();
   }
 
-  async #restore(chunks: AsyncIterable<Uint8Array>, addressBook: AddressBook): Promise<void> {
+  async #restore(chunks: AsyncIterable<Uint8Array>, addressBook?: AddressBook): Promise<void> {
     const reader = new ChunkReader(chunks);
     try {
       await this.#restoreOwnState(reader, addressBook);
-      await restoreMachine(this.#machine, reader.remaining());
+      await restoreMachine(this.#replica.machine, reader.remaining());
     } finally {
       // A restore that fails would otherwise leave the snapshot file open.
       await reader.end();
     }
   }
 
-  async #restoreOwnState(reader: ChunkReader, addressBook: AddressBook): Promise<void> {
-    await restoreOwnState(reader, addressBook, this.#applier);
-    this.#applier.digests.restart(this.#applier.hashes.count);
+  async #restoreOwnState(reader: ChunkReader, addressBook?: AddressBook): Promise<void> {
+    await this.#replica.restoreOwnState(reader, addressBook);
+    this.#replica.applier.digests.restart(this.#replica.hashes.count);
   }
 }

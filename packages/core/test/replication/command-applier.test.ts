@@ -7,6 +7,7 @@ import {
   emptyResult,
 } from "../../src/replication/command-applier.js";
 import type { Damage } from "../../src/replication/damage.js";
+import { OwnState } from "../../src/replication/snapshot-layout.js";
 
 it("applies a revocation, but no command, after it has halted", async () => {
   const machine = {
@@ -16,7 +17,8 @@ it("applies a revocation, but no command, after it has halted", async () => {
     query: () => new Uint8Array(),
   };
   const intact = { description: null, signal: new AbortController().signal } as Damage;
-  const applier = new CommandApplier(machine, new AddressBook([]).version, intact, () => undefined);
+  const own = new OwnState(new AddressBook([]));
+  const applier = new CommandApplier(machine, own, intact, () => undefined);
   const command = encodePlain(Uint8Array.of(1));
   const log = [command, encodeRevoke("1234"), command];
   const work: ApplyWork = {
@@ -26,5 +28,5 @@ it("applies a revocation, but no command, after it has halted", async () => {
   await applier.applyBatch(work);
   const halted = { halted: { index: 1 } };
   expect(work.results).toMatchObject([halted, emptyResult, halted]);
-  expect(applier.revoked.list()).toEqual(["1234"]);
+  expect(own.revoked.list()).toEqual(["1234"]);
 });

@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import type { StateMachine } from "../../src/index.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { ResultHashes } from "../../src/replication/divergence/result-hashes.js";
+import { adaptForRaft } from "../../src/replication/raft-adapter.js";
 import { ReplicatedStateMachine } from "../../src/replication/replicated-state-machine.js";
 import { SessionTable } from "../../src/replication/session-table.js";
 import { SkippedEntries } from "../../src/replication/skipped-entries.js";
@@ -67,8 +68,7 @@ it.each([
     damaged: () => undefined,
     repaired: () => undefined,
   };
-  await new ReplicatedStateMachine(machine(restore), book, history, events)
-    .forRaft()
+  await adaptForRaft(new ReplicatedStateMachine(machine(restore), book, history, events))
     .restore?.(chunks)
     .catch(() => undefined);
   expect(released()).toBe(1);
@@ -88,12 +88,14 @@ it("fails to skip an applied entry if there is no earlier state to roll back to"
     damaged: () => undefined,
     repaired: () => undefined,
   };
-  const replica = new ReplicatedStateMachine(
-    machine(async () => undefined),
-    new AddressBook([]),
-    history,
-    events,
-  ).forRaft();
+  const replica = adaptForRaft(
+    new ReplicatedStateMachine(
+      machine(async () => undefined),
+      new AddressBook([]),
+      history,
+      events,
+    ),
+  );
   const decision = { index: 9, term: 1, kind: "command", data: encodeSkip(5) } as const;
   await expect(replica.apply([decision])).rejects.toThrow(
     "Cannot skip entry 5: this node has applied it",

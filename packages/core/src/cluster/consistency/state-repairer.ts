@@ -116,7 +116,7 @@ export class StateRepairer {
     if (stateMachine.damage.description === null) return;
     this.#countAttempt();
     try {
-      await stateMachine.repair();
+      await stateMachine.rebuilder.repair();
     } catch (error) {
       // A newer snapshot may have removed the files that the repair was reading, so the error
       // proves no damage. The next round starts from that snapshot.

@@ -65,7 +65,7 @@ export class ResendQueue {
       await this.#runInPause(ids, (pause) => this.#runBatch(new Set(listWaiting()), pause));
     } catch (cause) {
       const message = "The leader could not announce a resent command to a quorum. Retry shortly.";
-      const error = new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed", cause });
+      const error = new CoreError("OCTOPII_UNAVAILABLE", message, { cause });
       for (const call of listWaiting()) call.reject(error);
     }
     for (const call of calls) if (!call.isWaiting) this.#calls.delete(call);

@@ -127,7 +127,7 @@ async function skipOnLeader(
     throw rejectedError(
       "the later entries of a typed state machine are changes that assume this one. Replace the nodes that have halted, or restore a backup if all have",
     );
-  if (stateMachine.hasSkipped(index)) return;
+  if (stateMachine.skipped.has(index)) return;
   if (stateMachine.halt?.index !== index)
     throw rejectedError(
       `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,

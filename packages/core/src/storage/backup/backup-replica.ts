@@ -11,6 +11,7 @@ import { decodeConfigurationChange } from "@octopii/raft/internal";
 import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
 import type { FileEntry, FileRecord } from "../../protocol/file-entry.js";
+import { adaptForRaft } from "../../replication/raft-adapter.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
 import { configurationError } from "../../types/errors.js";
@@ -120,8 +121,8 @@ export class BackupReplica {
     this.#replica = new ReplicatedStateMachine(this.#machine, this.#addressBook, history, observer);
     // Index 0 stands for the state before the first entry.
     await (metadata.index === 0
-      ? this.#replica.initialize()
-      : this.#replica.forRaft().restore?.(chunks));
+      ? this.#replica.rebuilder.initialize()
+      : adaptForRaft(this.#replica).restore?.(chunks));
     this.#manifest = manifest;
     this.#metadata = metadata;
     this.#members = new Set(listMembers(metadata.configuration));
@@ -129,7 +130,7 @@ export class BackupReplica {
 
   /** Applies the entries that follow {@link index}. Throws if the state proves to be damaged. */
   async apply(entries: readonly Entry[]): Promise<void> {
-    const raft = this.#replica.forRaft();
+    const raft = adaptForRaft(this.#replica);
     // A command is applied under the version that the entries before it have recorded.
     for (const entry of entries) this.#addressBook.version.apply(entry);
     await raft.apply(entries.filter(({ kind }) => kind === "command"));
@@ -173,7 +174,7 @@ export class BackupReplica {
     chunks: AsyncIterable<Uint8Array>;
   }> {
     const manifest = { ...this.#manifest, createdAt };
-    const source = (await this.#replica.forRaft().snapshot?.()) as SnapshotSource;
+    const source = (await adaptForRaft(this.#replica).snapshot?.()) as SnapshotSource;
     return {
       info: { ...manifest, index: this.index, members: [...this.#members] },
       chunks: encodeSnapshotFile(
