@@ -25,12 +25,12 @@ export type StageEntry = { readonly type: "stage"; readonly tag: string } & Omit
 /**
  * A put logs `stage`, and `publish` once a majority has the bytes, or else `drop`. Later entries
  * name an ID, so a duplicate cannot affect another put. `publish` repeats the size and checksum for
- * the backup, which may not have seen the `stage`.
+ * the backup, which may not have seen the `stage`. The `tag` of a `delete` names its call.
  */
 export type FileEntry =
   | StageEntry
   | ({ readonly type: "publish"; readonly replace: boolean } & FileContent)
-  | { readonly type: "drop" | "delete"; readonly id: string };
+  | { readonly type: "drop" | "delete"; readonly id: string; readonly tag?: string };
 
 const matches = (pattern: RegExp, value: unknown): boolean =>
   typeof value === "string" && pattern.test(value);

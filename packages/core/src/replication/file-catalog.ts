@@ -23,7 +23,8 @@ const sectionMarker = 2;
 const recordsPerChunk = 500;
 
 export type CatalogChange =
-  | { readonly type: "staged" | "published" | "removed"; readonly file: FileRecord }
+  | { readonly type: "staged" | "published"; readonly file: FileRecord }
+  | { readonly type: "removed"; readonly file: FileRecord; readonly tag: string | undefined }
   | { readonly type: "restored" };
 
 /** The catalog at one index. Later entries do not change it. */
@@ -114,7 +115,7 @@ export class FileCatalog {
       this.#published.splice(this.#search(file.name), 1);
       this.bytes -= file.size;
     }
-    this.#forget(file);
+    this.#forget(file, entry.tag);
     return file.id;
   }
 
@@ -144,9 +145,9 @@ export class FileCatalog {
     return file.id;
   }
 
-  #forget(file: FileRecord): void {
+  #forget(file: FileRecord, tag?: string): void {
     this.#byId.delete(file.id);
-    this.#emit({ type: "removed", file });
+    this.#emit({ type: "removed", file, tag });
   }
 
   #emit(change: CatalogChange): void {

@@ -99,8 +99,7 @@ export interface Files {
   list(options?: ListFilesOptions): Promise<FileInfo[]>;
   /**
    * Deletes a file. The members free its space once their readers and the backup are done with it.
-   * @returns Whether there was a file. During a failover, two concurrent calls may both return
-   * true.
+   * @returns Whether there was a file.
    */
   delete(name: string, options?: Omit<FileReadOptions, "consistency">): Promise<boolean>;
 }

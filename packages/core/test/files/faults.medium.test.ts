@@ -310,3 +310,40 @@ it("continues a copy after a short outage, without starting over", async () => {
   world.network.heal();
   expect(await run(put)).toMatchObject({ checksum: sha256(large) });
 });
+
+it.each([
+  [false, true],
+  [true, false],
+])("tells a resent delete whether it removed the file (rival: %s)", async (hasRival, expected) => {
+  const { run, leader, follower, world, settle } = await startFiles();
+  const [first, second] = [leader(), follower()];
+  await run(first.files.put("f", small));
+  await settle();
+  // The follower has looked the file up, but its entry has yet to leave.
+  world.network.configureLink(`n${second.id}`, `n${first.id}`, { minDelayMs: 50 });
+  const resent = second.files.delete("f", { timeoutMs: 30_000 });
+  await world.runFor(70);
+  world.network.cut(`n${first.id}`, `n${second.id}`);
+  if (hasRival) expect(await run(first.files.delete("f"))).toBe(true);
+  await world.runFor(3_000);
+  expect(await run(first.files.stat("f"))).toBeUndefined();
+  world.network.heal();
+  expect(await run(resent)).toBe(expected);
+});
+
+it("opens past a paused member, and ends at its deadline if all are paused", async () => {
+  const cluster = await startFiles({ options: { minFreeBytes: mib } });
+  const { run, leader, follower, nodes, world, getProcess } = cluster;
+  const full = follower();
+  getProcess(full.id).disk.configure({ capacityBytes: 3.5 * mib });
+  await run(leader().files.put("f", large));
+  await world.runFor(200);
+  const options = { consistency: "stale", timeoutMs: 200 } as const;
+  getProcess(leader().id).pause();
+  (await run(full.files.open("f", options))).destroy();
+  for (const { id } of nodes) if (id !== full.id) getProcess(id).pause();
+  let outcome: unknown;
+  full.files.open("f", options).catch((error) => (outcome = error));
+  await world.runFor(250);
+  expect(outcome).toMatchObject({ message: expect.stringContaining("No member delivered") });
+});

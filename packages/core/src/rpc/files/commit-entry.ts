@@ -1,4 +1,5 @@
 import type { PendingWork } from "@octopii/common";
+import type { Settings } from "../../options/settings.js";
 import { encodeFileEntry } from "../../protocol/envelope.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import type { FileEntry } from "../../protocol/file-entry.js";
@@ -15,6 +16,7 @@ import type { FileParts } from "./collect-majority.js";
 
 /** The node, as the calls on files see it. */
 export interface FileHost {
+  readonly context: Settings<"clock" | "scheduler" | "random">;
   /** The calls that `close()` waits for. */
   readonly pending: PendingWork;
   readonly retryTimers: RetryTimers;

@@ -10,7 +10,6 @@ import {
   toAbortError,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
-import type { Settings } from "../../options/settings.js";
 import type { PutSource } from "../../protocol/create-files.js";
 import { orderVersion } from "../../protocol/envelope.js";
 import {
@@ -46,7 +45,6 @@ const ignore = (): void => undefined;
  * file, and commits `publish`. Only that last entry changes what readers see.
  */
 export class FilePutter {
-  readonly #context: Settings<"clock" | "scheduler" | "random">;
   readonly #host: FileHost;
   /** A burst waits here, outside its timeout. */
   readonly #receiving = new Semaphore(256);
@@ -59,13 +57,19 @@ export class FilePutter {
   #outage: CoreError | undefined;
   #random: Random | undefined;
 
-  constructor(context: Settings<"clock" | "scheduler" | "random">, host: FileHost) {
-    this.#context = context;
+  constructor(host: FileHost) {
     this.#host = host;
   }
 
+  /** Returns 16 random hexadecimal digits, which tell one call's entries from another's. */
+  createTag(): string {
+    this.#random ??= this.#host.context.dependencies.random.fork("files");
+    const halves = [this.#random.uint32(), this.#random.uint32()];
+    return halves.map((half) => half.toString(16).padStart(8, "0")).join("");
+  }
+
   async put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
-    const { config, dependencies } = this.#context;
+    const { config, dependencies } = this.#host.context;
     const parts = this.#host.expectRunning();
     const stop = new AbortController();
     const abort = (reason: unknown): void => stop.abort(reason);
@@ -81,9 +85,7 @@ export class FilePutter {
         }
       },
     };
-    this.#random ??= dependencies.random.fork("files");
-    const halves = [this.#random.uint32(), this.#random.uint32()];
-    const tag = halves.map((half) => half.toString(16).padStart(8, "0")).join("");
+    const tag = this.createTag();
     let received: Received | undefined;
     try {
       await this.#expectVersion(parts, limits);
@@ -118,7 +120,7 @@ export class FilePutter {
 
   /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
   async #waitForTurn({ timeoutMs, signal }: PutLimits): Promise<void> {
-    const { clock } = this.#context.dependencies;
+    const { clock } = this.#host.context.dependencies;
     const queuedAt = clock.now();
     await this.#replicating.acquire(signal);
     const idleMs = clock.now() - Math.max(queuedAt, this.#progressAt);
@@ -128,7 +130,7 @@ export class FilePutter {
   }
 
   #recordProgress(): void {
-    this.#progressAt = this.#context.dependencies.clock.now();
+    this.#progressAt = this.#host.context.dependencies.clock.now();
     this.#outage = undefined;
   }
 
@@ -166,7 +168,7 @@ export class FilePutter {
       }
       yield* chunks;
     }
-    const member = this.#context.config.id;
+    const member = this.#host.context.config.id;
     const onBytes = (bytes: number) => onProgress({ member, bytes, size: null, isDurable: false });
     await files.load();
     await this.#receiving.acquire(signal);
@@ -176,7 +178,7 @@ export class FilePutter {
 
   /** Resolves with false once `next` has a chunk, and with true if no source has one in time. */
   async #isStalled(next: Promise<unknown>): Promise<boolean> {
-    const { scheduler } = this.#context.dependencies;
+    const { scheduler } = this.#host.context.dependencies;
     for (let seen = -1; seen !== this.#chunkCount; ) {
       seen = this.#chunkCount;
       if (!(await settlesWithin(next, stalledMs, scheduler))) continue;
@@ -218,7 +220,7 @@ export class FilePutter {
         limits.onProgress(progress);
       };
       const request = { ...file, node, ...(bytes && { bytes }) };
-      await collectMajority(this.#context, parts, request, { ...limits, onProgress });
+      await collectMajority(this.#host.context, parts, request, { ...limits, onProgress });
       const publish = { type: "publish", ...file, replace } as const;
       const result = await commitEntry(host, publish, limits, publishing);
       if (result === "exists") throw createExistsError(name);

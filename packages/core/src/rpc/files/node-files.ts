@@ -1,4 +1,4 @@
-import { quoteStart } from "@octopii/common";
+import { quoteStart, settlesWithin } from "@octopii/common";
 import type { FileBackend, PutSource } from "../../protocol/create-files.js";
 import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
 import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
@@ -8,7 +8,7 @@ import { readIndexForClient } from "../../replication/read-index.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions } from "../../types/files.js";
 import { commitEntry, type FileHost } from "./commit-entry.js";
-import type { FilePutter } from "./file-putter.js";
+import { FilePutter } from "./file-putter.js";
 
 const defaultListLimit = 1_000;
 
@@ -18,7 +18,7 @@ export class NodeFiles implements FileBackend {
   readonly #putter: FilePutter;
   readonly #isRemote: boolean;
 
-  constructor(host: FileHost, putter: FilePutter, isRemote = false) {
+  constructor(host: FileHost, putter: FilePutter = new FilePutter(host), isRemote = false) {
     this.#host = host;
     this.#putter = putter;
     this.#isRemote = isRemote;
@@ -41,30 +41,56 @@ export class NodeFiles implements FileBackend {
       const file = catalog.find(name);
       if (type === "stat") return file && toFileInfo(file);
       if (file === undefined) return false;
-      const state = new RetryState(true);
-      const entry = { type: "delete", id: file.id } as const;
-      const result = await commitEntry(this.#host, entry, attempts.limits, state);
-      // An attempt that may have run must not be followed by the deletion of a later file.
-      if (result === file.id || state.mayHaveRun) return true;
+      if (await this.#delete(catalog, file.id, attempts.limits)) return true;
     }
+  }
+
+  /**
+   * Returns false if another call has deleted or replaced the file first. A resent entry finds the
+   * file gone either way, so only the tag of the entry that removed it can tell.
+   */
+  async #delete(catalog: FileCatalog, id: string, limits: AttemptLimits): Promise<boolean> {
+    const tag = this.#putter.createTag();
+    const state = new RetryState(true);
+    let isOwn: boolean | undefined;
+    const unsubscribe = catalog.subscribe((change) => {
+      if (change.type === "removed" && change.file.id === id) isOwn = change.tag === tag;
+    });
+    const entry = { type: "delete", id, tag } as const;
+    const result = await commitEntry(this.#host, entry, limits, state).finally(unsubscribe);
+    if (result === id || !state.mayHaveRun) return result === id;
+    if (isOwn !== undefined) return isOwn;
+    const message =
+      "The file is gone, but this node has caught up from a snapshot, which does not say which call removed it. Check the name with stat().";
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "unknown" });
   }
 
   async *open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
     const { name, start, end: last = Infinity } = request;
+    const attempts = this.#createAttempts(request, signal);
     const attempt = async (limits: AttemptLimits) => {
       const file = (await this.#catchUp(request, limits)).find(name);
       if (file === undefined || file.id !== (request.id ?? file.id))
         throw createNotFoundError(name, request.id !== undefined);
       const end = Math.min(last + 1, file.size);
-      const chunks = this.#host.expectRunning().files.read(file, { start, end, signal });
-      const first = await chunks.next().catch(async (error: unknown) => {
+      const { timeoutMs } = attempts.limits;
+      // One silent member must leave time to ask another.
+      const options = { start, end, signal, firstBytesMs: Math.ceil(timeoutMs / 2) };
+      const chunks = this.#host.expectRunning().files.read(file, options);
+      const first = chunks.next().catch(async (error: unknown) => {
         if (!isCoreError(error, "OCTOPII_CORE_FILE_LOST")) throw error;
         const current = (await this.#catchUp({ name }, limits)).find(name);
         throw current?.id === file.id ? error : createChangedError(error);
       });
-      return { file, chunks, first };
+      const { scheduler } = this.#host.context.dependencies;
+      if (await settlesWithin(first, timeoutMs, scheduler))
+        return { file, chunks, first: await first };
+      // The read keeps the copy on the disk until it is closed.
+      chunks.return().catch(() => undefined);
+      const message = `No member delivered the file ${quoteStart(name)} in time. Retry, or raise timeoutMs.`;
+      throw new CoreError("OCTOPII_TIMEOUT", message);
     };
-    const { file, chunks, first } = await read(this.#createAttempts(request, signal), attempt);
+    const { file, chunks, first } = await read(attempts, attempt);
     try {
       yield file;
       if (!first.done) yield first.value;

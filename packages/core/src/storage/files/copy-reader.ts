@@ -21,6 +21,8 @@ export interface ReadOptions {
   /** Exclusive. */
   readonly end?: number;
   readonly signal?: AbortSignal | undefined;
+  /** How long a member may take to begin, before the read asks the next one. */
+  readonly firstBytesMs?: number;
 }
 
 export interface CopyReaderOwner {
@@ -84,7 +86,7 @@ export class CopyReader {
         const request = { id, size, checksum, start, end };
         try {
           const chunks =
-            member === ownId ? this.readOwn(request) : this.#fetch(member, request, signal);
+            member === ownId ? this.readOwn(request) : this.#fetch(member, request, options);
           for await (const chunk of chunks) {
             signal?.throwIfAborted();
             failures.clear();
@@ -147,16 +149,17 @@ export class CopyReader {
     }
   }
 
-  async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {
+  async *#fetch(member: NodeId, request: CopyRequest, options: ReadOptions): Bytes {
+    const { signal, firstBytesMs = Infinity } = options;
     const { scheduler } = this.#context.dependencies;
     const stop = new AbortController();
     const stopListening = onAbort(signal, (reason) => stop.abort(reason));
     // A member whose disk hangs keeps its connection. The caller's own pauses do not count.
-    const watch = () =>
-      scheduler.setTimer(this.#limits.noProgressTimeoutMs, () =>
+    const watch = (maxMs = Infinity) =>
+      scheduler.setTimer(Math.min(maxMs, this.#limits.noProgressTimeoutMs), () =>
         stop.abort(new Error("It stopped sending.")),
       );
-    let timer = watch();
+    let timer = watch(firstBytesMs);
     try {
       signal?.throwIfAborted();
       // These streams may be many and long, so they stay out of the slots of forwarded commands.
