@@ -113,7 +113,7 @@ describe("certificates", () => {
       { clock: clockAt(now), random },
     );
     const info = readCertificate(issued.certificate);
-    expect(info.serialNumber).toBe(`7F${"FF".repeat(15)}`);
+    expect(info.serialNumber).toMatch(/^7F(FF){11}[0-9A-F]{8}$/);
     expect(info.notBeforeMs).toBe(now - hourMs);
     expect(info.notAfterMs).toBe(now + 10 * dayMs);
     const leaf = await issueNodeCertificate(

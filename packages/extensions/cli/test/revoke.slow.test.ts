@@ -92,7 +92,7 @@ it.each(["auto", "quic", "tcp"] as const)(
       expect(await certs("revoke", ...invalid)).toMatchObject({ code: 2 });
     expect(await certs("revoke", "--serial", serialNumber)).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining("If it is mistyped, the certificate is still valid"),
+      stderr: "",
     });
 
     expect(await certs("revoke", path("tls/node-3.pem"))).toMatchObject({ code: 0, stderr: "" });

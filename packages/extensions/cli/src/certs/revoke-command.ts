@@ -1,8 +1,13 @@
+import { createReadStream } from "node:fs";
+import { createInterface } from "node:readline";
 import { readCertificate } from "@octopii/certificates";
+import { addSerialChecksum } from "@octopii/common";
 import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../client/cluster-command.js";
 import { runChange, runRead } from "../client/requests.js";
+import { parsePath } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
+import { inputError } from "../errors.js";
 import { readIfExists } from "../files/files.js";
 import { warnOfSecret } from "./warn-of-secret.js";
 
@@ -14,16 +19,20 @@ Examples:
 A revocation is permanent, and needs a certificate with the admin role. The
 cluster rejects one for the caller's own certificate, or one that would leave it
 without a quorum. "octopii certs show" and the audit log print serial numbers.
-Prefer the file: the cluster has no list of issued certificates, so it cannot
-detect a mistyped serial number.
+A serial number from Octopii has a checksum. For one without it, from another CA
+or an older release, --listed-in must name a log that has the same number.
 
 A revocation does not exclude anyone who has the cluster's secret.
 
 Exit codes: 0 success; 1 rejected, no quorum, or unknown outcome; 2 invalid
 input.`;
 
-const unverifiedWarning =
-  "Warning: the cluster cannot check that a certificate has this serial number. If it is mistyped, the certificate is still valid. Compare it with the audit log.\n";
+const serialDigits = 32;
+
+interface RevokeOptions {
+  readonly serial?: string;
+  readonly listedIn?: string;
+}
 
 /** Adds `revoke` and `revoked` to `octopii certs`. */
 export function addRevokeCommands(certs: Command, io: Io): void {
@@ -31,9 +40,10 @@ export function addRevokeCommands(certs: Command, io: Io): void {
     .description("Revoke a certificate on all nodes, and close its connections")
     .argument("[file]", "the certificate, as a PEM file")
     .option("--serial <hex>", "the serial number, if the file is not available")
+    .option("--listed-in <file>", "with --serial, a log that has that number", parsePath)
     .addHelpText("after", help);
-  revoke.action((file: string | undefined, options: { serial?: string }) => {
-    const { serialNumber, cluster, holder } = identify(file, options.serial);
+  revoke.action(async (file: string | undefined, options: RevokeOptions) => {
+    const { serialNumber, cluster, holder } = await identify(file, options);
     return withCluster(revoke, io, async ({ client, config, timeoutMs, json }) => {
       if (cluster !== null && cluster !== config.cluster)
         throw usageError(`${file} is for cluster ${cluster}, not ${config.cluster}`);
@@ -42,7 +52,6 @@ export function addRevokeCommands(certs: Command, io: Io): void {
         check: "octopii certs revoked",
         timeoutMs,
       });
-      if (holder === null) io.stderr.write(unverifiedWarning);
       warnOfSecret({ config, io });
       const text =
         holder === null
@@ -67,10 +76,10 @@ interface Target {
   readonly holder: string | null;
 }
 
-function identify(file: string | undefined, serialNumber: string | undefined): Target {
+async function identify(file: string | undefined, options: RevokeOptions): Promise<Target> {
+  const { serial: serialNumber, listedIn } = options;
   if (file === undefined && serialNumber !== undefined) {
-    if (!/^-?[0-9a-f]{2}(:?[0-9a-f]{2})*$/i.test(serialNumber))
-      throw usageError(`--serial must be pairs of hexadecimal digits, not ${serialNumber}`);
+    await validateSerialNumber(serialNumber, listedIn);
     return { serialNumber, cluster: null, holder: null };
   }
   if (file === undefined || serialNumber !== undefined)
@@ -82,4 +91,24 @@ function identify(file: string | undefined, serialNumber: string | undefined): T
   if (info?.kind !== "node" && info?.kind !== "client")
     throw usageError(`${file} is not a node or client certificate`);
   return { ...info, holder: info.kind === "node" ? `node ${info.nodeId}` : `client ${info.name}` };
+}
+
+/** The cluster accepts any number, so a mistyped one would leave the certificate valid. */
+async function validateSerialNumber(text: string, log: string | undefined): Promise<void> {
+  if (!/^-?[0-9a-f]{2}(:?[0-9a-f]{2})*$/i.test(text))
+    throw usageError(`--serial must be pairs of hexadecimal digits, not ${text}`);
+  const digits = text.replaceAll(":", "").toUpperCase();
+  if (log === undefined) {
+    if (digits.length === serialDigits && addSerialChecksum(digits) === digits) return;
+    throw inputError(
+      `The checksum of ${text} does not match, so nothing was revoked. Correct the number. If it is from another CA or an older release, pass the audit log or the CA's index to --listed-in.`,
+    );
+  }
+  // A part of a longer number must not match.
+  const pattern = new RegExp(
+    `(?<![\\w-]|\\b[0-9a-f]{2}:)${digits.replace(/\w\w\B/g, "$&:?")}(?!:?\\w)`,
+    "i",
+  );
+  for await (const line of createInterface(createReadStream(log))) if (pattern.test(line)) return;
+  throw inputError(`${log} does not list ${text}, so nothing was revoked. Correct the number.`);
 }

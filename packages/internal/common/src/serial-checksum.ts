@@ -1,0 +1,15 @@
+import { hashFnv1a } from "./hash.js";
+
+const checksumDigits = 8;
+
+/**
+ * Replaces the last digits of a hexadecimal serial number with a checksum of the others. A cluster
+ * has no list of issued certificates, so nothing else would reveal a typo in a revocation.
+ * Issued certificates keep their numbers, so the checksum must never change.
+ * @returns Upper-case digits.
+ */
+export function addSerialChecksum(serialNumber: string): string {
+  const digits = serialNumber.toUpperCase().slice(0, -checksumDigits);
+  const checksum = hashFnv1a(digits).toString(16).padStart(checksumDigits, "0");
+  return digits + checksum.toUpperCase();
+}
