@@ -1,7 +1,8 @@
 import { PassThrough, Readable } from "node:stream";
+import { noopLogger } from "@octopii/common";
 import { createRpc } from "@octopii/rpc";
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { Files } from "../../src/index.js";
 import { encodeFileEntry } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
@@ -306,6 +307,21 @@ describe("permissions", () => {
         ...denied,
         message: expect.stringContaining("allowFileClients"),
       });
+  });
+
+  it("checks a listing of missing files as `listFiles`, and logs no backup", async () => {
+    const calls: string[] = [];
+    const authorize = (_peer: unknown, operation: string) => calls.push(operation) > 0;
+    const warn = vi.fn();
+    const { connect, run, leader } = await startFiles({
+      dependencies: { authorize, logger: { ...noopLogger, warn } },
+    });
+    const address = leader().status().address as string;
+    expect(await run(connect("admin").listMissingFilesAt(address))).toEqual([]);
+    await expect(run(connect().listMissingFilesAt(address))).rejects.toMatchObject(denied);
+    expect(calls).toContain("listFiles");
+    expect(calls).not.toContain("backup");
+    expect(warn.mock.calls.filter(([fields]) => fields.operation === "backup")).toEqual([]);
   });
 
   it("follows the role, and passes the name to authorize()", async () => {

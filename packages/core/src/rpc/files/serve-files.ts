@@ -69,7 +69,13 @@ export function serveFiles(
   );
   router.handle(holdMethod, (request) => keeper.hold(request).catch(throwRpcError));
   router.handle(holdsAllMethod, (index) => keeper.holdsAll(config.id, index, { timeoutMs: 0 }));
-  router.handle(missingFilesMethod, () => keeper.listMissing(1_000));
+  router.handle(
+    missingFilesMethod,
+    wrapHandler(async (_request, _limits, context) => {
+      permit(context, "listFiles", "");
+      return keeper.listMissing(1_000);
+    }),
+  );
   router.handle(claimsMethod, () => [...keeper.claims]);
 }
 
