@@ -29,7 +29,11 @@ export {
   splitFile,
 } from "./storage/backup/backup-files.js";
 export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
-export { beginRestore, readBackupState } from "./storage/backup/restore-backup.js";
+export {
+  beginRestore,
+  countBackupFiles,
+  readBackupState,
+} from "./storage/backup/restore-backup.js";
 export type { StorageDependencies } from "./storage/directory/recover-cluster.js";
 export type {
   BackupFiles,

@@ -43,6 +43,11 @@ export function inputError(message: string, options?: CodedErrorOptions): CliErr
   return new CliError("OCTOPII_CLI_INVALID_INPUT", message, options);
 }
 
+/** Creates an `OCTOPII_CLI_FAILED` error, for which the command exits with 1. */
+export function failedError(message: string, options?: CodedErrorOptions): CliError {
+  return new CliError("OCTOPII_CLI_FAILED", message, options);
+}
+
 /** Returns the code of an error from any Octopii package, or null for other errors. */
 function getErrorCode(error: unknown): string | null {
   if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")

@@ -120,4 +120,8 @@ it("restores a store's files from a backup file, and as of a revision or a time"
     stderr: expect.stringContaining('cannot read the file "b"'),
   });
   expect((await octopii("data", "scan", "ready", "--backup", destination)).code).toBe(0);
+  expect(await octopii("data", "export", "-", "--backup", destination)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("leaves out the replicated files"),
+  });
 }, 60_000);

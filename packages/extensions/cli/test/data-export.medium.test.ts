@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
+import { readCertificateDirectory } from "@octopii/certificates";
 import { coordination, topic } from "@octopii/coordination";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -59,6 +60,7 @@ describe("the tables of modules", () => {
       expect(rows).toMatchObject([{ table: "sessions", key: "1042" }, { $export: "end" }]);
       expect(stderr).toMatch(/leaves out .*\$timers.*kv, .*leases/);
       expect(stderr).toContain(`of revision ${header.revision} `);
+      expect(stderr).not.toContain("replicated files");
     }
   });
 });
@@ -112,12 +114,12 @@ describe("an export without the admin role", () => {
       page: (selection) => client.page(selection).then((page) => write().then(() => page)),
       changePage: (table, after) => write().then(() => client.changePage(table, after)),
     };
-    const config = {
-      credentials: { certificate: readFileSync(`${app.reader[3]}/tls.crt`, "utf8") },
-    };
+    const credentials = await readCertificateDirectory(`${app.reader[3]}`);
+    const config = { cluster: "lone", addresses: [app.reader[1]], credentials };
     const io = { stdout: new PassThrough(), stderr: new PassThrough() };
     const file = join(directory, "busy.jsonl");
-    await exportCluster(file, tables, { client: busy, config, io } as never);
+    const request = { file, tables, format: "jsonl", io } as never;
+    await exportCluster(request, await client.describe(), { client: busy, config, io } as never);
     const [first, ...lines] = readFileSync(file, "utf8").trimEnd().split("\n");
     expect(lines.pop()).toBe('{"$export":"end"}');
     expect(lines.sort()).toEqual(states.get(JSON.parse(`${first}`).$export.revision));
@@ -161,4 +163,26 @@ describe("an export as CSV", () => {
   it("needs exactly one table", async () => {
     expect(await data("export", join(directory, "all.csv"))).toMatchObject(failure(2, "one table"));
   });
+});
+
+it("warns of the replicated files for every role and source", async () => {
+  const backup = join(directory, "with-files.backup");
+  const { files } = app.node.cluster;
+  const exportEach = async (): Promise<boolean[]> => {
+    await app.node.backup(backup);
+    const past = [...app.admin, "--at-revision", `${(await client.describe()).revision}`];
+    const warnings: boolean[] = [];
+    for (const source of [app.admin, app.reader, ["--backup", backup], past]) {
+      const { code, stderr } = await octopii("data", "export", "-", "sessions", ...source);
+      expect(code, stderr).toBe(0);
+      warnings.push(stderr.includes("leaves out the replicated files"));
+    }
+    return warnings;
+  };
+  await files.put("photo", Buffer.from("bytes"));
+  await client.edit([{ table: "sessions", key: "1042", value: "with a photo" }]);
+  expect(await exportEach()).toEqual([true, true, true, true]);
+  await files.delete("photo");
+  await client.edit([{ table: "sessions", key: "1042", value: "without a photo" }]);
+  expect(await exportEach()).toEqual([false, false, false, false]);
 });

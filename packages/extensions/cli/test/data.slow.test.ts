@@ -224,8 +224,12 @@ describe("octopii data export", () => {
       changePage: () => Promise.reject(new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", "")),
     });
     const file = write(["old"]);
-    for (const target of [file, "-"])
-      await expect(exportCluster(target, [], call)).rejects.toThrow("changed during the export");
+    for (const target of [file, "-"]) {
+      const request = { file: target, tables: [], format: "jsonl", io: call.io } as const;
+      await expect(exportCluster(request, await client.describe(), call)).rejects.toThrow(
+        "changed during the export",
+      );
+    }
     expect(readFileSync(file, "utf8")).toBe("old");
     expect(readdirSync(directory).filter((name) => name.endsWith(".partial"))).toEqual([]);
     expect(readBuffered(call.stdout)).toMatch(/The export is incomplete.\n$/);

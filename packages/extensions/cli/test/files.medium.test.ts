@@ -23,6 +23,12 @@ it("puts, gets, lists and deletes files, and replaces none by accident", async (
   const { service, source, folder, target } = await start();
   const stored = JSON.parse(await operate("files", "put", "builds/1", source, "--json"));
   expect(stored).toMatchObject({ name: "builds/1", size: 2_500_000 });
+  const backup = service.locate("today.backup");
+  await operate("backup", backup);
+  for (const from of [[], ["--backup", backup]])
+    expect((await octopii("data", "export", "-", ...from)).stderr).toContain(
+      "leaves out the replicated files",
+    );
   const putText = (...args: string[]) =>
     octopiiWithInput(new PassThrough().end("text"), "files", "put", ...args);
   expect(await putText(oddName, "-")).toEqual({ code: 0, stdout: "", stderr: "" });

@@ -13,17 +13,21 @@ import {
   loadClientConfig,
 } from "../config/client-config.js";
 import { inputError } from "../errors.js";
+import type { Output } from "../terminal/output.js";
 import type { CoordinationClient } from "./coordination-client.js";
 import { defaultTimeoutMs } from "./requests.js";
 
 /** A cluster client and the options shared by all commands that use one. */
-export interface ClusterCall<Connection = Client> {
+export interface ClusterCall<Connection = Client> extends Output {
   readonly client: Connection;
   readonly config: ClientConfig;
   /** The value of `--timeout` in milliseconds, or undefined if the option was omitted. */
-  readonly timeoutMs: number | undefined;
+  readonly timeoutMs?: number | undefined;
   readonly json: boolean;
-  readonly io: Io;
+}
+
+interface Closable {
+  close(): Promise<void>;
 }
 
 export type StoreCall = ClusterCall<CoordinationClient>;
@@ -75,19 +79,29 @@ export function withAdmin<Result>(
 }
 
 /** Like {@link withCluster}, with the client that `open` creates. */
-export async function withClient<Connection extends { close(): Promise<void> }, Result>(
+export async function withClient<Connection extends Closable, Result>(
   open: (config: ClientConfig, timeoutMs: number | undefined) => Promise<Connection>,
   command: Command,
   io: Io,
   run: (call: ClusterCall<Connection>) => Promise<Result>,
 ): Promise<Result> {
-  const options = command.optsWithGlobals<{ timeout?: number; json?: true }>();
-  const timeoutMs = options.timeout === undefined ? undefined : options.timeout * 1_000;
+  const { timeout, json = false } = command.optsWithGlobals<{ timeout?: number; json?: boolean }>();
+  const timeoutMs = timeout && timeout * 1_000;
   const config = await loadClientConfig(command);
-  const client = await open(config, timeoutMs);
+  return closeAfter(open(config, timeoutMs), (client) =>
+    run({ client, config, timeoutMs, json, io }),
+  );
+}
+
+/** Calls `run` with a resource once it has opened, and then closes the resource. */
+export async function closeAfter<Resource extends Closable, Result>(
+  opening: Promise<Resource>,
+  run: (resource: Resource) => Promise<Result>,
+): Promise<Result> {
+  const resource = await opening;
   try {
-    return await run({ client, config, timeoutMs, json: options.json === true, io });
+    return await run(resource);
   } finally {
-    await client.close();
+    await resource.close();
   }
 }

@@ -1,3 +1,4 @@
+import { getErrorCode } from "@octopii/common";
 import type { AdminClient, DataReader, Row, StoreDescription } from "@octopii/store/admin";
 import type { ClusterCall } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
@@ -14,6 +15,18 @@ export type TableRow = Row & { readonly table: string };
 
 export function describeStore(call: ReadCall): Promise<StoreDescription> {
   return runQuery((limits) => call.client.describe(limits), call);
+}
+
+/** Whether a store's client or reader has failed because the state machine is no store. */
+export const isOtherMachine = (error: unknown): boolean =>
+  getErrorCode(error) === "OCTOPII_STATE_MACHINE_MISMATCH";
+
+/** Like {@link describeStore}, but returns null if the cluster runs no store. */
+export function findStore(call: ReadCall): Promise<StoreDescription | null> {
+  return describeStore(call).catch((error: unknown) => {
+    if (isOtherMachine(error)) return null;
+    throw error;
+  });
 }
 
 /** @throws {CliError} `INVALID_INPUT` if the store lacks one of the tables. */

@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { type BackupInfo, decodeTypedState, readBackupState } from "@octopii/core/internal";
 import { systemClock } from "@octopii/system";
 import { cannotExportError } from "../backup/create-replay-machine.js";
@@ -7,52 +6,39 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import { usageError } from "../command/command.js";
 import { inputError } from "../errors.js";
 import {
-  chunkChars,
   type Export,
-  type ExportFormat,
+  type ExportRequest,
+  type Formatter,
   printSummary,
   runExport,
+  runLiveExport,
   takeBackup,
   validateTarget,
-  writeChunks,
-} from "./export.js";
-import { endMark } from "./export-header.js";
+  warnOfFiles,
+  writeItems,
+} from "./export-file.js";
 import { showValue } from "./json.js";
-import { withTemporaryDirectory } from "./replace-file.js";
 import { type StateLine, splitState } from "./split-state.js";
-
-/** The arguments and options of `octopii data export`. */
-export interface ExportRequest {
-  readonly file: string;
-  readonly tables: readonly string[];
-  readonly format?: ExportFormat;
-}
-
-type BackupFile = BackupInfo & { readonly path: string };
 
 /** Exports through a backup, so the node checks that permission, and the state is of one index. */
 export async function exportTypedCluster(request: ExportRequest, call: ClusterCall): Promise<void> {
   const { isTyped } = await fetchLeaderStatus(call.client, call.config, call.timeoutMs);
   if (!isTyped) throw cannotExportError();
   validateRequest(request);
-  await runExport(request.file, "jsonl", call, (run) =>
-    withTemporaryDirectory("export", run.signal, async (directory) => {
-      const path = join(directory, "backup");
-      const info = await takeBackup(path, call, run);
-      await writeState({ ...info, path }, run);
-    }),
+  await runLiveExport(request, async (path, run) =>
+    writeState(path, await takeBackup(path, call.client, run), run),
   );
 }
 
 export async function exportTypedBackup(
   request: ExportRequest,
-  backup: BackupFile,
-  output: Pick<Export, "io" | "json">,
+  path: string,
+  backup: BackupInfo,
 ): Promise<void> {
   if (!backup.isTyped) throw cannotExportError();
   validateRequest(request);
-  validateTarget(request.file, backup.path);
-  await runExport(request.file, "jsonl", output, (run) => writeState(backup, run));
+  validateTarget(request.file, path);
+  await runExport(request, (run) => writeState(path, backup, run));
 }
 
 function validateRequest({ file, tables, format }: ExportRequest): void {
@@ -64,28 +50,21 @@ function validateRequest({ file, tables, format }: ExportRequest): void {
     );
 }
 
-async function writeState(backup: BackupFile, run: Export): Promise<void> {
+async function writeState(path: string, backup: BackupInfo, run: Export): Promise<void> {
   const { progress, signal } = run;
   const { stateMachine, index, cluster } = backup;
+  await warnOfFiles(path, run);
   progress.show("Reading the state");
-  const { state, version, fields } = await decodeTypedState(readState(backup.path, signal));
+  const { state, version, fields } = await decodeTypedState(readState(path, signal));
   const createdAt = new Date(systemClock.wallTime()).toISOString();
   const header = { format: 1, stateMachine, version, index, cluster, createdAt };
-  let values = 0;
-  async function* formatChunks(): AsyncGenerator<string> {
-    let chunk = `${showValue({ $export: header })}\n`;
-    for (const line of splitState(state, fields)) {
-      chunk += `${formatStateLine(line)}\n`;
-      values++;
-      if (chunk.length < chunkChars) continue;
-      yield chunk;
-      signal.throwIfAborted();
-      chunk = "";
-      progress.show(`Exporting  ${values} values`);
-    }
-    yield `${chunk}${endMark}\n`;
-  }
-  if (!(await writeChunks(formatChunks(), run))) return;
+  const formatter: Formatter<StateLine> = {
+    head: `${showValue({ $export: header })}\n`,
+    formatItem: formatStateLine,
+    formatCount: (count) => `${count} values`,
+  };
+  const values = await writeItems(splitState(state, fields), formatter, run);
+  if (values === undefined) return;
   printSummary(`the state at log index ${index}`, { values, index }, run);
 }
 
@@ -98,7 +77,7 @@ async function* readState(path: string, signal: AbortSignal): AsyncGenerator<Uin
 
 function formatStateLine(line: StateLine): string {
   try {
-    return showValue(line);
+    return `${showValue(line)}\n`;
   } catch (cause) {
     if (!(cause instanceof RangeError)) throw cause;
     const message = `The line of ${showValue(line.path)} cannot be written (${cause.message}). Keep a large collection in a Map, whose rows get their own lines.`;

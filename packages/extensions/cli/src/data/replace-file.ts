@@ -4,11 +4,12 @@ import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem, rename, rmSync, syncHandle, tryRemoveSync } from "@octopii/system";
-import { usageError } from "../command/command.js";
+import { type Io, usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
 import { CliError } from "../errors.js";
 import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
+import { writeAndDrain } from "../terminal/output.js";
 
 /** The signals that end the process by default, except those that `Interruption` handles. */
 const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;
@@ -81,6 +82,21 @@ export async function replaceFile(
     await rename(temporary, path);
   });
   await nodeFileSystem.syncDirectory(dirname(path));
+}
+
+/**
+ * Like {@link replaceFile}, but writes to stdout if `path` is "-".
+ * @returns False if the reader of stdout has closed it.
+ */
+export async function writeOutput(
+  path: string,
+  chunks: AsyncIterable<string | Uint8Array>,
+  { stdout }: Io,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (path !== "-") await replaceFile(path, chunks, signal);
+  else for await (const chunk of chunks) if (!(await writeAndDrain(stdout, chunk))) return false;
+  return true;
 }
 
 /** Like {@link withTemporaryPath}, for a new directory that only this user can open. */

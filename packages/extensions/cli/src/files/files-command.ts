@@ -7,7 +7,7 @@ import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
 import { parsePath } from "../command/argument-parsers.js";
 import { type CommandContext, usageError } from "../command/command.js";
 import { showKey } from "../data/json.js";
-import { replaceFile } from "../data/replace-file.js";
+import { writeOutput } from "../data/replace-file.js";
 import { showTime } from "../data/row-table.js";
 import { CliError, inputError } from "../errors.js";
 import { withProgress } from "../lane/progress.js";
@@ -115,9 +115,7 @@ async function get(name: string, path: string, replace: boolean, call: ClusterCa
       // Another program may have created the file during a long download.
       refuseExisting();
     }
-    if (path !== "-") await replaceFile(path, readChunks(), signal);
-    else
-      for await (const chunk of readChunks()) if (!(await writeAndDrain(io.stdout, chunk))) break;
+    await writeOutput(path, readChunks(), io, signal);
     return stream.file;
   });
   if (json) printNote(path === "-" ? io.stderr : io.stdout, `${JSON.stringify(info)}\n`);

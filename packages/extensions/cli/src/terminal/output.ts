@@ -119,6 +119,18 @@ export function printNote(output: NodeJS.WriteStream, text: string): void {
   if (!withheldStreams.has(output)) output.write(text);
 }
 
+/** Where a command prints its result, and whether it was given `--json`. */
+export interface Output {
+  readonly io: Io;
+  readonly json?: boolean | undefined;
+}
+
+/** Prints a command's result as a line of JSON with `--json`, and otherwise `text`, if any. */
+export function printResult({ io, json }: Output, result: unknown, text?: string): void {
+  const line = json ? JSON.stringify(result) : text;
+  if (line !== undefined) io.stdout.write(`${line}\n`);
+}
+
 /** Creates a line editor. Its output is not escaped, because it moves the cursor by itself. */
 export function createLineEditor(output: NodeJS.WriteStream, options: ReadLineOptions): Interface {
   return createInterface({ ...options, output: unescapedStreams.get(output) ?? output });
