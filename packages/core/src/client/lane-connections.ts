@@ -1,10 +1,16 @@
-import { AdaptiveDialer, getErrorMessage, onAbort, orAborted, toAbortError } from "@octopii/common";
+import {
+  AdaptiveDialer,
+  getErrorMessage,
+  linkSignals,
+  orAborted,
+  sleep,
+  toAbortError,
+} from "@octopii/common";
 import type { Clock, Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
 import { tooManyClientsCode } from "../network/transport/close-codes.js";
 import { statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
-import { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
 
@@ -47,7 +53,6 @@ interface Lease {
  */
 export class LaneConnections {
   readonly #routing: LaneRouting;
-  readonly #retryTimers: RetryTimers;
   readonly #dialer: AdaptiveDialer;
   /** By member ID, or by address if any member will do. */
   readonly #links = new Map<NodeId | string, Link>();
@@ -59,18 +64,15 @@ export class LaneConnections {
   constructor(routing: LaneRouting) {
     this.#routing = routing;
     this.#dialer = new AdaptiveDialer(routing);
-    this.#retryTimers = new RetryTimers(routing.scheduler);
   }
 
   /** Connects to `member`, and retries for `timeoutMs` while it is unreachable or unknown. */
   async acquire(member: NodeId | "any", timeoutMs: number, signal?: AbortSignal): Promise<Lease> {
-    const signals = [signal, this.#closing.signal];
-    if (signal?.aborted) throw toAbortError(signal.reason);
-    this.#closing.signal.throwIfAborted();
+    const { scheduler } = this.#routing;
     const waiting = new AbortController();
-    const unsubscribes = signals.map((one) => onAbort(one, (reason) => waiting.abort(reason)));
+    const unlink = linkSignals(waiting, signal, this.#closing.signal);
     let cause: CoreError | undefined;
-    const deadline = this.#routing.scheduler.setTimer(Math.min(timeoutMs, maxCallTimeoutMs), () => {
+    const deadline = scheduler.setTimer(Math.min(timeoutMs, maxCallTimeoutMs), () => {
       const target = member === "any" ? "any member" : `node ${member}`;
       const reason = cause?.message ?? "There was no response. Check that it is running.";
       const message = `Cannot start a transfer with ${target} within ${timeoutMs} ms. ${reason}`;
@@ -78,6 +80,7 @@ export class LaneConnections {
     });
     try {
       for (;;) {
+        waiting.signal.throwIfAborted();
         try {
           return await this.#attempt(member, waiting.signal);
         } catch (error) {
@@ -86,13 +89,13 @@ export class LaneConnections {
           if (error.code !== "OCTOPII_UNAVAILABLE" && error.code !== "OCTOPII_TIMEOUT") throw error;
           cause = error;
         }
-        await this.#retryTimers.sleep(retryDelayMs, waiting.signal);
+        await sleep(scheduler, retryDelayMs, waiting.signal);
       }
     } catch (error) {
       throw error === signal?.reason ? toAbortError(error) : error;
     } finally {
       deadline.cancel();
-      for (const unsubscribe of unsubscribes) unsubscribe();
+      unlink();
     }
   }
 

@@ -1,4 +1,4 @@
-import { formatValue } from "@octopii/common";
+import { formatValue, integer, objectOrEmpty } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError } from "@octopii/rpc";
 import { isAddress } from "../types/node-options.js";
@@ -36,21 +36,19 @@ const withoutAddress: readonly unknown[] = [
   "remove",
   "transfer",
 ] satisfies AdminRequest["type"][];
+const isPositiveInteger = integer(1).accepts;
 
 /**
  * Returns an error message, or null if the request is valid. It may come from a peer, so its shape
  * is not trusted.
  */
-export function findAdminRequestError(request: AdminRequest): string | null {
-  if (request?.type === "resetTime" || request?.type === "claimBackup") return null;
-  if (request?.type === "turnOffBackup") return null;
-  if (request?.type === "revoke")
-    return parseSerialNumber(request.serialNumber) === null
-      ? `The serial number must be hexadecimal, got ${formatValue(request.serialNumber)}.`
+export function findAdminRequestError(request: unknown): string | null {
+  const { type, id, newId, address, index, serialNumber } = objectOrEmpty(request);
+  if (type === "resetTime" || type === "claimBackup" || type === "turnOffBackup") return null;
+  if (type === "revoke")
+    return parseSerialNumber(serialNumber) === null
+      ? `The serial number must be hexadecimal, got ${formatValue(serialNumber)}.`
       : null;
-  const { type, id, newId, address, index } = (request ?? {}) as Partial<
-    Record<"type" | "id" | "newId" | "address" | "index", unknown>
-  >;
   if (type === "skip")
     return isPositiveInteger(index)
       ? null
@@ -67,9 +65,6 @@ export function findAdminRequestError(request: AdminRequest): string | null {
   return `The member address must be host:port, got ${formatValue(address)}.`;
 }
 
-const isPositiveInteger = (value: unknown): boolean =>
-  Number.isSafeInteger(value) && (value as number) > 0;
-
 /**
  * Whether the operation is retried after a lost response. Changing an address or revoking a
  * certificate may close the connection that carries the response.
@@ -78,7 +73,7 @@ export const isIdempotent = ({ type }: AdminRequest): boolean =>
   type === "updateAddress" || type === "revoke" || type === "resetTime" || type === "turnOffBackup";
 
 function checkRequest(value: unknown): AdminRequest {
-  const problem = findAdminRequestError(value as AdminRequest);
+  const problem = findAdminRequestError(value);
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem, { outcome: "failed" });
   return value as AdminRequest;
 }

@@ -1,3 +1,4 @@
+import { onAbort } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import type { CoreError } from "../types/errors.js";
 
@@ -6,10 +7,11 @@ import type { CoreError } from "../types/errors.js";
  * fire after that.
  */
 export class RetryTimers {
+  /** The number of calls to {@link wake} so far. */
+  wakeCount = 0;
   readonly #scheduler: Scheduler;
   /** Each sleep's function to reject it, and to end it early. */
   readonly #waiting = new Map<(error: unknown) => void, () => void>();
-  #wakeCount = 0;
   #ended: CoreError | null = null;
 
   constructor(scheduler: Scheduler) {
@@ -26,20 +28,19 @@ export class RetryTimers {
       const leave = (): void => {
         timer.cancel();
         this.#waiting.delete(fail);
-        signal?.removeEventListener("abort", onAbort);
+        stopListening();
       };
       const fail = (error: unknown): void => {
         leave();
         reject(error);
       };
-      const onAbort = (): void => fail(signal?.reason);
       const wake = (): void => {
         leave();
         resolve();
       };
       const timer = this.#scheduler.setTimer(delayMs, wake);
       this.#waiting.set(fail, wake);
-      signal?.addEventListener("abort", onAbort, { once: true });
+      const stopListening = onAbort(signal, fail);
     });
   }
 
@@ -52,14 +53,9 @@ export class RetryTimers {
     return this.#waiting.size;
   }
 
-  /** The number of calls to {@link wake} so far. */
-  get wakeCount(): number {
-    return this.#wakeCount;
-  }
-
   /** Ends the current sleeps. A node calls it each time it finds a leader. */
   wake(): void {
-    this.#wakeCount++;
+    this.wakeCount++;
     for (const wake of [...this.#waiting.values()]) wake();
   }
 

@@ -1,12 +1,6 @@
-import {
-  type ChunkReader,
-  concatBytes,
-  readU32,
-  readU64,
-  writeU32,
-  writeU64,
-} from "@octopii/common";
+import { type ChunkReader, concatBytes, readU32, readU64, writeU32 } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
+import { encodeNumbers } from "../protocol/encode-numbers.js";
 import { backupOffEntry, type NonceEntry } from "../protocol/envelope.js";
 
 interface TermNonce {
@@ -78,9 +72,7 @@ export class BackupNonces {
     writeU32(header, 0, this.ownerId);
     writeU32(header, 4, this.#nonces.length);
     const numbers = this.#nonces.flatMap(({ nonce, term, lastIndex }) => [nonce, term, lastIndex]);
-    const records = new Uint8Array(8 * numbers.length);
-    for (const [at, number] of numbers.entries()) writeU64(records, 8 * at, number);
-    return concatBytes([header, records]);
+    return concatBytes([header, encodeNumbers(numbers)]);
   }
 
   /** Reads the output of {@link encode}. Ignores an older state, from which a rebuild starts. */

@@ -1,11 +1,6 @@
-import {
-  type ChunkReader,
-  concatBytes,
-  encodeListHeader,
-  readU64,
-  writeU64,
-} from "@octopii/common";
+import { type ChunkReader, concatBytes, encodeListHeader, readU64 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
+import { encodeNumbers } from "../protocol/encode-numbers.js";
 
 const formatVersion = 1;
 /** Each skip is a manual decision, so a larger count means corruption. */
@@ -48,8 +43,7 @@ export class SkippedEntries {
 
   /** `version u8, count u32`, then each index as a u64; little-endian. */
   encode(): Uint8Array {
-    const indexes = new Uint8Array(8 * this.#skipped.size);
-    for (const [i, index] of [...this.#skipped].entries()) writeU64(indexes, 8 * i, index);
+    const indexes = encodeNumbers([...this.#skipped]);
     return concatBytes([encodeListHeader(formatVersion, this.#skipped.size), indexes]);
   }
 

@@ -6,6 +6,7 @@ import {
   decodeKeyPage,
   encodeKeyValueRequest,
   type KeyPage,
+  type KeyValueRequest,
   keyValueStoreName,
 } from "./key-value-codec.js";
 
@@ -59,29 +60,21 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): KeyValueClient<Options> {
   checkArgument("keyValueClient()", "target", target, aTarget);
-  const named = addressToStore(target);
+  const query = (request: KeyValueRequest, options?: QueryOptions): Promise<Uint8Array> =>
+    target.query(encodeKeyValueRequest(request), withName(options));
+  const propose = async (request: KeyValueRequest, options?: Options): Promise<boolean> => {
+    const existed = await target.propose(encodeKeyValueRequest(request), withName(options));
+    return existed[0] === 1;
+  };
   const keyPage = async (prefix = "", options: KeyPageOptions = {}): Promise<KeyPage> => {
     checkOptions("keyPage()", options, keyPageRules);
     const { cursor: after = null, limit = Number.MAX_SAFE_INTEGER, ...rest } = options;
-    const request = encodeKeyValueRequest({ operation: "keys", key: prefix, after, limit });
-    return decodeKeyPage(await named.query(request, rest));
+    return decodeKeyPage(await query({ operation: "keys", key: prefix, after, limit }, rest));
   };
   return {
-    async put(key, value, options) {
-      return flag(
-        await named.propose(encodeKeyValueRequest({ operation: "put", key, value }), options),
-      );
-    },
-    async get(key, options) {
-      return decodeFound(
-        await named.query(encodeKeyValueRequest({ operation: "get", key }), options),
-      );
-    },
-    async delete(key, options) {
-      return flag(
-        await named.propose(encodeKeyValueRequest({ operation: "delete", key }), options),
-      );
-    },
+    put: (key, value, options) => propose({ operation: "put", key, value }, options),
+    get: async (key, options) => decodeFound(await query({ operation: "get", key }, options)),
+    delete: (key, options) => propose({ operation: "delete", key }, options),
     keyPage,
     async keys(prefix, options) {
       const keys: string[] = [];
@@ -96,21 +89,12 @@ export function keyValueClient<Options extends CallOptions = CallOptions>(
   };
 }
 
-const flag = (bytes: Uint8Array): boolean => bytes[0] === 1;
+const named = { stateMachine: keyValueStoreName };
 
-/** Returns a view of `target` that passes the store's name with every call. */
-function addressToStore<Options extends CallOptions>(
-  target: Replicated<Options>,
-): Replicated<Options> {
-  const named = { stateMachine: keyValueStoreName };
-  const withName = <Given extends CallOptions>(options: Given | undefined): Given => {
-    if (options === undefined) return named as Given;
-    // The target reports options of the wrong type.
-    if (!anObject.accepts(options) || options instanceof AbortSignal) return options;
-    return { ...options, ...named };
-  };
-  return {
-    propose: (command, options) => target.propose(command, withName(options)),
-    query: (request, options) => target.query(request, withName(options)),
-  };
+/** Adds the store's name to the options of a call. */
+function withName<Given extends CallOptions>(options: Given | undefined): Given {
+  if (options === undefined) return named as Given;
+  // The target reports options of the wrong type.
+  if (!anObject.accepts(options) || options instanceof AbortSignal) return options;
+  return { ...options, ...named };
 }

@@ -12,11 +12,9 @@ import {
 
 /** The definition's option `idempotency`. */
 export interface KeyLimits {
-  readonly retentionMs: number;
-  readonly maxBytes: number;
+  readonly retentionMs?: number;
+  readonly maxBytes?: number;
 }
-
-export const defaultKeyLimits: KeyLimits = { retentionMs: 24 * 3_600_000, maxBytes: 256 * 2 ** 20 };
 
 /** Keys that expire within one such period are removed together, after its end. */
 const bucketMs = 10_000;
@@ -31,14 +29,16 @@ export class KeyTable implements IdempotencyKeys {
   bytes = 0;
   nextExpiry: number = Number.POSITIVE_INFINITY;
   readonly maxBytes: number;
+  readonly retentionMs: number;
   getTime: IdempotencyKeys["getTime"] = () => systemClock.wallTime();
   getMaxLagMs: IdempotencyKeys["getMaxLagMs"] = () => 0;
   readonly #records = new Map<string, string>();
   /** The hashes of the keys, by the end of their period. A key that was used again is in two. */
   readonly #buckets = new Map<number, string[]>();
 
-  constructor(maxBytes: number) {
-    this.maxBytes = maxBytes;
+  constructor(limits: KeyLimits = {}) {
+    this.maxBytes = limits.maxBytes ?? 256 * 2 ** 20;
+    this.retentionMs = limits.retentionMs ?? 24 * 3_600_000;
   }
 
   get(hash: string): string | undefined {

@@ -67,14 +67,14 @@ export class DivergenceDetector {
    */
   outvotes(member: NodeId): boolean {
     const peer = this.#peers.get(member);
-    return this.#hasMajority && peer !== undefined && listDifferences(peer).length > 0;
+    return this.#hasMajority && peer !== undefined && differs(peer);
   }
 
   /** The members that differ from this replica and have reported that a majority agrees. */
   listOutvoting(): NodeId[] {
     if (this.#hasMajority) return [];
     return [...this.#peers]
-      .filter(([, peer]) => peer.hasMajority && listDifferences(peer).length > 0)
+      .filter(([, peer]) => peer.hasMajority && differs(peer))
       .map(([id]) => id);
   }
 
@@ -99,14 +99,20 @@ export class DivergenceDetector {
    * at `index` or a later one. The absence of an alarm does not prove that.
    */
   isConfirmed({ voters }: Configuration, index: Index, hasDigest: boolean): boolean {
-    const agrees = (peer: Peer | undefined): boolean =>
-      peer !== undefined &&
-      listDifferences(peer).length === 0 &&
+    const agrees = (peer: Peer): boolean =>
       // Before the first command, there are no results to compare, and `equalIndex` is -1. That
       // must count as agreement at index 0.
       Math.max(peer.results.equalIndex, 0) >= index &&
       (!hasDigest || peer.digests.equalIndex >= index);
-    const agreeing = voters.filter((id) => id === this.#id || agrees(this.#peers.get(id)));
+    return this.#isMajority(voters, agrees);
+  }
+
+  /** Counts this replica, and each voter that has no difference and that `agrees`. */
+  #isMajority(voters: readonly NodeId[], agrees: (peer: Peer) => boolean): boolean {
+    const agreeing = voters.filter((id) => {
+      const peer = this.#peers.get(id);
+      return id === this.#id || (peer !== undefined && !differs(peer) && agrees(peer));
+    });
     return 2 * agreeing.length > voters.length;
   }
 
@@ -115,16 +121,12 @@ export class DivergenceDetector {
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     const peers = [...this.#peers].sort(([a], [b]) => a - b);
     const differences = peers.flatMap(([, peer]) => listDifferences(peer));
-    const agrees = (peer: Peer | undefined): boolean =>
-      peer !== undefined &&
-      listDifferences(peer).length === 0 &&
+    const agrees = (peer: Peer): boolean =>
       differences.every(({ kind, toIndex }) => peer[kind].equalIndex >= toIndex);
-    const { voters } = configuration;
-    const agreeing = voters.filter((id) => id === this.#id || agrees(this.#peers.get(id)));
     const first = differences.sort((a, b) => a.toIndex - b.toIndex)[0];
-    this.#hasMajority = first !== undefined && 2 * agreeing.length > voters.length;
+    this.#hasMajority = first !== undefined && this.#isMajority(configuration.voters, agrees);
     if (first === undefined) return this.#alarms.clear("stateDiverged");
-    const differing = peers.filter(([, peer]) => listDifferences(peer).length > 0);
+    const differing = peers.filter(([, peer]) => differs(peer));
     const differingNodes = differing.map(([id]) => id);
     const isOutvoted = differing.some(([, peer]) => peer.hasMajority);
     const minorityNodes = this.#hasMajority ? differingNodes : isOutvoted ? [this.#id] : [];
@@ -134,6 +136,8 @@ export class DivergenceDetector {
 
 const listDifferences = (peer: Peer): Difference[] =>
   kinds.flatMap((kind) => peer[kind].difference ?? []);
+
+const differs = (peer: Peer): boolean => listDifferences(peer).length > 0;
 
 function compareCheckpoints(
   kind: Kind,

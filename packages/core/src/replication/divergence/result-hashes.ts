@@ -31,27 +31,19 @@ const slotBytes = 12;
  * any two replicas have checkpoints in common, and a recent difference is located precisely.
  */
 export class ResultHashes {
-  readonly #slots = new Uint8Array(levels * slotsPerLevel * slotBytes);
-  #count = 0;
-  #index: Index = 0;
-  #hash = 0;
-
   /** The number of commands that have been applied. */
-  get count(): number {
-    return this.#count;
-  }
-
+  count = 0;
   /** The index of the last command; 0 for none. */
-  get index(): Index {
-    return this.#index;
-  }
+  index: Index = 0;
+  readonly #slots = new Uint8Array(levels * slotsPerLevel * slotBytes);
+  #hash = 0;
 
   add(index: Index, outcome: CachedResult): void {
     const seed = hashWord(this.#hash, index);
     this.#hash =
       "result" in outcome ? hashBytes(seed, outcome.result) : hashRejection(seed, outcome);
-    this.#index = index;
-    let position = ++this.#count;
+    this.index = index;
+    let position = ++this.count;
     for (let level = 0; level < levels; level++, position /= strideFactor) {
       const offset = getOffset(level, position);
       writeU64(this.#slots, offset, index);
@@ -63,10 +55,10 @@ export class ResultHashes {
   /** Returns the retained checkpoints, oldest first. */
   list(): Checkpoint[] {
     const checkpoints: Checkpoint[] = [];
-    let oldest = this.#count + 1;
+    let oldest = this.count + 1;
     for (let level = 0; level < levels; level++) {
       const stride = strideFactor ** level;
-      const last = Math.floor(this.#count / stride);
+      const last = Math.floor(this.count / stride);
       for (let position = last; position > Math.max(0, last - slotsPerLevel); position--) {
         if (position * stride >= oldest) continue;
         oldest = position * stride;
@@ -78,8 +70,8 @@ export class ResultHashes {
   }
 
   clear(): void {
-    this.#count = 0;
-    this.#index = 0;
+    this.count = 0;
+    this.index = 0;
     this.#hash = 0;
   }
 
@@ -87,21 +79,21 @@ export class ResultHashes {
   encode(): Uint8Array {
     const head = new Uint8Array(headerBytes);
     head[0] = formatVersion;
-    writeU64(head, 1, this.#count);
+    writeU64(head, 1, this.count);
     return concatBytes([head, ...this.#getUsedSlots()]);
   }
 
   /** Replaces the hashes with the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
     await reader.expectVersion("result hashes", formatVersion);
-    this.#count = readU64(await reader.expect(8), 0);
+    this.count = readU64(await reader.expect(8), 0);
     for (const slots of this.#getUsedSlots()) slots.set(await reader.expect(slots.length));
-    [, this.#index, this.#hash] = this.list().at(-1) ?? [0, 0, 0];
+    [, this.index, this.#hash] = this.list().at(-1) ?? [0, 0, 0];
   }
 
   *#getUsedSlots(): Generator<Uint8Array, void, void> {
-    for (let level = 0; level < levels && strideFactor ** level <= this.#count; level++) {
-      const used = Math.min(slotsPerLevel, Math.floor(this.#count / strideFactor ** level));
+    for (let level = 0; level < levels && strideFactor ** level <= this.count; level++) {
+      const used = Math.min(slotsPerLevel, Math.floor(this.count / strideFactor ** level));
       const offset = getOffset(level, 1);
       yield this.#slots.subarray(offset, offset + used * slotBytes);
     }

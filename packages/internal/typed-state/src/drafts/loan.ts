@@ -10,9 +10,14 @@ let period = 0;
  * proxy of these types, and deep comparisons reject a subclass. A query therefore gets a native
  * object, which cannot refuse every write. If it has changed at the end, the query fails.
  */
-export abstract class Loan {
+export abstract class Loan<Stored extends object = object> {
+  protected readonly stored: Stored;
   #value: object | null = null;
   #period = -1;
+
+  constructor(stored: Stored) {
+    this.stored = stored;
+  }
 
   /** Returns what a parent keeps in place of a view; see {@link openLoan}. */
   toHandle(): () => object {

@@ -45,50 +45,29 @@ class QueriedList extends ListDraft {
   }
 }
 
-class DateLoan extends Loan {
-  readonly #stored: Date;
-
-  constructor(stored: Date) {
-    super();
-    this.#stored = stored;
-  }
-
+class DateLoan extends Loan<Date> {
   protected create(): object {
-    return copyDate(this.#stored);
+    return copyDate(this.stored);
   }
 
   protected isIntact(date: Date): boolean {
-    return date.getTime() === this.#stored.getTime() && findNamedProperty(date) === undefined;
+    return date.getTime() === this.stored.getTime() && findNamedProperty(date) === undefined;
   }
 }
 
-class BytesLoan extends Loan {
-  readonly #stored: StoredBytes;
-
-  constructor(stored: StoredBytes) {
-    super();
-    this.#stored = stored;
-  }
-
+class BytesLoan extends Loan<StoredBytes> {
   protected create(): object {
-    return this.#stored.copy();
+    return this.stored.copy();
   }
 
   protected isIntact(bytes: Uint8Array): boolean {
-    return this.#stored.matches(bytes);
+    return this.stored.matches(bytes);
   }
 }
 
 class KeyedLoan extends Loan {
-  readonly #stored: object;
-
-  constructor(stored: object) {
-    super();
-    this.#stored = stored;
-  }
-
   protected create(): object {
-    return createKeyedView(new QueriedTable(this.#stored, getKind(this.#stored) as Kind));
+    return createKeyedView(new QueriedTable(this.stored, getKind(this.stored) as Kind));
   }
 
   protected isIntact(view: object): boolean {
