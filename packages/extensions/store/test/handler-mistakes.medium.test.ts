@@ -5,7 +5,7 @@ import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { Overlay } from "../src/execution/executor/overlay.js";
-import { OverlayTransaction } from "../src/execution/executor/transaction.js";
+import { Transaction } from "../src/execution/executor/transaction.js";
 import { defineStore, type StoreError, table } from "../src/index.js";
 import { createHandlers } from "../src/node/create-handlers.js";
 import { createManifest } from "../src/schema/manifest.js";
@@ -183,7 +183,7 @@ it("stops a guarded handler that loops over its tables at an access, not inside 
   const releaseGate = new ReleaseGate(createManifest(store), machine.rows);
   const host = { random: createRandom(1), releaseGate, maxEntryBytes: 2 ** 20 };
   const { handlers } = createHandlers(store, host, { clock, runContained: (run) => run() });
-  const tx = new OverlayTransaction(new Overlay(machine), 0, 1, 2 ** 24);
+  const tx = new Transaction(new Overlay(machine), 0, 1, 2 ** 24);
   const run = () => handlers.watchdog.guard(() => handlers.runCommand(tx, "loop", undefined));
   expect(run).toThrow(/did not return within 1000 ms/);
 });

@@ -19,6 +19,7 @@ import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "
 import { StoreError, type StoreErrorCode } from "./errors.js";
 import { jobRules } from "./job-settings.js";
 import type { DeadLetter, JobSettings } from "./jobs.js";
+import { namePattern } from "./rules.js";
 import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.js";
 
 type Empty = Record<never, never>;
@@ -364,7 +365,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
       for (const [name, value] of getEntries(part, module[part] ?? {})) {
         const path = `${part}.${name}`;
         // A `then` member would make `await store.commands` call the handler.
-        if (!/^[a-zA-Z][\w.-]{0,63}$/.test(name) || name === "then")
+        if (!namePattern.test(name) || name === "then")
           throw invalid(
             `${path} must be a letter and up to 63 letters, digits and _.-, not "then"`,
           );

@@ -7,8 +7,8 @@ import {
   text,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
+import { aTtl, namePattern } from "./rules.js";
 import type { ExpiryOptions, Key } from "./table.js";
-import { aTtl } from "./ttl-rule.js";
 
 /** The values of an indexed field. Null and a missing field are equal, and sort first. */
 export type IndexValue = string | number | boolean | Date | null | undefined;
@@ -113,7 +113,7 @@ const oneArray = rule('fields with at most one "[]", at the end of a field', (fi
   const [first, second] = (fields as string[]).filter((field) => field.includes("[]"));
   return first === undefined || (second === undefined && first.indexOf("[]") === first.length - 2);
 });
-const aName = text("a letter and up to 63 letters, digits and _.-", /^[a-zA-Z][\w.-]{0,63}$/);
+const aName = text("a letter and up to 63 letters, digits and _.-", namePattern);
 
 /**
  * Declares a table with the given types of values and keys.

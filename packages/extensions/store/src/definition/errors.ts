@@ -1,13 +1,13 @@
-import {
-  defineError,
-  defineErrorGuard,
-  getErrorMessage,
-  isObject,
-  objectOrEmpty,
-} from "@octopii/common";
+import { defineError, defineErrorGuard, getErrorMessage, objectOrEmpty } from "@octopii/common";
 import { type CallErrorCode, Rejection } from "@octopii/core/client";
 import { isCallErrorCode } from "@octopii/core/internal";
-import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  Outcome,
+} from "@octopii/interfaces";
 import type { Key } from "./table.js";
 
 /**
@@ -59,6 +59,29 @@ export const StoreError: CodedErrorClass<StoreError> = defineError("StoreError",
 /** Tests for a {@link StoreError}, optionally with a given code. Works across package copies. */
 export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard("StoreError");
 
+type CreateError = (message: string, options?: CodedErrorOptions) => StoreError;
+
+const withCode =
+  (code: StoreErrorCode): CreateError =>
+  (message, options) =>
+    new StoreError(code, message, options);
+
+export const createValueError: CreateError = withCode("OCTOPII_STORE_INVALID_VALUE");
+export const createInputError: CreateError = withCode("OCTOPII_INVALID_INPUT");
+export const createTooLargeError: CreateError = withCode("OCTOPII_TOO_LARGE");
+export const createUnavailableError: CreateError = withCode("OCTOPII_UNAVAILABLE");
+export const createHandlerError: CreateError = withCode("OCTOPII_HANDLER_FAILED");
+
+/** The error of a watch that cannot start or continue at its revision. */
+export function createRevisionError(
+  problem: string,
+  details: StoreError["details"],
+  prevention = "",
+): StoreError {
+  const message = `${problem} Read the table again and watch from the revision of that read. ${prevention}`;
+  return new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message.trimEnd(), { details });
+}
+
 /** Whether a handler failed on an index that will become ready by itself. */
 export const isIndexBuilding = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state !== "failed";
@@ -73,9 +96,8 @@ export const isExpiryBacklog = (error: unknown): boolean =>
 
 /** Whether a node refused a call because it would not have finished within its timeout. */
 export function isOverloadRefusal(error: unknown): boolean {
-  if (!isObject(error)) return false;
-  const { code, details } = error;
-  return code === "OCTOPII_BUSY" && isObject(details) && details.reason === "overloaded";
+  const { code, details } = objectOrEmpty(error);
+  return code === "OCTOPII_BUSY" && objectOrEmpty(details).reason === "overloaded";
 }
 
 /**

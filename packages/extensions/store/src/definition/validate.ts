@@ -9,25 +9,24 @@ import {
 import type { StandardSchema } from "@octopii/rpc";
 import { containsInheritedName } from "./contains-inherited-name.js";
 import { createAsyncError } from "./define-store.js";
-import { StoreError } from "./errors.js";
+import { createValueError, StoreError } from "./errors.js";
 
-/** @throws {StoreError} `HANDLER_FAILED` if `result` is a promise. */
-function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
-  if (!isThenable(result)) return result as T;
-  // The async handler keeps running, and throws when it next uses its closed context. Catch that,
-  // because an unhandled rejection would end the process.
-  Promise.resolve(result).catch(() => undefined);
-  throw createAsyncError("OCTOPII_HANDLER_FAILED", subject);
-}
-
-/** Runs a schema without throwing for an invalid value. `subject` names its owner in errors. */
+/**
+ * Runs a schema without throwing for an invalid value. `subject` names its owner in errors.
+ * @throws {StoreError} `HANDLER_FAILED` if the schema returns a promise.
+ */
 export function runSchema(
   subject: string,
   schema: StandardSchema,
   value: unknown,
 ): { output: unknown; issues: readonly Issue[] } {
   const pending = schema["~standard"].validate(value);
-  const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
+  if (isThenable(pending)) {
+    // The asynchronous schema keeps running, and an unhandled rejection would end the process.
+    Promise.resolve(pending).catch(() => undefined);
+    throw createAsyncError("OCTOPII_HANDLER_FAILED", `${subject}'s schema`);
+  }
+  const result = pending as Awaited<typeof pending>;
   if (!result.issues) return { output: result.value, issues: [] };
   return { output: value, issues: result.issues.map(toIssue) };
 }
@@ -47,12 +46,12 @@ export function validate(
   return containsInheritedName(input) ? protectBuiltIns(`${subject}'s schema`, "all", run) : run();
 }
 
-export function createValueError(
+export function createIssuesError(
   subject: string,
   found: readonly Issue[],
   remedy = "",
 ): StoreError {
   const { issues, summary } = describeIssues(found);
   const message = `${subject} got an invalid value: ${summary}${remedy && `. ${remedy}`}`;
-  return new StoreError("OCTOPII_STORE_INVALID_VALUE", message, { details: { issues } });
+  return createValueError(message, { details: { issues } });
 }

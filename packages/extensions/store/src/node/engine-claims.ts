@@ -1,5 +1,5 @@
 import type { Node } from "@octopii/core";
-import type { Engine } from "../data/engine/engine.js";
+import { type Engine, noRows } from "../data/engine/engine.js";
 
 /** The last node of each engine in memory. An engine on disk detects a second node itself. */
 const claims = new WeakMap<Engine, { readonly node: Node; readonly emptied?: Promise<void> }>();
@@ -23,8 +23,4 @@ export function startWithEngine(engine: Engine, node: Node): Promise<void> {
 /** Lets another node use the engine of a node that has closed. */
 export function releaseEngine(node: Node): void {
   closedNodes.add(node);
-}
-
-async function* noRows(): AsyncGenerator<never> {
-  yield* [];
 }

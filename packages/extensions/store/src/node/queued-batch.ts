@@ -1,3 +1,4 @@
+import { objectOrEmpty } from "@octopii/common";
 import type { Transaction } from "../execution/executor/transaction.js";
 import type { Admission, Waiter } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, getFlow } from "../execution/requests/batch.js";
@@ -147,5 +148,4 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
   }
 }
 
-const isUnknown = (error: unknown): boolean =>
-  typeof error === "object" && error !== null && "outcome" in error && error.outcome === "unknown";
+const isUnknown = (error: unknown): boolean => objectOrEmpty(error).outcome === "unknown";

@@ -16,9 +16,9 @@ import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
+import { aDefinition } from "../definition/rules.js";
 import type { CertificateOptions } from "../remote/client/certificate-options.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
-import { aDefinition } from "./argument-rules.js";
 import { createStoreNode } from "./create-store-node.js";
 import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";
 import {

@@ -1,8 +1,3 @@
-/**
- * Connects a store to OpenTelemetry. Requires `@opentelemetry/api`.
- *
- * @packageDocumentation
- */
 import {
   type Context,
   context,
@@ -16,9 +11,9 @@ import {
   SpanStatusCode,
   trace,
 } from "@opentelemetry/api";
+import { aTraceContext } from "../definition/rules.js";
 import { isRejection } from "../definition/store.js";
 import type { Tracing } from "../definition/tracing.js";
-import { aTraceContext } from "../definition/tracing-rules.js";
 
 const kinds = { call: SpanKind.CLIENT, command: SpanKind.SERVER, job: SpanKind.CONSUMER };
 

@@ -18,8 +18,13 @@ import { addEntries, writeRow } from "../data/tables/write-row.js";
 import type { Tables } from "../definition/context.js";
 import { isStoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-import { tryFillRow } from "./backfill-rows.js";
-import { maxStepReadBytes, maxStepRows, readStepRows } from "./read-step-rows.js";
+import {
+  maxStepReadBytes,
+  maxStepRows,
+  readStepRows,
+  type StepBudget,
+  tryFillRow,
+} from "./backfill-rows.js";
 
 /** Lists the indexes that are not ready. */
 export const listUnready = ({ tables }: Catalog): [table: string, index: StoredIndex][] =>
@@ -91,7 +96,7 @@ function scanRows(
   tx: Transaction,
   table: string,
   index: StoredIndex,
-  budget: { rows: number; bytes: number },
+  budget: StepBudget,
   tables: Tables,
 ): boolean {
   const schema = tables[table]?.schema;

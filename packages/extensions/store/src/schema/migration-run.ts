@@ -1,15 +1,14 @@
 import { createHash } from "node:crypto";
 import { formatValue, getErrorMessage, isWatchdogTimeout } from "@octopii/common";
-import type { Clock } from "@octopii/interfaces";
 import { decodeValue, encodeValue } from "../data/encoding/values.js";
 import { updateCatalog } from "../data/tables/row-access.js";
-import type { Migration, StoreDefinition } from "../definition/definition.js";
+import type { Migration } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
-import type { Handlers } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { deriveSchema, removeUndeclared } from "./derive-schema.js";
 import { readManifests } from "./manifest.js";
+import type { StoreParts } from "./store-parts.js";
 
 /**
  * A migration fails as stuck after this many steps in a row access exactly the same rows. A few
@@ -48,19 +47,13 @@ class StepTimeoutError extends Error {
   }
 }
 
-interface Parts {
-  readonly definition: StoreDefinition;
-  readonly handlers: Handlers;
-  readonly clock: Clock;
-}
+type Parts = Pick<StoreParts, "definition" | "handlers" | "clock">;
 
 /** Runs the steps of one migration on one leader, and fails those that would repeat without end. */
 export class MigrationRun {
   readonly version: number;
-  readonly #definition: StoreDefinition;
+  readonly #parts: Parts;
   readonly #migration: Migration;
-  readonly #handlers: Handlers;
-  readonly #clock: Clock;
   readonly #interruptions: number;
   #limitMs = 0;
   #deadline = 0;
@@ -72,10 +65,8 @@ export class MigrationRun {
   constructor(tx: Transaction, version: number, parts: Parts) {
     const migration = parts.definition.migrations[version] as Migration;
     this.version = version;
-    this.#definition = parts.definition;
+    this.#parts = parts;
     this.#migration = migration;
-    this.#handlers = parts.handlers;
-    this.#clock = parts.clock;
     this.#interruptions = beginAttempt(tx, attemptName, hash(`${version} ${migration}`));
   }
 
@@ -92,13 +83,13 @@ export class MigrationRun {
     // If the step throws, `tx` still commits this write, so an exception is not counted as a crash.
     endAttempt(tx, attemptName);
     this.#limitMs = limitMs;
-    this.#deadline = this.#clock.now() + limitMs;
+    this.#deadline = this.#parts.clock.now() + limitMs;
     tx.attempt(() => save(this.#runChecked(tx, cursor)));
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
     // Drop the indexes that the new version lacks first, because they might reject migrated rows.
-    const schema = deriveSchema(readManifests(tx), this.#definition.version);
+    const schema = deriveSchema(readManifests(tx), this.#parts.definition.version);
     updateCatalog(tx, (catalog) => removeUndeclared(catalog, schema));
     const next = this.#run(tx, cursor);
     const progress = getProgress(tx).get("");
@@ -139,12 +130,12 @@ export class MigrationRun {
 
   /** Without the guard, a step that exits or hangs would stop its node and raise no alarm. */
   #runGuarded(tx: Transaction, cursor: unknown): unknown {
-    const handlers = this.#handlers;
+    const { definition, handlers, clock } = this.#parts;
     const subject = `Migration ${this.version}`;
     // The table schemas describe only the newest version, so only its writes are validated.
-    const isLast = this.version === this.#definition.version;
+    const isLast = this.version === definition.version;
     const run = () => handlers.runMigration(tx, subject, this.#migration, cursor, isLast);
-    const remainingMs = Math.max(0, Math.ceil(this.#deadline - this.#clock.now()));
+    const remainingMs = Math.max(0, Math.ceil(this.#deadline - clock.now()));
     const { refusedAccesses } = handlers.watchdog;
     try {
       const next = handlers.watchdog.guard(run, remainingMs);

@@ -1,10 +1,10 @@
 import { isNewer, type Release } from "@octopii/common";
 import type { EngineReader } from "../data/engine/engine.js";
-import { catalogKey, decodeCatalog } from "../data/machine/catalog.js";
-import { StoreError } from "../definition/errors.js";
-import type { Manifest, Manifests } from "./manifest.js";
+import { createRevisionError, createUnavailableError, StoreError } from "../definition/errors.js";
+import { toRowSource } from "../execution/executor/overlay.js";
+import type { Manifest } from "./manifest.js";
 import type { CallerRelease } from "./release.js";
-import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
+import { getNeededVersion, isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /**
  * Compares a caller's release with this node's code and the stored schema, to decide whether the
@@ -31,10 +31,8 @@ export class ReleaseGate {
     return this.#members;
   }
 
-  setMembers(manifests: Manifests): void {
-    this.#members = [...manifests.values()]
-      .flat()
-      .filter((one) => this.findObsoleteError(one) === null);
+  setMembers(manifests: readonly Manifest[]): void {
+    this.#members = manifests.filter((one) => this.findObsoleteError(one) === null);
   }
 
   /** Whether a member that may lead declares a command with another schema than this node does. */
@@ -84,8 +82,9 @@ export class ReleaseGate {
       (caller.version ?? 0) > this.release.version
         ? `Its migration is running, or starts when a majority of the voters runs version ${caller.version}.`
         : "Deploy the caller's release on a voter, or see the leader's log for why it does not lead.";
-    const message = `The caller's code is newer than the leader's, so the call did not run. ${remedy}`;
-    return new StoreError("OCTOPII_UNAVAILABLE", message);
+    return createUnavailableError(
+      `The caller's code is newer than the leader's, so the call did not run. ${remedy}`,
+    );
   }
 
   /**
@@ -132,19 +131,19 @@ export class ReleaseGate {
     const obsolete = findObsoleteError(stored, version);
     if (obsolete !== null) throw obsolete;
     if (version > stored.version || stored.cursor !== undefined) {
-      const message = `The watch is waiting for the migration of schema version ${stored.version}.`;
-      throw new StoreError("OCTOPII_UNAVAILABLE", message);
+      throw createUnavailableError(
+        `The watch is waiting for the migration of schema version ${stored.version}.`,
+      );
     }
     const { migratedAt: oldestRevision = 0 } = stored;
     if (revision >= oldestRevision) return;
-    const message = `Revision ${revision} precedes the migration to schema version ${version}. Read the table again and watch from the revision of that read.`;
-    const details = { table, oldestRevision };
-    throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+    const problem = `Revision ${revision} precedes the migration to schema version ${version}.`;
+    throw createRevisionError(problem, { table, oldestRevision });
   }
 
   #awaitsOtherSchema(): boolean {
     if (this.#awaitedTables.size === 0) return false;
-    const { tables } = decodeCatalog(this.#engine.get(catalogKey));
+    const { tables } = toRowSource(this.#engine).catalog;
     for (const name of this.#awaitedTables)
       if (tables.get(name)?.backfill?.fields[0] === this.manifest.tables.get(name)?.schema)
         this.#awaitedTables.delete(name);
@@ -164,7 +163,7 @@ function findObsoleteError(
   if (stored === undefined || version === undefined) return null;
   if (version >= (stored.minCallerVersion ?? stored.version)) return null;
   const isPartial = stored.cursor !== undefined;
-  const needed = stored.version + (isPartial ? 1 : 0);
+  const needed = getNeededVersion(stored);
   const message = `The caller has schema version ${version}, but the data is ${isPartial ? "partly " : ""}migrated to ${needed}. Deploy version ${needed} or later to the caller.`;
   const details = { storedVersion: stored.version };
   return new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details });

@@ -9,24 +9,17 @@ import type {
 } from "@octopii/core/internal";
 import type { NodeId } from "@octopii/interfaces";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
-import { maxEntryHeaderBytes, transactionHeaderBytes } from "../data/machine/entry.js";
+import { getMaxWriteBytes } from "../data/machine/entry.js";
 import { sweepRows } from "../data/tables/write-row.js";
-import { isExpiryBacklog, StoreError } from "../definition/errors.js";
+import { createUnavailableError, isExpiryBacklog, StoreError } from "../definition/errors.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { Overlay } from "../execution/executor/overlay.js";
-import { OverlayTransaction, type Transaction } from "../execution/executor/transaction.js";
-import { Announcer } from "./announcer.js";
+import { Transaction } from "../execution/executor/transaction.js";
 import type { Manifest } from "./manifest.js";
 import type { ManifestRecorder } from "./manifest-recorder.js";
 import { createMigrationError, MigrationRun } from "./migration-run.js";
 import type { StoreParts } from "./store-parts.js";
-import {
-  getSchema,
-  isMatching,
-  readSchema,
-  type StoredSchema,
-  setSchema,
-} from "./stored-schema.js";
+import { isMatching, readSchema, type StoredSchema, setSchema } from "./stored-schema.js";
 
 export interface CodeReport extends VoterCode {
   /** Whether it leads, and can neither serve nor migrate without an operator's help. */
@@ -50,6 +43,7 @@ export const codeService: Service<{
 
 /** The interval and the timeout of a leader's requests for the voters' releases. */
 const pollMs = 500;
+const announceDelayMs = 250;
 /**
  * How long a voter's response waits for its trial to start. That takes several round trips, which
  * exceed `pollMs` between regions, and a voter that responds too late counts for no majority.
@@ -66,7 +60,9 @@ export class SchemaMigrator implements Rollout {
   readonly migratesFrom: number;
   readonly describeObstacle: () => string | null;
   readonly #parts: StoreParts;
-  readonly #announcer: Announcer;
+  #leaderId: NodeId = 0;
+  /** Ends the repeated announcements to the last leader. */
+  #announcing = new AbortController();
   #controller: RolloutController | undefined;
   /** The stored version, as of the entry with `entryId`. A new store matches any code. */
   #last: { readonly entryId: string | null; readonly stored: StoredVersion };
@@ -105,23 +101,38 @@ export class SchemaMigrator implements Rollout {
         return !isNewer({ version, number }, this.release);
       },
     });
-    this.#announcer = new Announcer(cluster.id, scheduler, (id, signal) =>
-      this.#announce(id, signal),
-    );
   }
 
   attach(controller: RolloutController): void {
     this.#controller = controller;
   }
 
+  /**
+   * Sends this node's manifest to each new leader, which records it and hands over if its own code
+   * is older. It starts again when the membership changes, because a learner may have become a
+   * voter.
+   */
   observe(event: NodeEvent): void {
+    const { cluster, scheduler } = this.#parts;
     if (event.type === "stopped") this.close();
-    this.#announcer.observe(event);
+    if (event.type === "role" || event.type === "leader") this.#leaderId = event.leaderId;
+    else if (event.type !== "configuration") return;
+    this.#announcing.abort();
+    const leaderId = this.#leaderId;
+    if (leaderId === 0 || leaderId === cluster.id || this.#isClosed) return;
+    this.#announcing = new AbortController();
+    const { signal } = this.#announcing;
+    const repeat = async (): Promise<void> => {
+      while (!signal.aborted && !(await this.#announce(leaderId, signal).catch(() => false)))
+        await sleep(scheduler, announceDelayMs, signal);
+    };
+    // Defer the call. Raft emits this event while it processes a message, and is not reentrant.
+    scheduler.nextTurn(() => void repeat());
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#announcer.close();
+    this.#announcing.abort();
   }
 
   /** Keeps its last value while the rows are damaged, and once the engine may be closed. */
@@ -156,8 +167,9 @@ export class SchemaMigrator implements Rollout {
         new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details })
       );
     }
-    const message = `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.release.version}.`;
-    return new StoreError("OCTOPII_UNAVAILABLE", message);
+    return createUnavailableError(
+      `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.release.version}.`,
+    );
   }
 
   /**
@@ -219,9 +231,9 @@ export class SchemaMigrator implements Rollout {
     if (this.#isMatching) return;
     const { machine, executor, cluster, logger } = this.#parts;
     const { version, cursor } = this.stored;
-    const maxBytes = executor.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    const maxBytes = getMaxWriteBytes(executor.maxEntryBytes);
     const revision = machine.head.revision + 1;
-    const tx = new OverlayTransaction(new Overlay(machine), executor.now(), revision, maxBytes);
+    const tx = new Transaction(new Overlay(machine), executor.now(), revision, maxBytes);
     try {
       new MigrationRun(tx, version + 1, this.#parts).step(tx, cursor, limitMs, () => undefined);
     } catch (cause) {
@@ -266,7 +278,7 @@ export class SchemaMigrator implements Rollout {
   }
 
   #runStep(tx: Transaction, run: MigrationRun, { measure }: StepContext): StoreError | null {
-    const stored = getSchema(tx) as StoredSchema;
+    const stored = readSchema(tx.reader) as StoredSchema;
     const target = run.version;
     // The executor may run this again on a later state, which the run must not convert twice.
     if (stored.version !== target - 1) return null;
@@ -291,7 +303,7 @@ export class SchemaMigrator implements Rollout {
   #recordLeaderIfMatching(tx: Transaction): boolean {
     const { release } = this;
     const { version, minCallerVersion } = this.#parts.definition;
-    const stored = getSchema(tx);
+    const stored = readSchema(tx.reader);
     if (stored !== undefined && !isMatching(stored, version)) return false;
     // Skip the write if this release is already recorded. That is never so after a migration, whose
     // steps clear `leader`, so the write below always clears `isMigrating`.
@@ -302,6 +314,7 @@ export class SchemaMigrator implements Rollout {
     return true;
   }
 
+  /** Resolves with whether the leader needs no further announcement. */
   async #announce(leader: NodeId, signal?: AbortSignal): Promise<boolean> {
     const { cluster, releaseGate, keepsNewerReleases } = this.#parts;
     const report = this.#createReport(this.#getController().code);

@@ -19,13 +19,17 @@ export const schemaKey: string = encodeKey("$settings", "schema");
 
 export { isMatching } from "@octopii/core/internal";
 
-/** Returns the committed schema state. */
+/** Returns the schema state in the committed rows, or in the reader of a transaction. */
 export function readSchema(engine: EngineReader): StoredSchema | undefined {
   return readValue(engine, schemaKey);
 }
 
-export const getSchema = (tx: Transaction): StoredSchema | undefined =>
-  tx.table<StoredSchema>("$settings").get("schema");
+/**
+ * Returns the lowest schema version that can use the data. A cursor means that a migration has
+ * already given some rows the format of the next version.
+ */
+export const getNeededVersion = ({ version, cursor }: StoredSchema): number =>
+  cursor === undefined ? version : version + 1;
 
 export const setSchema = (tx: Transaction, schema: StoredSchema): void =>
   tx.table<StoredSchema>("$settings").set("schema", schema);

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { getPrefixRange } from "../../src/data/encoding/keys.js";
 import type { RequestSummary } from "../../src/data/machine/entry.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
-import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
+import { Transaction } from "../../src/execution/executor/transaction.js";
 import { runBatch } from "../../src/execution/requests/run-batch.js";
 import { memoryEngine } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
@@ -117,7 +117,7 @@ describe("retries", () => {
       return new Uint8Array(1024 * 1024);
     };
     const send = (time: number, now: number) => {
-      const tx = new OverlayTransaction(overlay, now, 1, 2 ** 24);
+      const tx = new Transaction(overlay, now, 1, 2 ** 24);
       const batch = { id: "a", time, calls: [["big", null]] as const };
       tx.requests = requests;
       const { results } = runBatch(tx, batch, run, { now: () => 0, wallTime: () => 0 });

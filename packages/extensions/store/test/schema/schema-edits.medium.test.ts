@@ -4,9 +4,9 @@ import fc from "fast-check";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
+import { ForeignFields } from "../../src/data/tables/inspect-row.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
-import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
+import { Transaction } from "../../src/execution/executor/transaction.js";
 import { table } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 
@@ -140,7 +140,7 @@ it.each(Object.entries(libraries))("a write commits exactly if it is valid: %s",
     ({ edited, isRollback, isPlain, readsOther, change, style }) => {
       const next: Spec = Object.assign({}, base, ...edited);
       const [writer, updater] = isRollback ? [next, base] : [base, next];
-      const tx = new OverlayTransaction(new Overlay(machine), 0, 1, 2 ** 20);
+      const tx = new Transaction(new Overlay(machine), 0, 1, 2 ** 20);
       const stored = createRow(writer, isPlain);
       tx.table("t", define(writer)).set("a", stored);
       tx.table("t", define(writer)).set("b", createRow(writer, false));

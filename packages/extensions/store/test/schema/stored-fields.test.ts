@@ -3,16 +3,16 @@ import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
+import { ForeignFields } from "../../src/data/tables/inspect-row.js";
 import { addTable, updateCatalog } from "../../src/data/tables/row-access.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
-import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
+import { Transaction } from "../../src/execution/executor/transaction.js";
 import { defineStore, missing, type Table, table } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 
 /** Returns a table with `schema` whose row "a" was written by other code. */
 function open(schema: StandardSchema, stored: unknown) {
-  const tx = new OverlayTransaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 20);
+  const tx = new Transaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 20);
   if (stored !== undefined) tx.table("t").set("a", stored);
   tx.foreignFields = new ForeignFields();
   return tx.table<unknown>("t", table(schema));
@@ -168,11 +168,11 @@ describe("update", () => {
   it.each([500, 5_000, Infinity])("keeps a row's TTL of %d, and renews the table's", (ttlMs) => {
     const overlay = new Overlay(createManualLog().machine);
     const openAt = (now: number, definition = table({ ttlMs: 1_000 })) =>
-      new OverlayTransaction(overlay, now, 1, 2 ** 20).table("t", definition);
+      new Transaction(overlay, now, 1, 2 ** 20).table("t", definition);
     const earlier = openAt(0, table());
     earlier.set("earlier", tea, { ttlMs });
     earlier.update("earlier", mug);
-    updateCatalog(new OverlayTransaction(overlay, 0, 1, 2 ** 20), (catalog) => {
+    updateCatalog(new Transaction(overlay, 0, 1, 2 ** 20), (catalog) => {
       addTable(catalog, "t").ttlMs = 1_000;
     });
     const rows = openAt(0);

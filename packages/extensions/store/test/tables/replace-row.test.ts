@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { TableBinding } from "../../src/data/tables/row-table.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
-import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
+import { Transaction } from "../../src/execution/executor/transaction.js";
 import { table } from "../../src/index.js";
 import { editRows } from "../../src/node/admin/edit-rows.js";
 import { importRow } from "../../src/node/admin/import-rows.js";
@@ -10,8 +10,8 @@ import { createManualLog } from "../support/manual-log.js";
 /** Opens a table at the time `now`. Its row "a" was given `ttlMs` at the time 0. */
 function open(ttlMs: number, now: number, binding: TableBinding = table()) {
   const overlay = new Overlay(createManualLog().machine);
-  new OverlayTransaction(overlay, 0, 1, 2 ** 20).table("t").insert("a", null, { ttlMs });
-  const tx = new OverlayTransaction(overlay, now, 2, 2 ** 20);
+  new Transaction(overlay, 0, 1, 2 ** 20).table("t").insert("a", null, { ttlMs });
+  const tx = new Transaction(overlay, now, 2, 2 ** 20);
   return { tx, rows: tx.table("t", binding) };
 }
 

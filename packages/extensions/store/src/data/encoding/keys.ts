@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import { formatValue } from "@octopii/common";
-import { StoreError } from "../../definition/errors.js";
-import type { Key } from "../../definition/table.js";
+import { createTooLargeError, createValueError, type StoreError } from "../../definition/errors.js";
+import type { Key, Selection } from "../../definition/table.js";
 
 // A row key is the table's name, a zero byte, and the key. Each part of the key starts with a tag:
 // - a number is 8 bytes of IEEE 754, transformed so that byte order is numeric order;
@@ -32,7 +32,7 @@ export function encodeKey(table: string, key: Key): string {
     encoded += tupleTag;
     for (const part of key) encoded += encodePart(table, part);
   } else encoded += encodePart(table, key);
-  if (encoded.length > maxKeyBytes) throw createTooLargeError(table);
+  if (encoded.length > maxKeyBytes) throw createKeySizeError(table);
   return encoded;
 }
 
@@ -74,8 +74,9 @@ export function getPrefixRange(table: string, prefix?: Key): [from: string, to: 
 export function validateBounds(table: string, options: object, names: readonly string[]): void {
   for (const name of names) {
     if (!(name in options) || (options as Record<string, unknown>)[name] !== undefined) continue;
-    const message = `The ${name} for table ${table} is undefined. Pass a key, or leave the option out to select rows without that bound.`;
-    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+    throw createValueError(
+      `The ${name} for table ${table} is undefined. Pass a key, or leave the option out to select rows without that bound.`,
+    );
   }
 }
 
@@ -86,19 +87,16 @@ export function validateBounds(table: string, options: object, names: readonly s
  */
 export function validateOpenRange(
   table: string,
-  { gt, gte, lt, lte }: Partial<Record<"gt" | "gte" | "lt" | "lte", unknown>>,
+  { gt, gte, lt, lte }: Selection<unknown, unknown, unknown>,
 ): void {
   const lower = gt ?? gte;
   const upper = lt ?? lte;
   if (lower !== undefined && upper !== undefined) return;
   if (!Array.isArray(lower ?? upper)) return;
-  const message = `A range of table ${table} has a tuple bound on one side and no prefix, so it would also select rows with other leading values. Pass the values that must match as prefix, or the prefix [] for all rows.`;
-  throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+  throw createValueError(
+    `A range of table ${table} has a tuple bound on one side and no prefix, so it would also select rows with other leading values. Pass the values that must match as prefix, or the prefix [] for all rows.`,
+  );
 }
-
-/** Whether a bound is `""` at the start of a string prefix, as on the first page of a loop. */
-export const isOpenStart = (name: string, bound: unknown, prefix: unknown): boolean =>
-  bound === "" && typeof prefix === "string" && (name === "gt" || name === "gte");
 
 /** The error for the bound `name` of a range, if it does not start with the range's prefix. */
 export function createPrefixError(table: string, name: string, prefix: unknown): StoreError {
@@ -106,19 +104,18 @@ export function createPrefixError(table: string, name: string, prefix: unknown):
   const form = Array.isArray(prefix)
     ? `{ prefix: [${parts.join(", ")}], ${name}: [${[...parts, "value"].join(", ")}] }`
     : `{ prefix: ${parts[0]}, ${name}: ${parts[0]} + value }`;
-  const message = `The bound ${name} for table ${table} does not start with the prefix, so it would select all of the prefix's rows or none. Repeat the prefix in the bound, as in ${form}.`;
-  return new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+  return createValueError(
+    `The bound ${name} for table ${table} does not start with the prefix, so it would select all of the prefix's rows or none. Repeat the prefix in the bound, as in ${form}.`,
+  );
 }
 
 /** @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`. */
 export function encodePart(table: string, part: unknown): string {
   if (typeof part === "number" && !Number.isNaN(part)) return encodeNumber(part);
-  if (typeof part === "string" && part.length > maxKeyBytes) throw createTooLargeError(table);
+  if (typeof part === "string" && part.length > maxKeyBytes) throw createKeySizeError(table);
   if (typeof part === "string" && isPlain(part)) return `${stringTag}${part}\0`;
-  if (typeof part === "string" && !/\p{Surrogate}/u.test(part))
-    return `${stringTag}${encodeString(part)}\0`;
-  throw new StoreError(
-    "OCTOPII_STORE_INVALID_VALUE",
+  if (typeof part === "string" && part.isWellFormed()) return `${stringTag}${encodeString(part)}\0`;
+  throw createValueError(
     `A key of table ${table} contains ${formatValue(part)}. Use a well-formed string, a number other than NaN, or an array of those.`,
   );
 }
@@ -157,8 +154,7 @@ function flip(isNegative: boolean): void {
   if (isNegative) float.setInt32(4, ~float.getInt32(4));
 }
 
-const createTooLargeError = (table: string): StoreError =>
-  new StoreError(
-    "OCTOPII_TOO_LARGE",
+const createKeySizeError = (table: string): StoreError =>
+  createTooLargeError(
     `A key of table ${table} exceeds ${maxKeyBytes} bytes, including the table's name. Use a shorter key, such as a hash.`,
   );

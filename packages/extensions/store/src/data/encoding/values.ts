@@ -1,7 +1,7 @@
 import { describeCause } from "@octopii/common";
 import { createStoredCodec } from "@octopii/core/internal";
 import type { Codec } from "@octopii/rpc";
-import { StoreError } from "../../definition/errors.js";
+import { createValueError } from "../../definition/errors.js";
 
 /** The limits bound the stack and the memory that decoding one value needs. */
 export const valueLimits = { maxDepth: 256, maxItems: 1_000_000 } as const;
@@ -23,7 +23,7 @@ export function encodeValue(
     return codec.encode(value);
   } catch (cause) {
     const message = `${subject} cannot be encoded: ${describeCause(cause)}.`;
-    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message, { cause });
+    throw createValueError(message, { cause });
   }
 }
 

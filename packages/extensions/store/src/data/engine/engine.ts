@@ -48,3 +48,23 @@ export interface Engine extends EngineReader {
    */
   readonly persistence?: StatePersistence;
 }
+
+/**
+ * Counts the rows with `from <= key < to`, up to a positive `limit`. Iterates over them if the
+ * engine does not implement `count`.
+ */
+export function countRows(reader: EngineReader, from: string, to: string, limit: number): number {
+  if (reader.count !== undefined) return reader.count(from, to, limit);
+  let count = 0;
+  for (const _row of reader.range(from, to, false, true)) if (++count === limit) break;
+  return count;
+}
+
+/** Reads the value that a write replaces. See {@link EngineReader.peek}. */
+export const peekRow = (reader: EngineReader, key: string): Uint8Array | undefined =>
+  reader.peek === undefined ? reader.get(key) : reader.peek(key);
+
+/** The input of a restore that empties an engine. */
+export async function* noRows(): AsyncGenerator<never> {
+  yield* [];
+}

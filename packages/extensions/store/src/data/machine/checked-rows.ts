@@ -1,12 +1,9 @@
 import { createFastHashBytes, describeCause, hashText } from "@octopii/common";
 import loadXxhash from "xxhash-wasm";
-import { StoreError } from "../../definition/errors.js";
+import { createUnavailableError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
-import { countRows } from "../engine/count-rows.js";
-import type { Engine, EngineReader } from "../engine/engine.js";
-import { RowSnapshots } from "./row-snapshots.js";
-
-type Row = [string, Uint8Array];
+import { countRows, type Engine, type EngineReader, peekRow } from "../engine/engine.js";
+import { type Row, RowSnapshots } from "./row-snapshots.js";
 
 /** What one call of `scrub` reads: about 3,000 small rows, in a few milliseconds. */
 const scrubBytes = 512 * 1024;
@@ -105,7 +102,7 @@ export class CheckedRows implements EngineReader {
       this.#damage === null && !this.isRepairing
         ? "This node is loading a snapshot. Retry the call."
         : "This node's rows are damaged, and it is rebuilding them. Retry the call.";
-    throw new StoreError("OCTOPII_UNAVAILABLE", message);
+    throw createUnavailableError(message);
   }
 
   /** Runs `read`, but returns undefined instead of throwing if the rows are damaged. */
@@ -141,7 +138,7 @@ export class CheckedRows implements EngineReader {
   peek(key: string): Uint8Array | undefined {
     this.expectReadable();
     try {
-      return this.#engine.peek === undefined ? this.#engine.get(key) : this.#engine.peek(key);
+      return peekRow(this.#engine, key);
     } catch (error) {
       return this.#fail(error);
     }
@@ -227,7 +224,7 @@ export class CheckedRows implements EngineReader {
     this.expectReadable();
     const snapshots = this.#snapshots;
     const fail = (description: string): never => {
-      throw new StoreError("OCTOPII_UNAVAILABLE", `The store cannot be copied: ${description}.`);
+      throw createUnavailableError(`The store cannot be copied: ${description}.`);
     };
     const report = (description: string): never => {
       if (this.isOpen) this.#report(description);

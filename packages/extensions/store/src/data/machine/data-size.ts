@@ -1,5 +1,5 @@
 import type { Write } from "../encoding/rows.js";
-import type { EngineReader } from "../engine/engine.js";
+import { type EngineReader, peekRow } from "../engine/engine.js";
 
 // Defines the data size that the quota limits. It counts the application's rows with their index
 // entries and expiries, the inputs of timers, jobs and dead letters, and idempotency keys. Other
@@ -34,10 +34,7 @@ export const maxToleratedGrowthBytes: number = 64 * 1024;
 
 /** Returns by how many bytes a write changes the size of the data in `reader`. */
 export function measureGrowth(reader: EngineReader, write: Write): number {
-  const { key } = write;
-  if (!isCounted(key)) return 0;
-  const previous = reader.peek === undefined ? reader.get(key) : reader.peek(key);
-  return measureChange(write, previous?.length);
+  return isCounted(write.key) ? measureChange(write, peekRow(reader, write.key)?.length) : 0;
 }
 
 /** Like {@link measureGrowth}, for a write that replaces a value of the given length. */

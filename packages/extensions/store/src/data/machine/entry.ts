@@ -34,6 +34,10 @@ const formatVersion = 1;
 export const maxEntryHeaderBytes: number = 1 + 2 * 65 + 3 * 8;
 export const transactionHeaderBytes = 12;
 
+/** Returns how many bytes of rows one transaction may write. */
+export const getMaxWriteBytes = (maxEntryBytes: number): number =>
+  maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+
 /** Whether an entry writes one of the given row keys, which must belong to system tables. */
 export function writesAny({ transactions }: StoreEntry, keys: readonly string[]): boolean {
   for (const { writes } of transactions)

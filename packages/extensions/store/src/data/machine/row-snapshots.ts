@@ -1,7 +1,7 @@
 import { endOfKeys, getPrefixRange, getTableName } from "../encoding/keys.js";
-import type { Engine } from "../engine/engine.js";
+import { type Engine, peekRow } from "../engine/engine.js";
 
-type Row = [string, Uint8Array];
+export type Row = [string, Uint8Array];
 
 // A snapshot reads the live rows in key order. Before a write changes a row that it has not
 // reached, the row's old value is saved in the engine, under a key after all rows. The snapshot
@@ -84,7 +84,7 @@ export class RowSnapshots {
       if (key < cursor.from || key >= this.#getTableEnd(cursor, getTableName(key))) continue;
       value ??= previous === undefined ? absent : new Uint8Array(previous);
       const savedKey = cursor.prefix + key;
-      if (this.#peek(savedKey) !== undefined) continue;
+      if (peekRow(this.#engine, savedKey) !== undefined) continue;
       this.#engine.put(savedKey, value);
       cursor.savedRows++;
     }
@@ -133,10 +133,6 @@ export class RowSnapshots {
       tableEnds.set(table, end);
     }
     return end;
-  }
-
-  #peek(key: string): Uint8Array | undefined {
-    return this.#engine.peek === undefined ? this.#engine.get(key) : this.#engine.peek(key);
   }
 
   /** Reads about `maxBytes` of a range. `end` is the end of the part that they cover. */

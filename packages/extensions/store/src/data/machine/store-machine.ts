@@ -10,7 +10,7 @@ import {
   validateRows,
 } from "../encoding/structures.js";
 import { encodeValue, readValue } from "../encoding/values.js";
-import type { Engine, EngineReader } from "../engine/engine.js";
+import { type Engine, noRows } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
@@ -58,7 +58,7 @@ export interface HistorySummary {
 export interface MachineListener {
   /** The entry's values are views of the log entry. Copy the ones that you keep. */
   onApplied(entry: StoreEntry, encoded: Uint8Array): void;
-  onRestored(): void;
+  onRestored?(): void;
 }
 
 export const headKey: string = encodeKey("$head", 0);
@@ -276,7 +276,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   }
 
   reset(): Promise<void> {
-    return this.restore(noChunks());
+    return this.restore(noRows());
   }
 
   #saveHead(): void {
@@ -291,10 +291,10 @@ export class StoreMachine implements EmbeddedStateMachine {
   #loadHead(): void {
     this.#resetCaches();
     this.rows.applying(() => {
-      this.#head = readHead(this.rows);
+      this.#head = { ...createEmptyHead(), ...readValue<Head>(this.rows, headKey) };
       this.#savedHead = this.#head;
       this.#headRow = this.rows.get(headKey);
-      for (const listener of this.#listeners) listener.onRestored();
+      for (const listener of this.#listeners) listener.onRestored?.();
     });
   }
 
@@ -335,14 +335,6 @@ export class StoreMachine implements EmbeddedStateMachine {
       rows.isOpen = true;
     }
   }
-}
-
-async function* noChunks(): AsyncGenerator<Uint8Array, void, void> {
-  yield* [];
-}
-
-function readHead(reader: EngineReader): Head {
-  return { ...createEmptyHead(), ...readValue<Head>(reader, headKey) };
 }
 
 function parseEntry(command: Uint8Array): StoreEntry {

@@ -10,7 +10,7 @@ import type { StoredBackfill } from "../machine/catalog.js";
 import { hashRowSchema } from "./hash-schema.js";
 import { getProgressKey } from "./index-entries.js";
 import { isList, listStripped } from "./inspect-row.js";
-import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
+import { addTable, type RowAccess, type RowTarget, updateCatalog } from "./row-access.js";
 import { hasSameValues } from "./validate-row.js";
 
 // A write stores the schema's output, so only a row that other code has written can lack a default.
@@ -115,7 +115,7 @@ export function fillDefaults(
  */
 export function readWithDefaults(
   access: RowAccess,
-  { table, rowKey, schema }: { table: string; rowKey: string; schema: StandardSchema },
+  { table, rowKey, schema }: RowTarget,
   stored: Uint8Array,
   mayWait: boolean,
 ): unknown {

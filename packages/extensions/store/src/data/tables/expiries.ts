@@ -1,4 +1,4 @@
-import { StoreError } from "../../definition/errors.js";
+import { createTooLargeError } from "../../definition/errors.js";
 import { type Expiry, readExpiry } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, encodePart, getPrefixRange, maxKeyBytes } from "../encoding/keys.js";
 import type { Catalog, DefaultTtl } from "../machine/catalog.js";
@@ -69,8 +69,9 @@ export function extendRow(access: RowAccess, table: string, rowKey: string, expi
 function getExpiryKey(table: string, rowKey: string, expiresAt: number): string {
   const maxBytes = maxKeyBytes - expiryPrefixBytes;
   if (rowKey.length <= maxBytes) return encodeKey(expiriesTable, expiresAt) + rowKey;
-  const message = `A key of table ${table} exceeds ${maxBytes} bytes, the limit for a row with a TTL. Use a shorter key, such as a hash.`;
-  throw new StoreError("OCTOPII_TOO_LARGE", message);
+  throw createTooLargeError(
+    `A key of table ${table} exceeds ${maxBytes} bytes, the limit for a row with a TTL. Use a shorter key, such as a hash.`,
+  );
 }
 
 const getExtendedPrefix = (table: string): string => `${extendedTable}\0${table}\0`;

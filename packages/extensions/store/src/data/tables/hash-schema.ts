@@ -2,37 +2,32 @@ import { createHash } from "node:crypto";
 import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 
-/** Describing a schema can take milliseconds, and each job needs the hash. */
-const schemaHashes = new WeakMap<StandardSchema, string>();
+type HashSchema = (schema: StandardSchema | undefined) => string;
+
+/** Describing a schema can take milliseconds, and each job needs the hash, so this caches it. */
+function hashOnce(describe: (schema: StandardSchema) => string): HashSchema {
+  const hashes = new WeakMap<StandardSchema, string>();
+  return (schema) => {
+    if (schema === undefined) return "";
+    if (!hashes.has(schema))
+      hashes.set(schema, createHash("sha256").update(describe(schema)).digest("hex").slice(0, 16));
+    return hashes.get(schema) as string;
+  };
+}
 
 /**
  * Returns a hash of a schema's structure, or "" without a schema. It leaves out functions, such as
  * refinements, so that it is the same in every bundle.
  */
-export function hashSchema(schema: StandardSchema | undefined): string {
-  if (schema === undefined) return "";
-  if (!schemaHashes.has(schema)) {
-    const hash = createHash("sha256").update(describeSchema(schema)).digest("hex");
-    schemaHashes.set(schema, hash.slice(0, 16));
-  }
-  return schemaHashes.get(schema) as string;
-}
-
-const rowSchemaHashes = new WeakMap<StandardSchema, string>();
+export const hashSchema: HashSchema = hashOnce(describeSchema);
 
 /**
  * Like {@link hashSchema}, for a table. It also changes if an optional field gets a default, which
  * some libraries show only in the output's structure, or in a property that was undefined.
  */
-export function hashRowSchema(schema: StandardSchema): string {
-  let hash = rowSchemaHashes.get(schema);
-  if (hash === undefined) {
-    const text = describeSchema(schema, "input", true) + describeSchema(schema, "output", true);
-    hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
-    rowSchemaHashes.set(schema, hash);
-  }
-  return hash;
-}
+export const hashRowSchema: HashSchema = hashOnce(
+  (schema) => describeSchema(schema, "input", true) + describeSchema(schema, "output", true),
+);
 
 /** Whether a schema shows nothing but its function, so that its hash never changes. */
 export const isOpaque = (schema: StandardSchema): boolean =>

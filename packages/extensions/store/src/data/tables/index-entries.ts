@@ -2,7 +2,12 @@ import { createHash } from "node:crypto";
 import { types } from "node:util";
 import { formatValue } from "@octopii/common";
 import type { IndexValue } from "../../definition/define-table.js";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import {
+  createTooLargeError,
+  createValueError,
+  isStoreError,
+  type StoreError,
+} from "../../definition/errors.js";
 import type { IndexStatus } from "../../definition/table.js";
 import {
   decodeKey,
@@ -85,11 +90,11 @@ function listIndexValues(table: string, { name, fields }: StoredIndex, row: unkn
   if (position < 0) return [values];
   const items = values[position] ?? [];
   const subject = `Index ${name} of table ${table} needs an array for ${fields[position]}`;
-  if (!Array.isArray(items))
-    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", `${subject}, not ${formatValue(items)}.`);
+  if (!Array.isArray(items)) throw createValueError(`${subject}, not ${formatValue(items)}.`);
   if (items.length > maxItems) {
-    const message = `${subject} of at most ${maxItems} items, not ${items.length}. Move them to a table of their own.`;
-    throw new StoreError("OCTOPII_TOO_LARGE", message);
+    throw createTooLargeError(
+      `${subject} of at most ${maxItems} items, not ${items.length}. Move them to a table of their own.`,
+    );
   }
   return (items.length > 0 ? items : [null]).map((item) => values.with(position, item ?? null));
 }
@@ -106,23 +111,23 @@ export function encodeValues(
   let encoded = getEntryPrefix(index.id);
   for (const [position, value] of values.entries()) {
     if (typeof value === "string" && value.length > maxKeyBytes)
-      throw createTooLargeError(table, index);
+      throw createEntrySizeError(table, index);
     const part = encodeIndexValue(table, value as IndexValue);
     if (part === null) {
-      const message = `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean or a date. For no value, store null and look up \`missing\`.`;
-      throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+      throw createValueError(
+        `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean or a date. For no value, store null and look up \`missing\`.`,
+      );
     }
     encoded += part;
   }
-  if (encoded.length > maxKeyBytes) throw createTooLargeError(table, index);
+  if (encoded.length > maxKeyBytes) throw createEntrySizeError(table, index);
   return encoded;
 }
 
 function encodeIndexValue(table: string, value: IndexValue): string | null {
   if (value === null) return nullTag;
   if (typeof value === "boolean") return value ? trueTag : falseTag;
-  if (typeof value === "string")
-    return /\p{Surrogate}/u.test(value) ? null : encodePart(table, value);
+  if (typeof value === "string") return value.isWellFormed() ? encodePart(table, value) : null;
   const isDate = types.isDate(value);
   const number = isDate ? value.getTime() : value;
   if (typeof number !== "number" || Number.isNaN(number)) return null;
@@ -149,17 +154,43 @@ export function toIndexEntries(
   try {
     for (const values of listIndexValues(table, index, row)) {
       const key = encodeValues(table, index, values) + (isExclusive(index, values) ? "" : pointer);
-      if (key.length > maxKeyBytes) return createTooLargeError(table, index);
+      if (key.length > maxKeyBytes) return createEntrySizeError(table, index);
       if (!entries.has(key)) bytes += key.length + pointer.length;
       entries.set(key, values);
     }
     if (bytes <= maxRowEntryBytes) return entries;
-    const message = `A row's entries in index ${index.name} of table ${table} exceed ${maxRowEntryBytes} bytes. Use fewer or shorter items, or a shorter key.`;
-    return new StoreError("OCTOPII_TOO_LARGE", message);
+    return createTooLargeError(
+      `A row's entries in index ${index.name} of table ${table} exceed ${maxRowEntryBytes} bytes. Use fewer or shorter items, or a shorter key.`,
+    );
   } catch (error) {
     if (isStoreError(error)) return error;
     throw error;
   }
+}
+
+/** Like {@link toIndexEntries}. A row that is absent or cannot be indexed has no entries. */
+export function listEntries(
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  row: unknown,
+): IndexEntries {
+  const entries = row === undefined ? undefined : toIndexEntries(table, index, rowKey, row);
+  return entries instanceof Map ? entries : new Map();
+}
+
+/** Returns the entries with unique values that `row` has, and that `previous` did not have. */
+export function listClaims(
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  row: unknown,
+  previous?: unknown,
+): [entryKey: string, values: unknown[]][] {
+  const held = listEntries(table, index, rowKey, previous);
+  return [...listEntries(table, index, rowKey, row)].filter(
+    ([key, values]) => isExclusive(index, values) && !held.has(key),
+  );
 }
 
 /** Returns the key of the row that an entry points to, or undefined if the entry does not exist. */
@@ -231,8 +262,7 @@ export function getIndexStatus(access: RowAccess, table: string, index: StoredIn
 
 export const formatRowKey = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));
 
-const createTooLargeError = (table: string, { name }: StoredIndex): StoreError =>
-  new StoreError(
-    "OCTOPII_TOO_LARGE",
+const createEntrySizeError = (table: string, { name }: StoredIndex): StoreError =>
+  createTooLargeError(
     `An entry of index ${name} of table ${table} exceeds ${maxKeyBytes} bytes, including the row's key. Index a shorter field, such as a hash.`,
   );

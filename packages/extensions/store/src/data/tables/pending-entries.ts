@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from "node:util";
-import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
 import type { StoredIndex } from "../machine/catalog.js";
@@ -9,18 +8,16 @@ import {
   formatRowKey,
   isExclusive,
   isPresent,
-  toIndexEntries,
+  listClaims,
+  listEntries,
   toRowKey,
 } from "./index-entries.js";
-import type { RowAccess } from "./row-access.js";
+import type { RowAccess, RowTarget } from "./row-access.js";
 
 // An index lists a row that lacks a new default under a missing value, until a backfill writes the
 // default. These checks make a call wait if such a row would change its result. Other calls go on.
 
-interface Target {
-  readonly table: string;
-  readonly schema: StandardSchema;
-}
+type Target = Omit<RowTarget, "rowKey">;
 
 /** More than one, because a row may be invalid, or be a variant of a union without the default. */
 const maxSampledRows = 8;
@@ -39,7 +36,7 @@ export function expectEntries(
   const skippedRows = getBackfill(access, table, schema)?.skippedRows;
   if (skippedRows === 0 || !access.mayWait) return;
   // No caller has seen a random value that is not written yet, so it cannot name one row by it.
-  const namesRow = prefix.length === index.fields.length && isExclusive(index, [...prefix]);
+  const namesRow = prefix.length === index.fields.length && isExclusive(index, prefix);
   const matchesVolatile = skippedRows === undefined && !namesRow;
   const rowKey = findPendingRow(access, target, index, prefix, matchesVolatile);
   if (rowKey === undefined) return;
@@ -54,21 +51,14 @@ export function expectEntries(
  * Checks a write of `row`. An older row may have the same unique values once it has its defaults.
  * @throws {StoreError} `INDEX_NOT_READY`.
  */
-export function expectUnclaimed(
-  access: RowAccess,
-  target: Target,
-  rowKey: string,
-  row: unknown,
-): void {
-  const { table, schema } = target;
+export function expectUnclaimed(access: RowAccess, target: RowTarget, row: unknown): void {
+  const { table, rowKey, schema } = target;
   if (!access.mayWait || getBackfill(access, table, schema)?.skippedRows !== undefined) return;
   for (const index of access.catalog.tables.get(table)?.indexes ?? []) {
     if (!index.isUnique || index.state !== "ready") continue;
     const stored = isPresent(access, rowKey) ? access.reader.get(rowKey) : undefined;
     const before = stored && fillDefaults(schema, access.getStructures(table), stored)?.row;
-    const held = listEntries(table, index, rowKey, before);
-    for (const [key, values] of listEntries(table, index, rowKey, row)) {
-      if (held.has(key) || !isExclusive(index, values)) continue;
+    for (const [, values] of listClaims(table, index, rowKey, row, before)) {
       const rival = findPendingRow(access, target, index, values, false);
       if (rival !== undefined)
         throw awaitRow(access, rival, `Index ${index.name} needs a new default`);
@@ -107,7 +97,7 @@ function findPendingRow(
     return isMoved;
   };
   if (head.includes(null)) {
-    const from = encodeValues(table, index, [...head]);
+    const from = encodeValues(table, index, head);
     let sampled = 0;
     for (const [, pointer] of access.reader.range(from, from + endOfKeys, false)) {
       if (++sampled > maxSampledRows || head.length < prefix.length) break;
@@ -126,9 +116,4 @@ function findPendingRow(
     if (rowKey !== undefined) return rowKey;
   }
   return undefined;
-}
-
-function listEntries(table: string, index: StoredIndex, rowKey: string, row: unknown) {
-  const entries = row === undefined ? undefined : toIndexEntries(table, index, rowKey, row);
-  return entries instanceof Map ? entries : new Map<string, unknown[]>();
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { hasFields } from "@octopii/common";
-import { StoreError } from "../../definition/errors.js";
+import { createValueError } from "../../definition/errors.js";
 
 type Fields = Record<string, unknown>;
 
@@ -50,13 +50,15 @@ export class UpdateGuard {
       .get(changes)
       ?.find((name) => changes[name] === undefined && stored[name] !== undefined);
     if (removed !== undefined) {
-      const message = `update() of table ${table} got a row from which the command has removed ${removed}, and would keep the stored value. To remove that field, call set() or pass \`missing\` for it. To keep it, pass only the changed fields.`;
-      throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+      throw createValueError(
+        `update() of table ${table} got a row from which the command has removed ${removed}, and would keep the stored value. To remove that field, call set() or pass \`missing\` for it. To keep it, pass only the changed fields.`,
+      );
     }
     const overwritten = this.#defaults && this.#findOverwritten(stored, changes);
     if (overwritten === undefined) return;
-    const message = `update() of table ${table} would overwrite ${overwritten} with a value that the input's schema added and the caller did not send. Make that field of the input optional, without a default. If the value is intended, set it in the handler.`;
-    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+    throw createValueError(
+      `update() of table ${table} would overwrite ${overwritten} with a value that the input's schema added and the caller did not send. Make that field of the input optional, without a default. If the value is intended, set it in the handler.`,
+    );
   }
 
   /** Returns the path of a stored value that `changes` replaces with a default of the input. */

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { hasFields, isKept, type Path } from "@octopii/common";
-import type { StandardSchema } from "@octopii/rpc";
-import { createValueError } from "../../definition/validate.js";
+import { createIssuesError } from "../../definition/validate.js";
 import { getRowExpiry } from "./expiries.js";
 import {
   inspectRow,
@@ -12,14 +11,7 @@ import {
   listStripped,
   toPattern,
 } from "./inspect-row.js";
-import type { RowAccess } from "./row-access.js";
-
-/** The row that a write replaces, and the schema of the running code. */
-interface Target {
-  readonly table: string;
-  readonly rowKey: string;
-  readonly schema: StandardSchema;
-}
+import type { RowAccess, RowTarget } from "./row-access.js";
 
 const repairRemedy =
   "The stored row does not fit the schema either. Repair it in this write, delete it, or deploy a schema that accepts it.";
@@ -33,7 +25,7 @@ const repairRemedy =
  * would therefore turn off other rules.
  * @throws {StoreError} `INVALID_VALUE`.
  */
-export function validateRow(access: RowAccess, target: Target, value: unknown): unknown {
+export function validateRow(access: RowAccess, target: RowTarget, value: unknown): unknown {
   const { table, schema } = target;
   const { output, issues, unknownFields } = inspectRow(table, schema, value);
   if (issues.length === 0 && unknownFields.length === 0) return output;
@@ -41,10 +33,10 @@ export function validateRow(access: RowAccess, target: Target, value: unknown): 
   const subject = `Table ${table}`;
   const replaced = inspectReplaced(access, target);
   if (issues.length > 0)
-    throw createValueError(subject, issues, replaced.isValid ? "" : repairRemedy);
+    throw createIssuesError(subject, issues, replaced.isValid ? "" : repairRemedy);
   const refuse = (paths: readonly Path[], message: string): void => {
     const found = paths.map((path) => ({ path, message }));
-    if (found.length > 0) throw createValueError(subject, found);
+    if (found.length > 0) throw createIssuesError(subject, found);
   };
   const names = new Set(replaced.foreignFields.map((path) => path.at(-1)));
   const isForeign = (name: unknown) => names.has(name) || access.foreignFields?.has(name);
@@ -62,7 +54,7 @@ export function validateRow(access: RowAccess, target: Target, value: unknown): 
 
 function inspectReplaced(
   access: RowAccess,
-  { table, rowKey, schema }: Target,
+  { table, rowKey, schema }: RowTarget,
 ): { isValid: boolean; foreignFields: readonly Path[] } {
   const structures = access.getStructures(table);
   const stored = access.reader.get(rowKey, true);

@@ -1,7 +1,6 @@
 import { keepWrite, type WriteKeeper } from "@octopii/common";
 import type { TableBinding } from "../../data/tables/row-table.js";
-import { addKeptWrite } from "./kept-writes.js";
-import type { ReadTransaction, Transaction } from "./transaction.js";
+import type { ReadTransaction } from "./transaction.js";
 
 const transactionOf = Symbol("transaction");
 
@@ -15,8 +14,7 @@ export function defineDatabase(tables: readonly [string, TableBinding][]): Datab
       this[transactionOf] = tx;
     }
     [keepWrite](write: () => void): void {
-      // A query has no `keptWrites`, and its `write` throws.
-      addKeptWrite(this[transactionOf] as Transaction, write);
+      this[transactionOf].keepWrite(write);
     }
   }
   for (const [name, definition] of tables) {

@@ -1,25 +1,21 @@
-import { describeCause, isObject, TurnShortcut, toHex } from "@octopii/common";
+import { describeCause, objectOrEmpty, TurnShortcut, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
 import {
   type EntryTransaction,
   encodeEntry,
+  getMaxWriteBytes,
   maxEntryHeaderBytes,
   type RequestSummary,
   type StoreEntry,
   transactionHeaderBytes,
 } from "../../data/machine/entry.js";
 import { isDiscarded, type StoreMachine } from "../../data/machine/store-machine.js";
-import { StoreError } from "../../definition/errors.js";
+import { createUnavailableError, StoreError } from "../../definition/errors.js";
 import { FairQueue, type Queued } from "./fair-queue.js";
 import { Overlay } from "./overlay.js";
 import type { StoreClock } from "./store-clock.js";
-import {
-  OverlayTransaction,
-  reservedFlow,
-  type Submitter,
-  type Transaction,
-} from "./transaction.js";
+import { reservedFlow, Transaction } from "./transaction.js";
 
 /**
  * The most transactions that may wait. Further ones fail with `BUSY`. Those in the caller's flow
@@ -109,7 +105,7 @@ interface PendingEntry extends StoreEntry {
  *
  * Transactions wait in the flows of a `FairQueue`, which share the leader's time equally.
  */
-export class Executor implements Submitter {
+export class Executor {
   /** The number of event-loop turns in which transactions have run. */
   turns = 0;
   /** The total time of those turns, in milliseconds, with the encoding of results and entries. */
@@ -192,6 +188,13 @@ export class Executor implements Submitter {
     for (const queued of this.#drop(0)) queued.reject(createError("unknown"));
   }
 
+  /**
+   * Runs `work`, possibly more than once, and settles when its entry is applied. A throw rolls
+   * back.
+   * @param flow - The work of one flow runs in order. Flows with work share the leader equally, so
+   *   a backlog in one does not delay another. Default: the flow of the store's own transactions.
+   * @throws {StoreError} `BUSY`, `UNAVAILABLE` or `CLOSED`.
+   */
   submit<T>(work: (tx: Transaction) => T, flow?: string): Promise<T> {
     return new Promise((resolve, reject) => this.enqueue(work, resolve, reject, flow));
   }
@@ -321,22 +324,15 @@ export class Executor implements Submitter {
     return entry;
   }
 
-  #run(queued: QueuedTransaction, { time, revision, requests }: PendingEntry): OverlayTransaction {
-    const maxBytes =
-      this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+  #run(queued: QueuedTransaction, { time, revision, requests }: PendingEntry): Transaction {
+    const maxBytes = getMaxWriteBytes(this.maxEntryBytes);
     // Measuring growth costs a read for each write, so do it only with a quota or while space is
     // short. An infinite step is never tolerated, so this call detects any shortage.
     const isLimited =
       this.#dependencies.hasQuota === true ||
       this.#getNoSpaceReason(queued.flow, 0, Infinity) !== null;
     const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, queued.flow) : null;
-    const tx = new OverlayTransaction(
-      this.#overlay,
-      time,
-      revision + 1,
-      maxBytes,
-      getNoSpaceReason,
-    );
+    const tx = new Transaction(this.#overlay, time, revision + 1, maxBytes, getNoSpaceReason);
     tx.requests = requests;
     try {
       queued.result = queued.work(tx);
@@ -352,10 +348,7 @@ export class Executor implements Submitter {
     if (tx.isTorn) {
       tx.rollBack(0);
       this.#rebuildOverlay();
-      queued.result = new StoreError(
-        "OCTOPII_UNAVAILABLE",
-        "The leader paused during a write. Retry.",
-      );
+      queued.result = createUnavailableError("The leader paused during a write. Retry.");
       queued.hasThrown = true;
     }
     tx.close();
@@ -390,7 +383,7 @@ export class Executor implements Submitter {
       },
       (error: unknown) => {
         const index = this.#inFlight.indexOf(entry);
-        const outcome = isObject(error) && error.outcome === "failed" ? "failed" : "unknown";
+        const outcome = objectOrEmpty(error).outcome === "failed" ? "failed" : "unknown";
         if (index >= 0) this.#abandon(index, outcome, error);
       },
     );
@@ -445,7 +438,7 @@ export class Executor implements Submitter {
     const advice = outcome === "failed" ? "Retry it." : "It may have been applied.";
     const message = `The leader could not commit the command: ${describeCause(cause)}. ${advice}`;
     for (const queued of this.#drop(index))
-      queued.reject(new StoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause }));
+      queued.reject(createUnavailableError(message, { outcome, cause }));
   }
 
   #failQueue(createError: () => StoreError): void {
@@ -456,7 +449,4 @@ export class Executor implements Submitter {
 
 /** The error for work that did not run, because this node does not execute commands. */
 export const createNotLeaderError = (): StoreError =>
-  new StoreError(
-    "OCTOPII_UNAVAILABLE",
-    "This node does not execute commands now. Retry on the leader.",
-  );
+  createUnavailableError("This node does not execute commands now. Retry on the leader.");

@@ -1,5 +1,6 @@
 import { describeCause, shorten } from "@octopii/common";
 import {
+  createHandlerError,
   isExpiryBacklog,
   isStoreError,
   StoreError,
@@ -7,9 +8,6 @@ import {
   StoreRejection,
 } from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
-
-export const createHandlerError = (message: string, options?: ErrorOptions): StoreError =>
-  new StoreError("OCTOPII_HANDLER_FAILED", message, options);
 
 /** Runs a handler, and converts its errors, and a rejection that it returns, for the caller. */
 export function convertErrors(subject: string, run: () => unknown): unknown {

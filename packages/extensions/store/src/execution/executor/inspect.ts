@@ -6,7 +6,7 @@ import type { ReadonlyDatabase } from "../../definition/context.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import type { TypesOf } from "../../definition/store.js";
 import type { Key } from "../../definition/table.js";
-import { ReadView } from "./transaction.js";
+import { ReadTransaction } from "./transaction.js";
 
 /**
  * Returns a live, read-only view of the tables in an engine, for tests and tools. It has no limit
@@ -23,7 +23,7 @@ export function readTables<D extends ModuleDefinition>(
     },
   };
   // The time and the revision are 0. At that time, no row has expired.
-  const view = new ReadView(source, 0, 0);
+  const view = new ReadTransaction(source, 0, 0);
   const tables = Object.entries(definition.tables).map(([name, one]) => [
     name,
     view.table(name, one),

@@ -1,8 +1,7 @@
 import { getPrefixRange, getTableName } from "../../data/encoding/keys.js";
 import type { Write } from "../../data/encoding/rows.js";
 import { readStructures, type Structures } from "../../data/encoding/structures.js";
-import { countRows } from "../../data/engine/count-rows.js";
-import type { EngineReader } from "../../data/engine/engine.js";
+import { countRows, type EngineReader, peekRow } from "../../data/engine/engine.js";
 import { createTree, scanTree, type Tree } from "../../data/engine/tree.js";
 import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 import { timeOffsetKey } from "../../data/machine/store-machine.js";
@@ -27,6 +26,12 @@ export interface RowSource {
    */
   getStructures?(table: string): Structures;
 }
+
+/** Returns the source for rows that belong to no running node. It has their current catalog. */
+export const toRowSource = (rows: EngineReader): RowSource => ({
+  rows,
+  catalog: decodeCatalog(rows.get(catalogKey)),
+});
 
 /** The committed rows, with the leader's writes that have not been applied yet on top. */
 export class Overlay implements EngineReader, RowSource {
@@ -83,8 +88,7 @@ export class Overlay implements EngineReader, RowSource {
   peek(key: string): Uint8Array | undefined {
     // `peek` reads the value that a write replaces. It is a cheaper `get` with `borrow`, which may
     // return undefined instead of throwing if the stored key is corrupt.
-    if (this.#writes.has(key) || this.#engine.peek === undefined) return this.get(key);
-    return this.#engine.peek(key);
+    return this.#writes.has(key) ? this.get(key) : peekRow(this.#engine, key);
   }
 
   /** The range must lie within one table. */

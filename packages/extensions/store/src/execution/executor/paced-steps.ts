@@ -1,5 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
-import type { Submitter, Transaction } from "./transaction.js";
+import type { Executor } from "./executor.js";
+import type { Transaction } from "./transaction.js";
 
 /** A step takes a few milliseconds, so one in this time leaves most of it to other work. */
 const msPerStep = 100;
@@ -12,7 +13,7 @@ const maxStepsPerRound = 32;
  * @param step - Must do nothing if no work is left.
  */
 export function paceSteps<T>(
-  { executor, clock }: { readonly executor: Submitter; readonly clock: Clock },
+  { executor, clock }: { readonly executor: Executor; readonly clock: Clock },
   step: (tx: Transaction) => T,
   flow?: string,
 ): () => Promise<T> {

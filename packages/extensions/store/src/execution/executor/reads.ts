@@ -2,7 +2,7 @@ import type { Node, QueryOptions } from "@octopii/core";
 import type { StoreMachine } from "../../data/machine/store-machine.js";
 import type { RowSource } from "./overlay.js";
 import type { StoreClock } from "./store-clock.js";
-import { type ReadTransaction, ReadView } from "./transaction.js";
+import { ReadTransaction } from "./transaction.js";
 
 const emptyQuery = new Uint8Array(0);
 
@@ -35,7 +35,7 @@ export class Reads {
    */
   read<T>(work: (tx: ReadTransaction) => T, source: RowSource = this.#machine): T {
     const { rows, head } = this.#machine;
-    const view = new ReadView(source, this.#clock.now(), head.revision);
+    const view = new ReadTransaction(source, this.#clock.now(), head.revision);
     try {
       return work(view);
     } finally {

@@ -1,5 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
-import type { Head, StoreMachine } from "../../data/machine/store-machine.js";
+import { encodeValue } from "../../data/encoding/values.js";
+import { type Head, type StoreMachine, timeOffsetKey } from "../../data/machine/store-machine.js";
 import type { Transaction } from "./transaction.js";
 
 /** If log time is ahead of the cluster time by at most this, it pauses until that catches up. */
@@ -85,7 +86,7 @@ export class StoreClock {
     const offsetMs = Math.floor(tx.now - (this.#getClusterTime() ?? tx.now));
     // Always increase the offset. A changed offset makes every node discard its local log time, and
     // a follower may be ahead even if the leader is not.
-    tx.setTimeOffset(Math.max(offsetMs, tx.timeOffsetMs + 1));
+    tx.write(timeOffsetKey, encodeValue(Math.max(offsetMs, tx.timeOffsetMs + 1)));
   }
 
   /** Updates `#time`. Returns its target, the cluster time plus the offset, or null if unknown. */

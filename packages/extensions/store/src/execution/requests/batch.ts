@@ -1,5 +1,5 @@
 import { decodeValue, encodeInput, encodeValue } from "../../data/encoding/values.js";
-import { StoreError } from "../../definition/errors.js";
+import { createTooLargeError, type StoreError } from "../../definition/errors.js";
 import { reservedFlow } from "../executor/transaction.js";
 
 /** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
@@ -103,7 +103,6 @@ export const safeBatchBytes: number = 32 * 1024;
  * A response to queries of at least this size is a bulk read. Nodes limit the bulk reads per turn.
  */
 export const largeResponseBytes: number = 32 * 1024;
-export const maxIdempotencyKeyChars = 256;
 
 /** @throws {StoreError} `INVALID_VALUE`. */
 export function pack(value: unknown, subject: string): Packed {
@@ -120,9 +119,13 @@ export const packInput = (input: unknown): Packed =>
 export function packResult(query: string, value: unknown, maxEntryBytes: number): Packed {
   const result = pack(value, "The result");
   if (getSize(result) <= maxEntryBytes) return result;
-  const message = `The result of ${query} is ${getSize(result)} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Read it in pages.`;
-  throw new StoreError("OCTOPII_TOO_LARGE", message);
+  throw createResultSizeError(query, getSize(result), maxEntryBytes);
 }
+
+export const createResultSizeError = (query: string, bytes: number, maxBytes: number): StoreError =>
+  createTooLargeError(
+    `The result of ${query} is ${bytes} bytes, which exceeds maxEntryBytes (${maxBytes}). Read it in pages.`,
+  );
 
 export const unpack = (packed: Packed): unknown =>
   packed instanceof Uint8Array ? decodeValue(packed) : packed;

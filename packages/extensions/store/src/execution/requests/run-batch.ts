@@ -1,9 +1,8 @@
 import type { Clock } from "@octopii/interfaces";
-import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
+import { createUnavailableError, isStoreError, mustWait } from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
 import type { Table } from "../../definition/table.js";
 import type { Handlers, RunAll } from "../executor/handlers.js";
-import { repeatKeptWrites, repeatKeptWritesThatFit } from "../executor/kept-writes.js";
 import type { ReadTransaction, Transaction } from "../executor/transaction.js";
 import type { Watchdog } from "../executor/watchdog.js";
 import {
@@ -66,7 +65,7 @@ const getRecords = (tx: Transaction): Records => tx.table(recordsTable);
 
 /** Returns the response of a batch that has already run. */
 export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse | undefined {
-  const results = view.table<Result[], [number, string]>("$requests").get([batch.time, batch.id]);
+  const results = view.table<Result[], [number, string]>(recordsTable).get([batch.time, batch.id]);
   return results && { time: view.now, results };
 }
 
@@ -139,7 +138,7 @@ export function runBatch(
       if (recorded !== undefined) return { time, results: recorded };
       if (calls.length !== 1) continue;
       const failure = record(() => [[encodeError(error)]]);
-      repeatKeptWritesThatFit(tx);
+      tx.repeatKeptWritesThatFit();
       return failure;
     }
   }
@@ -178,7 +177,7 @@ function runCalls(
       // that the caller sends it again at the start of a new batch.
       if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) return false;
       // The caller also resends a call that must wait, so only its last attempt keeps writes.
-      if (!mustWait(error)) repeatKeptWrites(tx);
+      if (!mustWait(error)) tx.repeatKeptWrites();
       next = [[encodeError(error)]];
     }
     // The store's revision numbers the changes to the application's tables, and each command that
@@ -249,7 +248,7 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
       return tx.attemptIfSpace(execute);
     } catch (error) {
       if (!isRejection(error)) throw error;
-      repeatKeptWrites(tx);
+      tx.repeatKeptWrites();
       return [encodeError(error)];
     }
   };
@@ -286,8 +285,7 @@ const getRecordSize = (results: readonly Result[]): number =>
  * Runs in place of each command of a batch that may have crashed two leaders. See `BatchClaims`.
  */
 export const refuseCommand: RunCommand = (_tx, name) => {
-  throw new StoreError(
-    "OCTOPII_UNAVAILABLE",
+  throw createUnavailableError(
     `Command ${name} changed nothing, and is not run again: two leaders stopped before they committed it. It, or a command sent with it, may end or block the process. Check their logs.`,
     { details: { reason: "interrupted" } },
   );

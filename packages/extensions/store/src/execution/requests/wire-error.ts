@@ -92,7 +92,4 @@ function fromWireError({ name, message, cause: wireCause, ...fields }: WireError
 /**
  * Shortens a text, and replaces lone surrogates, which the cut can create and UTF-8 cannot hold.
  */
-const toText = (text: unknown): string =>
-  String(text)
-    .slice(0, maxMessageChars)
-    .replace(/\p{Surrogate}/gu, "\ufffd");
+const toText = (text: unknown): string => String(text).slice(0, maxMessageChars).toWellFormed();

@@ -3,7 +3,7 @@ import { encodeKey } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
 import type { EngineReader } from "../../data/engine/engine.js";
 import type { StoreDefinition } from "../../definition/definition.js";
-import { StoreError } from "../../definition/errors.js";
+import { createRevisionError } from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { listManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
@@ -42,9 +42,11 @@ export function checkResumeWindow(
   const marks = readMarks(machine.rows);
   const [, oldestRevision = 0] = marks.findLast(([time]) => time + windowMs <= now) ?? [];
   if (first[0] > oldestRevision) return;
-  const message = `The changes of table ${table} up to revision ${oldestRevision} are older than resumeWindowMs (${windowMs}), so only a watch with the role admin may read them. Read the table again and watch from the revision of that read, or raise resumeWindowMs.`;
-  const details = { table, oldestRevision, currentRevision: machine.head.revision };
-  throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  throw createRevisionError(
+    `The changes of table ${table} up to revision ${oldestRevision} are older than resumeWindowMs (${windowMs}), so only a watch with the role admin may read them.`,
+    { table, oldestRevision, currentRevision: machine.head.revision },
+    "Or raise resumeWindowMs.",
+  );
 }
 
 const readMarks = (rows: EngineReader): Mark[] => readValue<Mark[]>(rows, marksKey) ?? [];

@@ -9,7 +9,7 @@ import {
 import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { decodeValue } from "../../data/encoding/values.js";
-import { StoreError, toStoreError } from "../../definition/errors.js";
+import { createUnavailableError, StoreError, toStoreError } from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
 import { decodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
@@ -315,7 +315,7 @@ export class FeedClient implements LiveQuerySource {
         ? [`live query ${request.name}`, "subscribe again"]
         : [`watch of table ${request.table}`, "resume after the last change"];
     const message = `The ${subject} failed for ${timeoutMs} ms. Check that a majority of the nodes is reachable, then ${remedy}. Cause: ${getErrorMessage(cause)}`;
-    this.#end(watch, new StoreError("OCTOPII_UNAVAILABLE", message, { cause }));
+    this.#end(watch, createUnavailableError(message, { cause }));
   }
 }
 
@@ -382,7 +382,7 @@ function nextMessage(
   signal.throwIfAborted();
   let cleanUp: () => void;
   return new Promise<FeedMessage>((resolve, reject) => {
-    const fail = (message: string): void => reject(new StoreError("OCTOPII_UNAVAILABLE", message));
+    const fail = (message: string): void => reject(createUnavailableError(message));
     const timer = scheduler.setTimer(maxSilenceMs, () =>
       fail(`The node sent nothing for ${maxSilenceMs} ms.`),
     );

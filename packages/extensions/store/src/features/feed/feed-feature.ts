@@ -11,7 +11,7 @@ import { FeedSession } from "./feed-session.js";
 import { dropHistory, recordChanges, setHistoryLimit } from "./history.js";
 import { LiveQueryRunner } from "./live-queries.js";
 import type { OpenSession } from "./messages.js";
-import { hasClusterIdChanged, recoveryKey, skipLostRevisions } from "./recovery.js";
+import { getClusterId, recoveryKey, skipLostRevisions } from "./recovery.js";
 
 const maxLiveBytes = 512 * 1024 * 1024;
 
@@ -85,7 +85,7 @@ export function createFeedFeature(
     },
     async recover() {
       // Commands wait for this commit, so an ordinary change of leader skips it.
-      if (reads.read((view) => hasClusterIdChanged(view, cluster)))
+      if (reads.read(getClusterId) !== cluster.clusterId)
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
     },
     prepare: updateHistoryLimit,

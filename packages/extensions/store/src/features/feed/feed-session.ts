@@ -1,6 +1,6 @@
 import { getErrorCode, type LiveBudget, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { createInputError, isStoreError } from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
 import { copyError, encodeError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
@@ -126,8 +126,9 @@ export class FeedSession {
   #open(request: FeedCommand & { type: "open" | "subscribe" }): void {
     const { id } = request;
     if (id <= this.#lastId || this.#watches.size >= maxSessionWatches) {
-      const message = `Cannot open watch ${id}: its ID is used, or ${maxSessionWatches} watches are open.`;
-      throw new StoreError("OCTOPII_INVALID_INPUT", message);
+      throw createInputError(
+        `Cannot open watch ${id}: its ID is used, or ${maxSessionWatches} watches are open.`,
+      );
     }
     const isLive = request.type === "subscribe";
     if (isLive && request.group && this.#group.push(request) < request.group.size) return;

@@ -1,6 +1,10 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
-import { StoreError } from "../../definition/errors.js";
-import type { ReleaseGate } from "../../schema/release-gate.js";
+import {
+  createRevisionError,
+  createUnavailableError,
+  StoreError,
+} from "../../definition/errors.js";
+import { ReleaseGate } from "../../schema/release-gate.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { checkResumeWindow } from "./expire-history.js";
 import {
@@ -140,9 +144,8 @@ export class Feed {
     if (after.revision > this.#parts.machine.head.revision) await this.catchUp();
     const currentRevision = this.#parts.machine.head.revision;
     if (after.revision <= currentRevision) return after;
-    const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
-    const details = { table, currentRevision };
-    throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+    const problem = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}.`;
+    throw createRevisionError(problem, { table, currentRevision });
   }
 
   /** @throws {StoreError} `UNAVAILABLE` unless the node has had a quorum in the last second. */
@@ -232,7 +235,7 @@ export class Feed {
     } catch (cause) {
       if (getErrorCode(cause) === "OCTOPII_CLOSED") throw cause;
       const message = `The node cannot confirm that its change feed is current: ${getErrorMessage(cause)}`;
-      throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+      throw createUnavailableError(message, { cause });
     }
     this.#confirmedAt = this.#parts.clock.now();
     this.#hasCaughtUp = true;

@@ -10,7 +10,7 @@ import {
   transactionHeaderBytes,
 } from "../../data/machine/entry.js";
 import type { Head, HistorySummary } from "../../data/machine/store-machine.js";
-import { StoreError } from "../../definition/errors.js";
+import { createRevisionError } from "../../definition/errors.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { checkNotLost } from "./recovery.js";
 
@@ -170,9 +170,11 @@ export function readChanges(
   const first = after.rowKey === undefined ? after.revision + 1 : after.revision;
   const compacted = history.tables.get(table)?.compactedRevision ?? 0;
   if (compacted > 0 && first <= compacted) {
-    const message = `The changes of table ${table} after revision ${after.revision} are no longer available: its history starts after revision ${compacted}. Read the table again and watch from the revision of that read. Raise maxHistoryBytes or historyRetentionMs to keep more.`;
-    const details = { table, oldestRevision: compacted, currentRevision: revision };
-    throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+    throw createRevisionError(
+      `The changes of table ${table} after revision ${after.revision} are no longer available: its history starts after revision ${compacted}.`,
+      { table, oldestRevision: compacted, currentRevision: revision },
+      "Raise maxHistoryBytes or historyRetentionMs to keep more.",
+    );
   }
   const changes: RawChange[] = [];
   let scanned = 0;

@@ -15,8 +15,9 @@ import {
 } from "@octopii/common";
 import { decodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.js";
 import { decodeValue, encodeInput } from "../../data/encoding/values.js";
-import { StoreError } from "../../definition/errors.js";
+import { createTooLargeError } from "../../definition/errors.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
+import { aTableName } from "../../definition/rules.js";
 import type { Key } from "../../definition/table.js";
 import type { Change, WatchOptions, WatchProgress } from "../../definition/watch.js";
 import type { FeedClient } from "./feed-client.js";
@@ -36,7 +37,6 @@ const aStart = rule(
   "a revision. To resume a watch, pass the last change's position as options.after",
   (revision) => revision !== undefined,
 );
-const aTableName = text("the name of a table", /^[a-zA-Z][\w.-]{0,63}$/);
 
 /** Implements `Store.watch`. It holds no resources until the first call of `next()`. */
 export function watch(
@@ -99,8 +99,9 @@ export function subscribe(
   checkOptions(`live.${name}()`, options, { signal: aSignal });
   const input = encodeInput(value).slice();
   if (input.length > maxLiveInputBytes) {
-    const message = `The input of the live query ${name} is ${input.length} bytes, which exceeds ${maxLiveInputBytes}. Store it in a row, and pass that row's key.`;
-    throw new StoreError("OCTOPII_TOO_LARGE", message);
+    throw createTooLargeError(
+      `The input of the live query ${name} is ${input.length} bytes, which exceeds ${maxLiveInputBytes}. Store it in a row, and pass that row's key.`,
+    );
   }
   const results = createIterator(client, options.signal, async function* (signal) {
     for await (const { revision, result } of client.follow({ name, input }, signal))

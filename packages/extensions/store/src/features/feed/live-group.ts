@@ -1,8 +1,5 @@
-// A group is the live queries of one browser, which must advance together. A query that is not
-// stale has the result of the current revision, whenever it ran. So a group publishes its changes
-// at the moments at which none of its queries is stale.
 import type { Clock } from "@octopii/interfaces";
-import { StoreError } from "../../definition/errors.js";
+import { createTooLargeError, StoreError } from "../../definition/errors.js";
 import type { GroupCaller } from "./group-caller.js";
 import { measureRequest, type Outcome, type SharedQuery } from "./shared-query.js";
 
@@ -136,7 +133,7 @@ export class LiveGroup {
     const growth = measureRequest(member.query) + member.query.bytes - member.bytes;
     if (member.bytes + growth > caller.maxBytes) {
       const message = `The result and the read keys of ${member.query.name} exceed maxBytes (${caller.maxBytes}). Read fewer rows.`;
-      return { error: new StoreError("OCTOPII_TOO_LARGE", message) };
+      return { error: createTooLargeError(message) };
     }
     if (caller.bytes + growth > caller.maxBytes)
       return exceedBudget(

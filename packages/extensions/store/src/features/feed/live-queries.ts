@@ -4,7 +4,7 @@ import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import { mustWait, StoreError } from "../../definition/errors.js";
+import { createHandlerError, mustWait, StoreError } from "../../definition/errors.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { GroupCaller } from "./group-caller.js";
@@ -359,7 +359,7 @@ export class LiveQueryRunner {
       });
     } catch (cause) {
       const message = `The live query did not return: ${describeCause(cause)}. Check it for an endless loop.`;
-      timeout = new StoreError("OCTOPII_HANDLER_FAILED", message, { cause });
+      timeout = createHandlerError(message, { cause });
     }
     for (const [query, run] of runs) this.#finish(query, run ?? { error: timeout });
     for (const group of groups) group.endTurn();

@@ -1,5 +1,4 @@
-import { countRows } from "../../data/engine/count-rows.js";
-import type { EngineReader } from "../../data/engine/engine.js";
+import { countRows, type EngineReader } from "../../data/engine/engine.js";
 import type { Catalog } from "../../data/machine/catalog.js";
 
 /** Everything whose change could alter the result of a run. */

@@ -2,7 +2,7 @@ import type { EmbeddedNode } from "@octopii/core/internal";
 import { encodeKey } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
 import type { EngineReader } from "../../data/engine/engine.js";
-import { StoreError } from "../../definition/errors.js";
+import { createRevisionError } from "../../definition/errors.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 
 /**
@@ -23,12 +23,6 @@ export const getRecoveryRevision = (view: ReadTransaction): number =>
 /** Returns the ID of the cluster that has issued the latest revisions, or 0 before it has one. */
 export const getClusterId = (view: ReadTransaction): number =>
   view.table<number>("$settings").get("clusterId") ?? 0;
-
-/** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
-export const hasClusterIdChanged = (
-  view: ReadTransaction,
-  node: Pick<EmbeddedNode, "clusterId">,
-): boolean => view.table<number>("$settings").get("clusterId") !== node.clusterId;
 
 /**
  * After a forced recovery or a restore, skips every revision that the lost entries may have used.
@@ -62,7 +56,6 @@ export function checkNotLost(engine: EngineReader, table: string, revision: numb
   // Reject every revision from before the recovery, even the last: the recovered log may end with
   // entries that never committed.
   if (revision >= oldestRevision) return;
-  const message = `Revision ${revision} precedes a forced recovery or the restore of a backup or an export, which may have discarded changes. Read the table again and watch from the revision of that read.`;
-  const details = { table, oldestRevision };
-  throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  const problem = `Revision ${revision} precedes a forced recovery or the restore of a backup or an export, which may have discarded changes.`;
+  throw createRevisionError(problem, { table, oldestRevision });
 }

@@ -1,8 +1,13 @@
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { Catalog } from "../../data/machine/catalog.js";
-import { StoreError } from "../../definition/errors.js";
+import {
+  createTooLargeError,
+  createUnavailableError,
+  type StoreError,
+} from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import { createResultSizeError } from "../../execution/requests/batch.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import type { LiveRequest, RawResult } from "./messages.js";
@@ -47,8 +52,7 @@ export function runLiveQuery(
         recorded: rows.recorded,
         validUntil: view.validUntil,
       };
-    const message = `The result of ${name} is ${result.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
-    throw new StoreError("OCTOPII_TOO_LARGE", message);
+    throw createResultSizeError(name, result.length, maxResultBytes);
   };
   try {
     checkRelease(dependencies, releaseGate);
@@ -58,7 +62,7 @@ export function runLiveQuery(
   } catch (error) {
     if (!isRejection(error) || encodeError(error).length <= maxRejectionBytes) return { error };
     const message = `The rejection ${error.code} of the live query ${name} exceeds ${maxRejectionBytes} bytes. Return its data as a result.`;
-    return { error: new StoreError("OCTOPII_TOO_LARGE", message) };
+    return { error: createTooLargeError(message) };
   }
 }
 
@@ -68,9 +72,8 @@ export function checkRelease(
   { release = {} }: Pick<LiveRequest, "release">,
 ): void {
   if (releaseGate.canQuery(release)) return;
-  const message = "This node's code cannot run the live query. Finish the deploy.";
-  throw new StoreError("OCTOPII_UNAVAILABLE", message);
+  throw createUnavailableError("This node's code cannot run the live query. Finish the deploy.");
 }
 
 export const createBehindError = (): StoreError =>
-  new StoreError("OCTOPII_UNAVAILABLE", "This node is behind the live query's last result.");
+  createUnavailableError("This node is behind the live query's last result.");

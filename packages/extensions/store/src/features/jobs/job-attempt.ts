@@ -3,6 +3,7 @@ import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import {
+  createTooLargeError,
   isIndexBuilding,
   isOverloadRefusal,
   isStoreError,
@@ -233,8 +234,9 @@ export class JobAttempt {
         if (this.#hasEnded) return;
         const progress = encodeValue(value, "The progress");
         if (progress.length > maxProgressBytes) {
-          const message = `The progress has ${progress.length} bytes, which exceeds ${maxProgressBytes}. Store larger values in a table.`;
-          throw new StoreError("OCTOPII_TOO_LARGE", message);
+          throw createTooLargeError(
+            `The progress has ${progress.length} bytes, which exceeds ${maxProgressBytes}. Store larger values in a table.`,
+          );
         }
         this.progress = progress;
         onProgress();

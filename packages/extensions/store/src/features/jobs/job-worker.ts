@@ -14,7 +14,7 @@ import {
 import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import { bindAll } from "../../definition/bind-all.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { createUnavailableError, isStoreError, StoreError } from "../../definition/errors.js";
 import { getPolicy } from "../../definition/job-settings.js";
 import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
@@ -348,11 +348,7 @@ export class JobWorker implements Worker {
   async #claimLater(types: readonly Slots[]): Promise<void> {
     const message = "The worker's code is older or newer than the leader's. Finish the deploy.";
     for (const type of types) type.isRefused = true;
-    await this.#backOff(
-      "claim",
-      new StoreError("OCTOPII_UNAVAILABLE", message),
-      this.#stopping.signal,
-    );
+    await this.#backOff("claim", createUnavailableError(message), this.#stopping.signal);
     for (const type of types) type.isRefused = false;
     this.#wake();
   }

@@ -9,7 +9,7 @@ import {
   rule,
 } from "@octopii/common";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import { StoreError } from "../../definition/errors.js";
+import { createTooLargeError, StoreError } from "../../definition/errors.js";
 import { yearMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
@@ -181,8 +181,7 @@ export function toCompleted(value: unknown, maxBytes: number = maxResultBytes): 
 }
 
 export const createResultError = (bytes: number): StoreError =>
-  new StoreError(
-    "OCTOPII_TOO_LARGE",
+  createTooLargeError(
     `The result has ${bytes} bytes, but the limit is ${maxResultBytes} or a quarter of maxEntryBytes. Store it in a table.`,
   );
 

@@ -5,7 +5,7 @@ import { maxInterruptions } from "../../execution/executor/attempts.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { listManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
-import { getSchema, isMatching } from "../../schema/stored-schema.js";
+import { isMatching, readSchema } from "../../schema/stored-schema.js";
 import { decodeJobInput, type StoredInput } from "./job-input.js";
 import type { JobRow, JobWriter } from "./job-rows.js";
 import type { JobHost } from "./job-table.js";
@@ -89,7 +89,7 @@ function tryCommand(
   input: DeadLetter,
 ): boolean {
   // An older worker may report during a migration, when no handler may run.
-  const schema = getSchema(tx);
+  const schema = readSchema(tx.reader);
   if (schema !== undefined && !isMatching(schema, definition.version)) return false;
   // A timer retries this command if it fails, so this attempt keeps no writes.
   const { keptWrites } = tx;

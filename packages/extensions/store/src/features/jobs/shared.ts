@@ -6,7 +6,7 @@ import {
   objectOrEmpty,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { createInputError, isStoreError } from "../../definition/errors.js";
 import { maxRetryDelayMs } from "../../definition/job-settings.js";
 import type { EnqueueOptions, JobFailure } from "../../definition/jobs.js";
 
@@ -93,6 +93,7 @@ export const addStack = (
  */
 export function expectDeduplicationMode(options: EnqueueOptions | undefined): void {
   if (options?.deduplicationKey === undefined || options.deduplicateUntil !== undefined) return;
-  const message = `enqueue() got a deduplicationKey without deduplicateUntil. Pass "finished" to drop the new job until the earlier one has finished, as for a double click. Pass "started" if the newest input must be processed, as for an edit: it replaces that of a waiting job, or runs after one that has started.`;
-  throw new StoreError("OCTOPII_INVALID_INPUT", message);
+  throw createInputError(
+    `enqueue() got a deduplicationKey without deduplicateUntil. Pass "finished" to drop the new job until the earlier one has finished, as for a double click. Pass "started" if the newest input must be processed, as for an edit: it replaces that of a waiting job, or runs after one that has started.`,
+  );
 }

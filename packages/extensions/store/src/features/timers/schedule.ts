@@ -11,7 +11,7 @@ import {
 import type { Random } from "@octopii/interfaces";
 import { encodeValue } from "../../data/encoding/values.js";
 import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
-import { StoreError } from "../../definition/errors.js";
+import { createValueError } from "../../definition/errors.js";
 import type { TimerOptions } from "../../definition/timers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { createId, inputsTable } from "../jobs/shared.js";
@@ -45,8 +45,9 @@ export function scheduleTimer(
   const { key } = timer;
   const pending = findCommand(tx, key);
   if (pending !== undefined && pending !== command) {
-    const message = `Cannot schedule ${command}: the key ${formatValue(key)} belongs to a timer of ${pending}. Use another key to keep both, or call cancel(key) first.`;
-    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+    throw createValueError(
+      `Cannot schedule ${command}: the key ${formatValue(key)} belongs to a timer of ${pending}. Use another key to keep both, or call cancel(key) first.`,
+    );
   }
   const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
   const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;

@@ -11,7 +11,7 @@ import {
 } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
-import { StoreError } from "../../definition/errors.js";
+import { createInputError } from "../../definition/errors.js";
 import { defaultPolicy, jobRules } from "../../definition/job-settings.js";
 import type {
   PendingTimer,
@@ -128,8 +128,9 @@ const isProtected = (commands: Commands, name: string): boolean =>
 
 function validateUnprotected(commands: Commands, name: string): void {
   if (!isProtected(commands, name)) return;
-  const message = `The timers of ${name} are protected, because its module would stop working without them. Use the module's own commands instead.`;
-  throw new StoreError("OCTOPII_INVALID_INPUT", message);
+  throw createInputError(
+    `The timers of ${name} are protected, because its module would stop working without them. Use the module's own commands instead.`,
+  );
 }
 
 function findTimer(view: ReadTransaction, key: string): QueuedTimer | undefined {

@@ -1,10 +1,14 @@
 import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.js";
-import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
+import {
+  createHandlerError,
+  isStoreError,
+  mustWait,
+  type StoreError,
+} from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
-import { repeatKeptWritesThatFit } from "../../execution/executor/kept-writes.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { DueWorkLoop } from "../due-work-loop.js";
@@ -260,7 +264,7 @@ export class TimerRunner {
       const isWaiting = mustWait(error);
       if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE")) {
         const failure = this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
-        if (failure?.isFinal) repeatKeptWritesThatFit(tx);
+        if (failure?.isFinal) tx.repeatKeptWritesThatFit();
         return failure;
       }
       // Not an attempt, because the command is not at fault.
@@ -336,8 +340,7 @@ const countAttempt = ({ isSuspect, ...row }: TimerRow): TimerRow => ({
 });
 
 const createInterruptedError = (): StoreError =>
-  new StoreError(
-    "OCTOPII_HANDLER_FAILED",
+  createHandlerError(
     "Several leaders in a row stopped while they ran this timer, so it may end or block the process. Check their logs for the cause.",
     { outcome: "unknown" },
   );

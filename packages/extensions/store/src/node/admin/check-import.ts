@@ -1,12 +1,7 @@
 import { createHash } from "node:crypto";
 import { describeCause } from "@octopii/common";
 import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
-import {
-  findOwner,
-  isExclusive,
-  isPresent,
-  toIndexEntries,
-} from "../../data/tables/index-entries.js";
+import { findOwner, isPresent, listClaims } from "../../data/tables/index-entries.js";
 import type { StoreDefinition } from "../../definition/definition.js";
 import { isStoreError, mustWait, StoreRejection } from "../../definition/errors.js";
 import type {
@@ -17,11 +12,7 @@ import type {
 } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
 import { Overlay } from "../../execution/executor/overlay.js";
-import {
-  OverlayTransaction,
-  type ReadTransaction,
-  type Transaction,
-} from "../../execution/executor/transaction.js";
+import { type ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import { importRow, validateBatch } from "./import-rows.js";
 
 /** Implements `AdminClient.checkImport`. It imports each row by itself, and discards the writes. */
@@ -59,7 +50,7 @@ export function checkImport(
   const overlay = new Overlay({ rows: view.reader, catalog: view.catalog });
   return batch.rows.map((row) => {
     overlay.clear();
-    return checkRow(new OverlayTransaction(overlay, view.now, view.revision, maxBytes), row);
+    return checkRow(new Transaction(overlay, view.now, view.revision, maxBytes), row);
   });
 }
 
@@ -78,9 +69,7 @@ function* listUniqueEntries(
   if (stored === undefined) return;
   const value = after.getStructures(table).decode(stored);
   for (const index of before.catalog.tables.get(table)?.indexes ?? []) {
-    const entries = index.isUnique ? toIndexEntries(table, index, rowKey, value) : [];
-    for (const [entryKey, values] of entries instanceof Error ? [] : entries) {
-      if (!isExclusive(index, values)) continue;
+    for (const [entryKey] of listClaims(table, index, rowKey, value)) {
       const id = createHash("sha256").update(entryKey, "latin1").digest("base64url").slice(0, 22);
       const owner = findOwner(before, table, entryKey);
       const isTaken = owner !== undefined && owner !== rowKey && isPresent(before, owner);

@@ -1,21 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import {
-  createPrefixError,
-  encodeKey,
-  endOfKeys,
-  getPrefixRange,
-  isOpenStart,
-  validateOpenRange,
-} from "../../data/encoding/keys.js";
-import {
-  addBoundFields,
-  type BoundField,
-  createBoundTypeError,
-  describeKeyElement,
-  findConflictingType,
-} from "../../data/tables/bound-fields.js";
+import { encodeKey } from "../../data/encoding/keys.js";
+import { memoryEngine } from "../../data/engine/memory-engine.js";
+import { RowTable } from "../../data/tables/row-table.js";
 import type { Row } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
+import { viewRows } from "../../execution/executor/transaction.js";
 
 /** The keys of a table that satisfy all given bounds, as in a scan. */
 export interface TableRange extends Partial<Record<"prefix" | "gt" | "gte" | "lt" | "lte", Key>> {
@@ -29,39 +18,14 @@ export interface RowDifference {
   readonly after: Row | undefined;
 }
 
+/** Returns a table without rows, which encodes and checks the bounds of a range as a scan does. */
+const createEmptyTable = ({ table }: TableRange): RowTable<unknown, Key> =>
+  new RowTable(table, viewRows(memoryEngine()));
+
 /** Returns a test for the row keys of a range. */
 export function createRangeFilter(range: TableRange): (rowKey: string) => boolean {
-  if (range.prefix === undefined) validateOpenRange(range.table, range);
-  const [from, to] = getPrefixRange(range.table, range.prefix);
-  const at = (bound: Key | undefined) =>
-    bound === undefined ? bound : encodeKey(range.table, bound);
-  for (const name of ["gt", "gte", "lt", "lte"] as const)
-    if (
-      at(range[name])?.startsWith(from) === false &&
-      !isOpenStart(name, range[name], range.prefix)
-    )
-      throw createPrefixError(range.table, name, range.prefix);
-  // A tuple bound stands for every key that starts with its elements.
-  const after = (bound: Key | undefined) =>
-    bound === undefined ? bound : at(bound) + (Array.isArray(bound) ? endOfKeys : "\0");
-  const starts = [from, at(range.gte) ?? from, after(range.gt) ?? from];
-  const ends = [to, at(range.lt) ?? to, after(range.lte) ?? to];
-  return (key) => starts.every((start) => key >= start) && ends.every((end) => key < end);
-}
-
-/** Returns the values of the bounds whose types a scan would compare with those of the keys. */
-function listBoundFields({ table, prefix, gt, gte, lt, lte }: TableRange): BoundField[] {
-  // One key as both ends is an exact lookup, which finds nothing if the key has another type.
-  if (gte !== undefined && isDeepStrictEqual(gte, lte)) return [];
-  // A bound starts with the prefix, so only a tuple prefix leaves a type open.
-  if (prefix !== undefined && !Array.isArray(prefix)) return [];
-  const firstElement = prefix === undefined ? -1 : prefix.length;
-  const [from] = getPrefixRange(table, prefix);
-  const fields: BoundField[] = [];
-  for (const bound of [gt, gte, lt, lte])
-    if (bound !== undefined)
-      addBoundFields(fields, encodeKey(table, bound), from.length, firstElement);
-  return fields;
+  const [{ from, to }] = createEmptyTable(range).encodeBounds(range);
+  return (rowKey) => rowKey >= from && rowKey < to;
 }
 
 /**
@@ -75,8 +39,8 @@ export async function* compareRows(
   before: AsyncIterable<Row>,
   after: AsyncIterable<Row>,
 ): AsyncGenerator<RowDifference, void, void> {
-  const isSelected = createRangeFilter(range);
-  const fields = listBoundFields(range);
+  const table = createEmptyTable(range);
+  const [span, fields] = table.encodeBounds(range);
   /** The row keys so far, cut after a field's type tag. Each field adds at most one per type. */
   const keyStarts = new Set<string>();
   async function* select(rows: AsyncIterable<Row>): AsyncGenerator<[string, Row], void, void> {
@@ -88,7 +52,7 @@ export async function* compareRows(
         expiresAt,
         ...(hasDefaultTtl && { hasDefaultTtl }),
       };
-      if (isSelected(rowKey)) yield [rowKey, { key, value, ...expiry }];
+      if (rowKey >= span.from && rowKey < span.to) yield [rowKey, { key, value, ...expiry }];
     }
   }
   const earlier = select(before);
@@ -106,10 +70,5 @@ export async function* compareRows(
   } finally {
     await earlier.return();
   }
-  const find = (from: string, to: string) => [...keyStarts].find((key) => key >= from && key < to);
-  for (const field of fields) {
-    const stored = findConflictingType(field, find);
-    if (stored !== undefined)
-      throw createBoundTypeError(range.table, field, describeKeyElement(field.element), stored);
-  }
+  table.checkTypes(fields, (from, to) => [...keyStarts].find((key) => key >= from && key < to));
 }

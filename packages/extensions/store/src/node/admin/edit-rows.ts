@@ -12,9 +12,14 @@ import { formatKey } from "../../data/encoding/keys.js";
 import { restartBackfill } from "../../data/tables/defaults.js";
 import type { RowEdit } from "../../definition/admin.js";
 import type { Tables } from "../../definition/context.js";
-import { isStoreError, StoreError, StoreRejection } from "../../definition/errors.js";
+import {
+  createInputError,
+  isStoreError,
+  StoreError,
+  StoreRejection,
+} from "../../definition/errors.js";
+import { aTtl } from "../../definition/rules.js";
 import type { Key } from "../../definition/table.js";
-import { aTtl } from "../../definition/ttl-rule.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import type { OperatorTables } from "./operator-tables.js";
 import { createRowReader } from "./read-rows.js";
@@ -71,17 +76,20 @@ function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
 
 export function validateList(edits: unknown): void {
   if (!Array.isArray(edits) || edits.length > maxEdits)
-    throw invalid(`The edits must be an array of at most ${maxEdits}. Send them in batches.`);
+    throw createInputError(
+      `The edits must be an array of at most ${maxEdits}. Send them in batches.`,
+    );
 }
 
 /** The rows of a table that the code no longer defines can only be deleted. */
 export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowEdit): void {
   const error = findOptionsError("edit()", edit ?? null, editRules);
-  if (error !== null) throw invalid(error.message);
+  if (error !== null) throw createInputError(error.message);
   const { table, value } = edit;
-  if (table?.[0] === "$") throw invalid(`${shorten(table)} is a system table, which is read-only.`);
+  if (table?.[0] === "$")
+    throw createInputError(`${shorten(table)} is a system table, which is read-only.`);
   if (tables[table]?.isOwned)
-    throw invalid(
+    throw createInputError(
       `${table} is a ${tables[table].isSystem ? "system table" : "table"} of a module, so only that module can change it. Run its commands, for example with "octopii call" or "octopii kv", or move its rows with "octopii backup" and "octopii restore".`,
     );
   if (Object.hasOwn(tables, table)) return;
@@ -90,5 +98,3 @@ export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowE
   const message = `The leader's code does not define the table ${table}, so its rows can only be deleted.`;
   throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
 }
-
-const invalid = (message: string): StoreError => new StoreError("OCTOPII_INVALID_INPUT", message);

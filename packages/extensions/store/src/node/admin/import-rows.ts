@@ -15,7 +15,7 @@ import { fillDefaults, restartBackfill } from "../../data/tables/defaults.js";
 import { inspectRow } from "../../data/tables/inspect-row.js";
 import { table as defineTable } from "../../definition/define-table.js";
 import type { StoreDefinition } from "../../definition/definition.js";
-import { StoreError, StoreRejection } from "../../definition/errors.js";
+import { createInputError, createTooLargeError, StoreRejection } from "../../definition/errors.js";
 import type {
   ImportBatch,
   ImportOutcome,
@@ -24,7 +24,7 @@ import type {
   ImportRow,
 } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
-import { createValueError } from "../../definition/validate.js";
+import { createIssuesError } from "../../definition/validate.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import {
   getClusterId,
@@ -63,7 +63,7 @@ export function importRows(
   // it skips past them. That would renumber the earlier commands of this transaction. After
   // `TOO_LARGE`, `runBatch` leaves the import for the start of a new one.
   if (isBehind && tx.writes.length > 0)
-    throw new StoreError("OCTOPII_TOO_LARGE", "The import needs a transaction of its own.");
+    throw createTooLargeError("The import needs a transaction of its own.");
   const counts = { added: 0, replaced: 0, unchanged: 0, existing: 0, expired: 0 };
   for (const row of rows) counts[importRow(tx, definition, batch, row)]++;
   if (isBehind) skipRevisionsAfter(tx, Math.max(tx.revision, source.revision));
@@ -86,17 +86,19 @@ export function validateBatch({ version }: Definition, batch: ImportBatch): void
   const error =
     findOptionsError("importRows()", batch ?? null, batchRules) ??
     (source === undefined ? null : findOptionsError("importRows()", source, sourceRules));
-  if (error !== null) throw invalid(error.message);
+  if (error !== null) throw createInputError(error.message);
   const { rows, ifExists, validation } = batch;
   if (!ifExists || !validation || (source !== undefined && source.revision === undefined))
-    throw invalid("An import needs ifExists and validation, and its source needs a revision.");
+    throw createInputError(
+      "An import needs ifExists and validation, and its source needs a revision.",
+    );
   validateList(rows);
   if (source === undefined || source.version === version) return;
   const remedy =
     source.version > version
       ? `Deploy version ${source.version} first.`
       : `To migrate them, import them into an empty store of version ${source.version}, start version ${version} on its data, and export them again.`;
-  throw invalid(
+  throw createInputError(
     `The rows are of version ${source.version}, but the store has version ${version}. ${remedy}`,
   );
 }
@@ -114,7 +116,7 @@ export function importRow(
     validation === "none" && !Object.hasOwn(tables, table) && /^[\w.-]{1,64}$/.test(table);
   const known = isRemoved ? { ...tables, [table]: defineTable() } : tables;
   validateEdit(tx, known, row);
-  if (row.value === undefined) throw invalid(`${describeRow(row)} has no value.`);
+  if (row.value === undefined) throw createInputError(`${describeRow(row)} has no value.`);
   const { schema, ...definition } = known[table] as (typeof tables)[string];
   const expiry = toExpiry(tx, row);
   // Write without the schema, because `validation` decides how it applies.
@@ -153,7 +155,7 @@ function applySchema(
   const problems =
     issues.length > 0 || validation === "lenient" ? issues : unknownFields.map(toUnknownIssue);
   if (problems.length > 0) {
-    const { message } = createValueError(`Table ${table}`, problems);
+    const { message } = createIssuesError(`Table ${table}`, problems);
     throw reject("VALUE_REJECTED", row, message);
   }
   if (validation === "lenient" || isDeepStrictEqual(output, value)) return value;
@@ -178,5 +180,3 @@ const describeRow = ({ table, key }: ImportRow): string =>
 
 const reject = (code: ImportRejectionCode, { table, key }: ImportRow, message: string): Error =>
   new StoreRejection(code, { table, key }, message);
-
-const invalid = (message: string): StoreError => new StoreError("OCTOPII_INVALID_INPUT", message);

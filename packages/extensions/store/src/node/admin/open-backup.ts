@@ -6,13 +6,12 @@ import { type Structures, structuresTable } from "../../data/encoding/structures
 import { decodeValue, readValue } from "../../data/encoding/values.js";
 import type { Engine, EngineReader } from "../../data/engine/engine.js";
 import { memoryEngine } from "../../data/engine/memory-engine.js";
-import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 import { readSnapshot } from "../../data/machine/snapshot.js";
 import { type Head, headKey } from "../../data/machine/store-machine.js";
 import { toRowKey } from "../../data/tables/index-entries.js";
 import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
-import { ReadView } from "../../execution/executor/transaction.js";
+import { type ReadTransaction, viewRows } from "../../execution/executor/transaction.js";
 import { listManifests, manifestsTable } from "../../schema/manifest.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { describeState, RowReader } from "./read-rows.js";
@@ -104,10 +103,10 @@ class Backup {
     this.#readRows = readRows;
   }
 
-  view(rows: EngineReader = this.#load([])): ReadView {
+  view(rows: EngineReader = this.#load([])): ReadTransaction {
     const { revision = 0 } = readValue<Head>(rows, headKey) ?? {};
     // At time 0, no row has expired.
-    return new ReadView({ rows, catalog: decodeCatalog(rows.get(catalogKey)) }, 0, revision);
+    return viewRows(rows, 0, revision);
   }
 
   reader(rows?: EngineReader): RowReader {

@@ -1,7 +1,8 @@
-import { checkArgument, integer, text } from "@octopii/common";
+import { checkArgument, integer } from "@octopii/common";
 import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
 import { decodeValue } from "../../data/encoding/values.js";
 import type { ChangePosition, RowChangePage } from "../../definition/admin.js";
+import { aTableName } from "../../definition/rules.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { checkResumeWindow } from "../../features/feed/expire-history.js";
 import { measureChange, type Position, readChanges } from "../../features/feed/history.js";
@@ -22,7 +23,6 @@ export interface EncodedChangePage {
 const maxPageBytes = 512 * 1024;
 /** Bounds the work of one call, because each step reads a bounded part of the history. */
 const maxSteps = 32;
-const aTableName = text("the name of a table without $", /^[a-zA-Z][\w.-]{0,63}$/);
 
 /**
  * Implements `AdminClient.changePage` on a node. Only the `admin` role may read changes older than

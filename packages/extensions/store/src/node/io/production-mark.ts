@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmdirSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { StoreError } from "../../definition/errors.js";
+import { createUnavailableError, type StoreError } from "../../definition/errors.js";
 
 const getPath = (directory: string): string => join(directory, "production");
 
@@ -29,8 +29,9 @@ export function findUserConflict(directory: string): StoreError | undefined {
   const owner = statSync(join(directory, "log"), { throwIfNoEntry: false })?.uid;
   if (owner === undefined || owner === user || owner === getOwnerOfNewFiles(directory))
     return undefined;
-  const message = `The files of ${directory} belong to user ${owner}, so user ${user} may not run its node. Start the node as that user, or chown the files.`;
-  return new StoreError("OCTOPII_UNAVAILABLE", message);
+  return createUnavailableError(
+    `The files of ${directory} belong to user ${owner}, so user ${user} may not run its node. Start the node as that user, or chown the files.`,
+  );
 }
 
 /**

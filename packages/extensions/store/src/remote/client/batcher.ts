@@ -11,6 +11,7 @@ import {
 import { RetryState } from "@octopii/core/internal";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
 import {
+  createUnavailableError,
   isOverloadRefusal,
   isStoreError,
   mustWait,
@@ -565,8 +566,7 @@ const createExpiredError = (cause: unknown): StoreError =>
   );
 
 const createLostError = (cause: unknown): StoreError =>
-  new StoreError(
-    "OCTOPII_UNAVAILABLE",
+  createUnavailableError(
     `Two attempts had no response, so the query is not sent again: it may end or block the nodes that run it. Check their logs. The last attempt failed: ${getErrorMessage(cause)}`,
     { cause },
   );

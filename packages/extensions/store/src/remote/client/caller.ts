@@ -8,14 +8,14 @@ import {
   oneOf,
   orAborted,
   type Rules,
-  rule,
   toAbortError,
   toHex,
 } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
 import type { Clock } from "@octopii/interfaces";
 import { copyPlain, notPlain } from "../../data/encoding/copy-plain.js";
-import { StoreError, toStoreError } from "../../definition/errors.js";
+import { createTooLargeError, type StoreError, toStoreError } from "../../definition/errors.js";
+import { aKey } from "../../definition/rules.js";
 import {
   type CallOptions,
   type CommandOptions,
@@ -29,7 +29,6 @@ import {
   type CallLease,
   getSize,
   isJobCall,
-  maxIdempotencyKeyChars,
   type Packed,
   packInput,
   pollCommand,
@@ -72,19 +71,13 @@ const commandRules: Rules<CommandOptions> = {
   ...callRules,
   reserved: boolean,
   background: boolean,
-  idempotencyKey: rule(
-    `a well-formed string of 1 to ${maxIdempotencyKeyChars} characters`,
-    (key) =>
-      typeof key === "string" &&
-      key !== "" &&
-      key.length <= maxIdempotencyKeyChars &&
-      !/\p{Surrogate}/u.test(key),
-  ),
+  idempotencyKey: aKey,
 };
 
 export function createInputTooLargeError([name, input]: Call, maxBytes: number): StoreError {
-  const message = `The input of ${name} is ${getSize(input)} bytes, which exceeds maxEntryBytes (${maxBytes}). Split it across several calls.`;
-  return new StoreError("OCTOPII_TOO_LARGE", message);
+  return createTooLargeError(
+    `The input of ${name} is ${getSize(input)} bytes, which exceeds maxEntryBytes (${maxBytes}). Split it across several calls.`,
+  );
 }
 
 /**

@@ -37,9 +37,9 @@ import type { AdminClient } from "../../definition/admin.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
+import { aTracing } from "../../definition/rules.js";
 import type { CallOptions, Store } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
-import { aTracing } from "../../definition/tracing-rules.js";
 import {
   type BatchResponse,
   type Call,

@@ -16,17 +16,12 @@ export function createCallers(
       if (typeof name === "symbol" || name === "then" || name === "toJSON") return undefined;
       let method = methods.get(name);
       if (method === undefined) {
-        method = call.bind(null, toEncodable(name));
+        // A long or malformed name then fails only its own call with `UNKNOWN_NAME`, instead of
+        // making the whole batch impossible to encode.
+        method = call.bind(null, name.slice(0, maxNameChars).toWellFormed());
         if (methods.size < maxCachedMethods) methods.set(name, method);
       }
       return method;
     },
   });
 }
-
-/**
- * Truncates a name and replaces unpaired surrogates. A malformed name then fails only its own call
- * with `UNKNOWN_NAME`, instead of making the whole batch impossible to encode.
- */
-const toEncodable = (name: string): string =>
-  name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");

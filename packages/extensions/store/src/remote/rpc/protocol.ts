@@ -4,7 +4,7 @@ import { isRejection, toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import { isStoreError, StoreError, type StoreErrorCode } from "../../definition/errors.js";
 import type { HandlerStats } from "../../definition/operations.js";
-import { aTraceContext } from "../../definition/tracing-rules.js";
+import { aTraceContext, maxKeyChars } from "../../definition/rules.js";
 import {
   type Batch,
   type BatchResponse,
@@ -12,7 +12,6 @@ import {
   type CallLease,
   isFailure,
   maxBatchCalls,
-  maxIdempotencyKeyChars,
   maxJobIdChars,
 } from "../../execution/requests/batch.js";
 import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
@@ -190,7 +189,7 @@ const isText = (value: unknown, maxChars: number): boolean =>
 const isLabel = (label: unknown): boolean =>
   Array.isArray(label) &&
   typeof label[1] === "string" &&
-  (label[2] === undefined || isText(label[2], maxIdempotencyKeyChars)) &&
+  (label[2] === undefined || isText(label[2], maxKeyChars)) &&
   (label[3] === undefined || isLease(label[3])) &&
   (label[4] === undefined || aTraceContext.accepts(label[4]));
 

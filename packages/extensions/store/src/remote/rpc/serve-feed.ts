@@ -3,7 +3,7 @@ import type { Node } from "@octopii/core";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
 import { maxKeyBytes } from "../../data/encoding/keys.js";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { createUnavailableError, isStoreError } from "../../definition/errors.js";
 import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
 import {
   type FeedCommand,
@@ -65,7 +65,7 @@ export function forwardLiveQueries(open: OpenSession, parts: StoreParts): OpenSe
     } catch (cause) {
       if (isStoreError(cause) && cause.code !== "OCTOPII_CLOSED") throw cause;
       const message = `Node ${leader} stopped running the live query: ${describeCause(cause)}.`;
-      throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+      throw createUnavailableError(message, { cause });
     }
   };
 }

@@ -2,11 +2,10 @@ import { getErrorMessage } from "@octopii/common";
 import { decodeKey, getPrefixRange } from "../../../data/encoding/keys.js";
 import { decodeValue } from "../../../data/encoding/values.js";
 import type { EngineReader } from "../../../data/engine/engine.js";
-import { catalogKey, decodeCatalog } from "../../../data/machine/catalog.js";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { SchemaFinding } from "../../../definition/schema-check.js";
 import { validate } from "../../../definition/validate.js";
-import { ReadView } from "../../../execution/executor/transaction.js";
+import { viewRows } from "../../../execution/executor/transaction.js";
 import { readJobInput, type StoredInput } from "../../../features/jobs/job-input.js";
 import { isFinished, JobReader } from "../../../features/jobs/job-rows.js";
 import { inputsTable } from "../../../features/jobs/shared.js";
@@ -22,7 +21,7 @@ export function* checkPendingWork(
   rows: EngineReader,
 ): Generator<SchemaFinding> {
   // The time and the revision are 0, because all pending work is checked, whenever it is due.
-  const view = new ReadView({ rows, catalog: decodeCatalog(rows.get(catalogKey)) }, 0, 0);
+  const view = viewRows(rows);
   const rejected = { job: new Map<string, Tally>(), timer: new Map<string, Tally>() };
   const check = (kind: "job" | "timer", name: string, id: string, read: () => unknown) => {
     try {

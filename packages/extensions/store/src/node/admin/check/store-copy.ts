@@ -1,13 +1,12 @@
 import { readValue } from "../../../data/encoding/values.js";
-import type { Engine, EngineReader } from "../../../data/engine/engine.js";
-import { catalogKey, decodeCatalog } from "../../../data/machine/catalog.js";
-import { maxEntryHeaderBytes, transactionHeaderBytes } from "../../../data/machine/entry.js";
+import type { Engine } from "../../../data/engine/engine.js";
+import { getMaxWriteBytes } from "../../../data/machine/entry.js";
 import { type Head, headKey, timeOffsetKey } from "../../../data/machine/store-machine.js";
-import { Overlay, type RowSource } from "../../../execution/executor/overlay.js";
+import { Overlay, toRowSource } from "../../../execution/executor/overlay.js";
 import {
-  OverlayTransaction,
-  ReadView,
-  type Transaction,
+  type ReadTransaction,
+  Transaction,
+  viewRows,
 } from "../../../execution/executor/transaction.js";
 
 /** An engine on disk holds writes in memory until they are persisted. */
@@ -25,28 +24,23 @@ export class StoreCopy {
   constructor(engine: Engine, copiedAt: number, maxEntryBytes: number) {
     const { time = 0, revision = 0 } = readValue<Head>(engine, headKey) ?? {};
     this.#engine = engine;
-    this.#maxBytes = maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    this.#maxBytes = getMaxWriteBytes(maxEntryBytes);
     // The last entry of an idle store can be old, and at its time, expired rows would look live.
     // Use the time of the copy if that is later.
     this.#now = Math.max(time, copiedAt + (readValue<number>(engine, timeOffsetKey) ?? 0));
     this.#revision = revision;
   }
 
-  /** The committed rows of the copy. */
-  get rows(): EngineReader {
-    return this.#engine;
-  }
-
   /** Returns a view that is valid until the next transaction. */
-  view(): ReadView {
-    return new ReadView(this.#getSource(), this.#now, this.#revision);
+  view(): ReadTransaction {
+    return viewRows(this.#engine, this.#now, this.#revision);
   }
 
   /** Runs `work`, and applies its writes unless it throws. */
   async submit<T>(work: (tx: Transaction) => T): Promise<T> {
     const engine = this.#engine;
-    const overlay = new Overlay(this.#getSource());
-    const tx = new OverlayTransaction(overlay, this.#now, this.#revision + 1, this.#maxBytes);
+    const overlay = new Overlay(toRowSource(engine));
+    const tx = new Transaction(overlay, this.#now, this.#revision + 1, this.#maxBytes);
     const result = work(tx);
     tx.close();
     this.#revision = tx.split().at(-1)?.revision ?? this.#revision;
@@ -59,9 +53,5 @@ export class StoreCopy {
     // The argument is the checkpoint from which a node would restart. A copy needs none.
     await engine.persistence?.persist(new Uint8Array(0));
     return result;
-  }
-
-  #getSource(): RowSource {
-    return { rows: this.#engine, catalog: decodeCatalog(this.#engine.get(catalogKey)) };
   }
 }

@@ -1,9 +1,9 @@
 import { constants } from "node:os";
 import { anObject, checkArgument, shareAcrossCopies } from "@octopii/common";
 import type { StoreDefinition } from "../../../definition/definition.js";
+import { aDefinition } from "../../../definition/rules.js";
 import type { Store } from "../../../definition/store.js";
 import { checkRuntime } from "../../../remote/client/io/check-runtime.js";
-import { aDefinition } from "../../argument-rules.js";
 import type { StartOptions } from "../../start-node.js";
 import type { StoreNodeDependencies } from "../../store-node.js";
 import { Bundles } from "./bundles.js";

@@ -9,7 +9,7 @@ import {
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { StoreError } from "../../../definition/errors.js";
+import { createUnavailableError, StoreError } from "../../../definition/errors.js";
 import type { Store } from "../../../definition/store.js";
 import { packInput, unpack } from "../../../execution/requests/batch.js";
 import { FeedClient } from "../../../features/feed/feed-client.js";
@@ -230,7 +230,7 @@ export class SharedStore {
     if (state === "failed") return cause;
     const reason = cause === undefined ? "It is starting." : getErrorMessage(cause);
     const message = `The store's node is not available. ${reason}`;
-    return new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+    return createUnavailableError(message, { cause });
   }
 
   #createFeed(): FeedClient {
@@ -265,7 +265,7 @@ function toRetryable(cause: unknown): unknown {
   const code = getErrorCode(cause);
   if (code !== "OCTOPII_CLOSED" && code !== "OCTOPII_HALTED") return cause;
   const { outcome = "unknown" } = cause as Partial<StoreError>;
-  return new StoreError("OCTOPII_UNAVAILABLE", getErrorMessage(cause), { outcome, cause });
+  return createUnavailableError(getErrorMessage(cause), { outcome, cause });
 }
 
 const isBuilding = (): boolean => process.env.NEXT_PHASE === "phase-production-build";
