@@ -180,8 +180,8 @@ export const storageIdMutants: readonly Mutant[] = [
   },
   {
     name: "bootstrap new storage IDs despite bootstrap: false",
-    file: "packages/raft-server/src/bootstrap/bootstrapper.ts",
-    patches: [{ find: "bootstrap: config.bootstrap", replace: "bootstrap: true" }],
+    file: "packages/raft-server/src/bootstrap/bootstrap-protocol.ts",
+    patches: [{ find: "!this.#member.config.bootstrap", replace: "false" }],
     profile: "directories",
   },
 ];

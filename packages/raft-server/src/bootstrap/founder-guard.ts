@@ -1,19 +1,7 @@
-import type { Logger, NodeId, Scheduler, Timer } from "@octopii/interfaces";
-import { listMembers, type RaftNode } from "@octopii/raft";
-import type { DataDirectory } from "../directory/data-directory.js";
+import type { NodeId, Timer } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
 import { RaftServerError } from "../errors.js";
-
-interface Host {
-  readonly id: NodeId;
-  readonly path: string;
-  readonly reconnectMaxMs: number;
-  readonly directory: DataDirectory;
-  readonly raft: Pick<RaftNode<unknown>, "status" | "fail">;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-  /** Called when `hasListened()` becomes true. */
-  onListened(): void;
-}
+import type { MemberParts } from "../member/member-parts.js";
 
 const maxListenMs = 3_000;
 /** A member dials a missing one at least once in two backoffs, so it dials about three times. */
@@ -37,19 +25,22 @@ const probationStepMs = 1_000;
  * is paused, and fire before the node has read the connections that arrived meanwhile.
  */
 export class FounderGuard {
-  readonly #host: Host;
+  readonly #member: MemberParts;
+  readonly #onListened: () => void;
   #listening: "notStarted" | "running" | "passed" = "notStarted";
   #timer: Timer | null = null;
   /** The callers of `finishListening()`. Null once they have been released. */
   #waiters: (() => void)[] | null = [];
 
-  constructor(host: Host) {
-    this.#host = host;
+  /** @param onListened - Called when `hasListened()` becomes true. */
+  constructor(member: MemberParts, onListened: () => void) {
+    this.#member = member;
+    this.#onListened = onListened;
   }
 
   /** @throws {RaftServerError} `MEMBERS_MISMATCH` if another cluster has stopped this node. */
   start(): void {
-    const { contestedBy } = this.#host.directory.state;
+    const { contestedBy } = this.#member.directory.state;
     if (contestedBy !== undefined) throw this.#createError(contestedBy);
     if (this.#isOnProbation) this.startProbation();
   }
@@ -74,18 +65,19 @@ export class FounderGuard {
 
   /** Call this when the node has created its cluster. */
   startProbation(): void {
-    if (this.#host.directory.state.isOnProbation === undefined) return;
-    const end = (): void => this.#save({ isOnProbation: undefined });
+    const { directory } = this.#member;
+    if (directory.state.isOnProbation === undefined) return;
+    const end = (): void => directory.updateInBackground({ isOnProbation: undefined });
     this.#countDown(probationSteps, probationStepMs, end, () => this.#hasSecondMember);
   }
 
   onOtherCluster(peer: NodeId): void {
     if (!this.#isOnProbation || this.#hasSecondMember) return;
+    const { directory, scheduler, raft } = this.#member;
     this.close();
     // A supervisor restarts the node, which would then serve until the next contact. Closing the
     // member waits for this write.
-    this.#save({ isOnProbation: undefined, contestedBy: peer });
-    const { scheduler, raft } = this.#host;
+    directory.updateInBackground({ isOnProbation: undefined, contestedBy: peer });
     scheduler.nextTurn(() => raft.fail(this.#createError(peer)));
   }
 
@@ -96,23 +88,23 @@ export class FounderGuard {
 
   /** The flag precedes the cluster, so the node may have found an existing one instead. */
   get #isOnProbation(): boolean {
-    const { isOnProbation, bootstrapIds } = this.#host.directory.state;
+    const { isOnProbation, bootstrapIds } = this.#member.directory.state;
     return isOnProbation === true && bootstrapIds?.length === 1;
   }
 
   get #hasSecondMember(): boolean {
-    return listMembers(this.#host.raft.status().configuration).length > 1;
+    return listMembers(this.#member.raft.status().configuration).length > 1;
   }
 
   #listen(): void {
-    const { directory, raft, logger, reconnectMaxMs } = this.#host;
-    const durationMs = Math.min(maxListenMs, listenBackoffs * reconnectMaxMs);
+    const { directory, raft, logger, config } = this.#member;
+    const durationMs = Math.min(maxListenMs, listenBackoffs * config.reconnectMaxMs);
     this.#listening = "running";
     logger.info({ durationMs }, "Listening for an existing cluster before creating one");
     this.#countDown(listenSteps, durationMs / listenSteps, () => {
       const pass = (): void => {
         this.#listening = "passed";
-        this.#host.onListened();
+        this.#onListened();
       };
       void directory
         .update({ isOnProbation: true })
@@ -122,24 +114,17 @@ export class FounderGuard {
   }
 
   #countDown(steps: number, stepMs: number, onEnd: () => void, endsEarly?: () => boolean): void {
-    this.#timer = this.#host.scheduler.setTimer(stepMs, () => {
+    this.#timer = this.#member.scheduler.setTimer(stepMs, () => {
       if (steps <= 1 || endsEarly?.()) onEnd();
       else this.#countDown(steps - 1, stepMs, onEnd, endsEarly);
     });
   }
 
-  #save(changes: Parameters<DataDirectory["update"]>[0]): void {
-    const { directory, logger } = this.#host;
-    directory
-      .update(changes)
-      .catch((error: unknown) => logger.warn({ error }, "Failed to update the data directory"));
-  }
-
   #createError(peer: NodeId): RaftServerError {
-    const { id, path } = this.#host;
+    const { id, directory } = this.#member.config;
     return new RaftServerError(
       "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
-      `Node ${id} has created a cluster alone, but node ${peer} belongs to another cluster with the same name and expects this node there. To return to that cluster, move ${path} away, and list all members in the options; any writes that this node acknowledged are only in that directory. To keep the new cluster instead, stop the nodes of the other one, and run "octopii recover" or recoverRaftServer() on this node.`,
+      `Node ${id} has created a cluster alone, but node ${peer} belongs to another cluster with the same name and expects this node there. To return to that cluster, move ${directory} away, and list all members in the options; any writes that this node acknowledged are only in that directory. To keep the new cluster instead, stop the nodes of the other one, and run "octopii recover" or recoverRaftServer() on this node.`,
     );
   }
 }

@@ -1,28 +1,16 @@
-import type { Connection, NodeId, Stream } from "@octopii/interfaces";
+import type { Connection, Stream } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
-import type { Bootstrapper } from "../bootstrap/bootstrapper.js";
-import type { ResolvedStorageDependencies } from "../directory/storage-context.js";
-import type { AddressBook } from "../membership/address-book.js";
+import type { ClusterView } from "../membership/guard-network.js";
 import { guardNetwork, SenderGuard } from "../membership/guard-network.js";
-import { fetchMemberList, memberListProtocol, sendMemberList } from "../membership/member-list.js";
+import { memberListProtocol, sendMemberList } from "../membership/member-list.js";
 import { Peers } from "../network/peers/peers.js";
 import { TransportPeerNetwork } from "../network/transport-peer-network.js";
 import { getLogLimits, maxSharedFrameBytes } from "../storage/log-limits.js";
-import type { MemberDependencies, MemberLayer, Replica } from "./member.js";
-import type { MemberConfig } from "./member-options.js";
+import type { MemberContext, MemberLayer, Replica } from "./member.js";
+import type { MemberParts } from "./member-parts.js";
 
 /** A generous bound on the headers around the entries of a message. */
 const headerBytes = 64 * 1024;
-
-type Dependencies = MemberDependencies & ResolvedStorageDependencies;
-type Layer = Pick<MemberLayer<Replica>, "admit" | "acceptStream" | "polls">;
-
-/** The parts of a member that know its cluster. */
-interface Started {
-  readonly raft: Replica["raft"];
-  readonly addressBook: AddressBook;
-  readonly bootstrap: Pick<Bootstrapper, "clusterId" | "recordOtherCluster">;
-}
 
 /**
  * A member's connections, and the network that Raft uses on them. The member listens before it
@@ -32,15 +20,11 @@ export class MemberNetwork {
   readonly peers: Peers;
   /** Delivers only the messages that {@link SenderGuard} accepts. */
   readonly guarded: PeerNetwork;
-  readonly #config: MemberConfig;
-  readonly #dependencies: Dependencies;
-  readonly #layer: Layer;
+  readonly #layer: MemberLayer<Replica>;
   #raft: Replica["raft"] | null = null;
   #guard: SenderGuard | null = null;
 
-  constructor(config: MemberConfig, dependencies: Dependencies, layer: Layer) {
-    this.#config = config;
-    this.#dependencies = dependencies;
+  constructor({ config, dependencies }: MemberContext, layer: MemberLayer<Replica>) {
     this.#layer = layer;
     const { transport, clock, scheduler, random, logger, wrapNetwork } = dependencies;
     const peers = new Peers(
@@ -78,23 +62,11 @@ export class MemberNetwork {
     if (this.#layer.admit(connection, "inbound")) this.peers.accept(connection);
   }
 
-  start({ raft, addressBook, bootstrap }: Started): void {
-    const { peers } = this;
-    const { clock, scheduler } = this.#dependencies;
-    // An ordinary election is over within five election timeouts.
-    const nonMemberDelayMs = 5 * this.#config.electionTimeoutMs;
-    const isRemoved = (id: NodeId): boolean =>
-      addressBook.standings.isRemoved(id) && !raft.isMember(id);
-    peers.isRemoved = isRemoved;
+  start(member: MemberParts, cluster: ClusterView): void {
+    const { raft, addressBook } = member;
+    this.peers.isRemoved = (id) => addressBook.standings.isRemoved(id) && !raft.isMember(id);
     this.#raft = raft;
-    this.#guard = new SenderGuard(nonMemberDelayMs, {
-      raft,
-      clock,
-      isRemoved,
-      hasCluster: () => bootstrap.clusterId !== 0,
-      onOtherLeader: (id) => bootstrap.recordOtherCluster(id),
-      fetchMembers: (id) => fetchMemberList(peers.connectionTo(id), scheduler, nonMemberDelayMs),
-    });
+    this.#guard = new SenderGuard(member, cluster);
   }
 
   #acceptStream(stream: Stream, connection: Connection): boolean {

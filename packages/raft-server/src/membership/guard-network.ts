@@ -1,17 +1,11 @@
-import type { Clock, NodeId } from "@octopii/interfaces";
-import type { Message, PeerNetwork, RaftNode } from "@octopii/raft";
-import type { MemberList } from "./member-list.js";
+import type { NodeId } from "@octopii/interfaces";
+import type { Message, PeerNetwork } from "@octopii/raft";
+import type { Bootstrapper } from "../bootstrap/bootstrapper.js";
+import type { MemberParts } from "../member/member-parts.js";
+import { fetchMemberList, type MemberList } from "./member-list.js";
 
-interface GuardDependencies {
-  readonly raft: Pick<RaftNode<unknown>, "leaderId" | "isCurrent" | "isMember" | "status">;
-  readonly clock: Clock;
-  readonly isRemoved: (id: NodeId) => boolean;
-  /** Whether this node has learned its cluster ID. */
-  readonly hasCluster: () => boolean;
-  /** Called when a node that this one has never known acts as its leader. */
-  readonly onOtherLeader: (id: NodeId) => void;
-  readonly fetchMembers: (id: NodeId) => Promise<MemberList | null>;
-}
+/** The member's view of its cluster. */
+export type ClusterView = Pick<Bootstrapper, "clusterId" | "onOtherCluster">;
 
 /** The shortest interval between two rounds of requests for the voters' member lists. */
 const pollIntervalMs = 250;
@@ -29,24 +23,27 @@ const pollIntervalMs = 250;
  * voters may have been replaced, so after a delay it accepts any node that was not removed.
  */
 export class SenderGuard {
+  readonly #member: MemberParts;
+  readonly #cluster: ClusterView;
+  /** The delay before a node that no voter lists is accepted. */
   readonly #nonMemberDelayMs: number;
-  readonly #dependencies: GuardDependencies;
   /** The time of the first message since the node last had a leader. */
   #leaderlessSince: number | null = null;
   #nextPollAt = Number.NEGATIVE_INFINITY;
   #newest: MemberList = { appliedIndex: 0, members: [] };
 
-  /** @param nonMemberDelayMs - The delay before a node that no voter lists is accepted. */
-  constructor(nonMemberDelayMs: number, dependencies: GuardDependencies) {
-    this.#nonMemberDelayMs = nonMemberDelayMs;
-    this.#dependencies = dependencies;
+  constructor(member: MemberParts, cluster: ClusterView) {
+    this.#member = member;
+    this.#cluster = cluster;
+    // An ordinary election is over within five election timeouts.
+    this.#nonMemberDelayMs = 5 * member.config.electionTimeoutMs;
   }
 
   accepts(from: NodeId): boolean {
-    const { raft, clock, isRemoved, hasCluster } = this.#dependencies;
+    const { raft, clock, peers } = this.#member;
     // A node without a cluster ID adopts that of its next peer. If it already had entries by then,
     // it could carry them into another cluster.
-    if (!hasCluster()) return false;
+    if (this.#cluster.clusterId === 0) return false;
     const { leaderId } = raft;
     if (leaderId === 0) this.#leaderlessSince ??= clock.now();
     else this.#leaderlessSince = null;
@@ -54,23 +51,23 @@ export class SenderGuard {
     if (this.#leaderlessSince === null) return false;
     const { id, commitIndex, configuration } = raft.status();
     // A node that is joining has no configuration yet, so any node may be its leader.
-    if (configuration.voters.length === 0) return !isRemoved(from);
+    if (configuration.voters.length === 0) return !peers.isRemoved(from);
     // A voter's list counts only if it is newer than everything that this node has committed.
     if (this.#newest.appliedIndex > commitIndex && this.#newest.members.includes(from)) return true;
     this.#poll(configuration.voters.filter((voter) => voter !== id));
-    return !isRemoved(from) && clock.now() - this.#leaderlessSince >= this.#nonMemberDelayMs;
+    return !peers.isRemoved(from) && clock.now() - this.#leaderlessSince >= this.#nonMemberDelayMs;
   }
 
   /** Returns the messages of a sender that may reach Raft. */
   filter(from: NodeId, messages: readonly Message[]): readonly Message[] {
     if (this.accepts(from)) return messages;
-    const { raft, isRemoved, onOtherLeader } = this.#dependencies;
+    const { raft, peers } = this.#member;
     // `isCurrent` holds only on a leader that is the only voter. Such a node has made every
     // membership change itself, so no other leader can exist. If an unknown one sends heartbeats,
     // this directory may be a copy from before the cluster grew. Any node certificate can send
     // them, so they are reported, and do not stop this node.
     const isLeading = messages.some(({ type }) => type === "Heartbeat");
-    if (isLeading && raft.isCurrent && !isRemoved(from)) onOtherLeader(from);
+    if (isLeading && raft.isCurrent && !peers.isRemoved(from)) this.#cluster.onOtherCluster(from);
     // A node that missed its own removal learns of it from the response to its PreVote, which
     // changes no state on a node that has a leader. A node without one would adopt the commit index
     // in the message.
@@ -78,7 +75,7 @@ export class SenderGuard {
   }
 
   #poll(voters: readonly NodeId[]): void {
-    const now = this.#dependencies.clock.now();
+    const now = this.#member.clock.now();
     if (now < this.#nextPollAt) return;
     this.#nextPollAt = now + pollIntervalMs;
     // A failed request needs no retry here, because the sender's next message starts another round.
@@ -86,7 +83,12 @@ export class SenderGuard {
   }
 
   async #fetch(voter: NodeId): Promise<void> {
-    const list = await this.#dependencies.fetchMembers(voter);
+    const { peers, scheduler } = this.#member;
+    const list = await fetchMemberList(
+      peers.connectionTo(voter),
+      scheduler,
+      this.#nonMemberDelayMs,
+    );
     if (list !== null && list.appliedIndex > this.#newest.appliedIndex) this.#newest = list;
   }
 }

@@ -1,18 +1,8 @@
-import type { Logger, NodeId, Scheduler, Timer } from "@octopii/interfaces";
-import { listMembers, type RaftNode } from "@octopii/raft";
-import type { DataDirectory } from "../directory/data-directory.js";
+import type { NodeId, Scheduler, Timer } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import type { MemberParts } from "../member/member-parts.js";
 import type { AnnouncedVersions } from "../network/peers/known-peers.js";
-import type { Peers } from "../network/peers/peers.js";
-import { type ClusterVersion, encodeVersionContext } from "./cluster-version.js";
-
-interface Dependencies {
-  readonly directory: DataDirectory;
-  readonly peers: Peers;
-  readonly raft: Omit<RaftNode<unknown>, "propose">;
-  readonly version: ClusterVersion;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
+import { encodeVersionContext } from "./cluster-version.js";
 
 const pollMs = 250;
 
@@ -34,7 +24,8 @@ const pollMs = 250;
  */
 export class VersionUpgrader {
   readonly #maxVersion: number;
-  readonly #dependencies: Dependencies;
+  readonly #parts: MemberParts;
+  readonly #polls: Scheduler;
   /** What each peer announced in its last handshake. */
   readonly #announced = new Map<NodeId, AnnouncedVersions>();
   /** The members that have not repeated their handshake since all supported a higher version. */
@@ -43,14 +34,15 @@ export class VersionUpgrader {
   #isClosed = false;
 
   /** @param maxVersion - The newest version that this node supports. */
-  constructor(maxVersion: number, dependencies: Dependencies) {
+  constructor(parts: MemberParts, polls: Scheduler, maxVersion: number) {
+    this.#parts = parts;
+    this.#polls = polls;
     this.#maxVersion = maxVersion;
-    this.#dependencies = dependencies;
   }
 
   /** What this node announces in handshakes. */
   get versions(): Required<AnnouncedVersions> {
-    const { clusterVersion = 1 } = this.#dependencies.directory.state;
+    const { clusterVersion = 1 } = this.#parts.directory.state;
     return { clusterVersion, maxClusterVersion: this.#maxVersion };
   }
 
@@ -62,10 +54,11 @@ export class VersionUpgrader {
 
   /** Polls until both the directory and the log have the newest version that this node supports. */
   start(): void {
-    const { raft, version, scheduler, logger } = this.#dependencies;
+    const { raft, addressBook, logger } = this.#parts;
     if (this.#isClosed || raft.stoppedBy !== null) return;
-    if (Math.min(version.current, this.versions.clusterVersion) >= this.#maxVersion) return;
-    this.#timer = scheduler.setTimer(pollMs, () => {
+    if (Math.min(addressBook.version.current, this.versions.clusterVersion) >= this.#maxVersion)
+      return;
+    this.#timer = this.#polls.setTimer(pollMs, () => {
       void this.#advance()
         .catch((error: unknown) => logger.debug({ error }, "Failed to raise the cluster version"))
         .then(() => this.start());
@@ -74,7 +67,7 @@ export class VersionUpgrader {
 
   /** Returns the other members that keep the cluster below `version`. */
   listOlderMembers(version: number): NodeId[] {
-    const { id, configuration } = this.#dependencies.raft.status();
+    const { id, configuration } = this.#parts.raft.status();
     return listMembers(configuration).filter(
       (member) => member !== id && this.#getSupported(member) < version,
     );
@@ -86,7 +79,8 @@ export class VersionUpgrader {
   }
 
   async #advance(): Promise<void> {
-    const { raft, peers, version, logger } = this.#dependencies;
+    const { raft, peers, addressBook, logger } = this.#parts;
+    const { version } = addressBook;
     const { id, role, appliedIndex, configuration } = raft.status();
     // A node without entries may have reached the wrong cluster, and must not carry that cluster's
     // version into the right one.
@@ -120,12 +114,12 @@ export class VersionUpgrader {
 
   /** A member that is down may return with any release, so it counts as the oldest. */
   #getSupported(member: NodeId): number {
-    if (this.#dependencies.peers.connectionTo(member) === null) return 1;
+    if (this.#parts.peers.connectionTo(member) === null) return 1;
     return this.#announced.get(member)?.maxClusterVersion ?? 1;
   }
 
   async #excludeBelow(clusterVersion: number): Promise<void> {
-    const { directory, peers } = this.#dependencies;
+    const { directory, peers } = this.#parts;
     if (clusterVersion <= this.versions.clusterVersion) return;
     await directory.update({ clusterVersion });
     // The handshakes announce the version, and close the connections to older releases.

@@ -16,6 +16,7 @@ import { resolvePath } from "@octopii/system";
 import { isWalrusError } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { DataDirectory } from "../directory/data-directory.js";
+import { mismatchError } from "../directory/identity-file.js";
 import { type OpenedLog, openLog } from "../directory/open-log.js";
 import {
   createSnapshotStorage,
@@ -105,10 +106,10 @@ export async function recoverRaftServer(
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
   // Only a start has the state machine, which decides whether the data can be converted.
-  if (directory.hasFormat1) {
-    const message = `${config.directory} has format 1. Start and stop the node once, so that it converts its files, then run the recovery again.`;
-    throw new RaftServerError("OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", message);
-  }
+  if (directory.hasFormat1)
+    throw mismatchError(
+      `${config.directory} has format 1. Start and stop the node once, so that it converts its files, then run the recovery again.`,
+    );
   if (directory.expectedLogId === null) {
     const message = `${config.directory} contains no log to recover from. Use another surviving node, check that the volume is mounted, or restore a backup.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
