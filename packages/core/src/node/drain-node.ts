@@ -1,11 +1,6 @@
 import type { PendingWork } from "@octopii/common";
-import {
-  Handover,
-  type HandoverParts,
-  type HandoverSettings,
-} from "../cluster/leadership/handover.js";
-import type { Settings } from "../options/settings.js";
-import type { Forwarder } from "../rpc/forwarder.js";
+import { Handover } from "../cluster/leadership/handover.js";
+import type { RunningNode } from "./open-node.js";
 
 /**
  * Runs the steps of `close()` that need a running Raft group: the application's `beforeClose`, the
@@ -17,17 +12,16 @@ import type { Forwarder } from "../rpc/forwarder.js";
  * committed.
  */
 export async function drainNode(
-  context: HandoverSettings & Settings<"beforeClose">,
-  parts: HandoverParts & { readonly forwarder: Forwarder },
+  node: RunningNode,
   pending: PendingWork,
   stopAccepting: () => void,
 ): Promise<void> {
-  const { id, electionTimeoutMs } = context.config;
-  const { beforeClose, clock, logger } = context.dependencies;
-  const handover = new Handover(context, parts);
+  const { id, electionTimeoutMs } = node.config;
+  const { beforeClose, clock, logger } = node.dependencies;
+  const handover = new Handover(node);
   let leaderlessSince: number | null = null;
   const canCommit = (): boolean => {
-    const { leaderId } = parts.group.raft;
+    const { leaderId } = node.group.raft;
     if (leaderId !== 0)
       return leaderId === id ? handover.hasQuorum() : handover.isConnected(leaderId);
     // Wait for a transfer, but not for an election: the other members may be closing too.
@@ -47,8 +41,8 @@ export async function drainNode(
     controller.abort();
   }
   stopAccepting();
-  parts.forwarder.isResigning = true;
+  node.forwarder.isResigning = true;
   await handover.run();
-  parts.forwarder.isResigning = false;
+  node.forwarder.isResigning = false;
   await handover.wait(pending.waitUntilIdle(), canCommit);
 }

@@ -6,11 +6,10 @@ import type { StateChecker } from "../cluster/consistency/state-checker.js";
 import type { BusyLeaderTransfer } from "../cluster/leadership/busy-leader-transfer.js";
 import type { ReleaseLeader } from "../cluster/leadership/release-leader.js";
 import type { Timekeeper, TimeReport } from "../cluster/time/timekeeper.js";
+import type { NodeParts } from "../context/node-parts.js";
 import type { HashReport } from "../replication/divergence/divergence-detector.js";
 import type { BackupReport } from "../types/backup.js";
 import type { Feature } from "../types/feature.js";
-import type { NodeConfig } from "../types/node-options.js";
-import type { Components } from "./components.js";
 
 /** The message that each member sends to the others once per round. */
 export interface MemberReport {
@@ -36,7 +35,6 @@ interface Reporters {
   readonly stateChecker: StateChecker;
   readonly busyLeader: BusyLeaderTransfer;
   readonly releaseLeader: ReleaseLeader | undefined;
-  readonly backup: BackupReport;
 }
 
 interface ReportExchange extends Feature {
@@ -48,9 +46,8 @@ interface ReportExchange extends Feature {
  * ones that arrive. A lost report is not resent, because the next one replaces it.
  */
 export function exchangeReports(
-  { id, cluster }: NodeConfig,
-  { rpc, memberCalls, group: { raft } }: Pick<Components, "rpc" | "memberCalls" | "group">,
-  { timekeeper, stateChecker, busyLeader, releaseLeader, backup }: Reporters,
+  { config: { id, cluster }, rpc, memberCalls, group: { raft }, backup }: NodeParts,
+  { timekeeper, stateChecker, busyLeader, releaseLeader }: Reporters,
 ): ReportExchange {
   rpc.router.onOneWay(memberReportMethod, (report, { peer }) => {
     const from = listMembers(raft.status().configuration).find((member) => member === peer.nodeId);

@@ -1,10 +1,10 @@
 import { settlesWithin } from "@octopii/common";
-import type { Settings } from "../options/settings.js";
+import type { NodeContext } from "../context/node-context.js";
 import { CoreError } from "../types/errors.js";
 
 /** Settles like a node's shutdown, or rejects with `TIMEOUT` after `closeTimeoutMs`. */
 export async function limitCloseTime(
-  { config, dependencies }: Settings<"scheduler" | "tasks">,
+  { config, dependencies }: NodeContext,
   shutdown: Promise<void>,
 ): Promise<void> {
   if (await settlesWithin(shutdown, config.closeTimeoutMs, dependencies.scheduler)) return;

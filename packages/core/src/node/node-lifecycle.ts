@@ -1,39 +1,35 @@
 import { PendingWork } from "@octopii/common";
+import type { Lifecycle } from "../context/lifecycle.js";
+import { createNodeContext, type NodeContext } from "../context/node-context.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
 import { RetryContext } from "../protocol/retry.js";
-import { Forwarder } from "../rpc/forwarder.js";
 import { LeaderPolls } from "../rpc/leader-polls.js";
-import { LiveRunner } from "../rpc/live-runner.js";
-import { expectRecovered, QueryRunner } from "../rpc/query-runner.js";
-import { createBackedUpNode, prepareBackup } from "../storage/backup/backed-up-node.js";
-import type { RunningBackup } from "../types/backup-extension.js";
+import { expectRecovered } from "../rpc/query-runner.js";
+import { ServiceRegistry } from "../rpc/service-registry.js";
+import { prepareBackup } from "../storage/backup/backed-up-node.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, closedNodeError } from "../types/errors.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { NodeStatus } from "../types/status.js";
 import { drainNode } from "./drain-node.js";
+import { LeaderTasks } from "./leader-tasks.js";
 import { limitCloseTime } from "./limit-close-time.js";
-import { createNodeContext, type NodeContext, type RunningNode } from "./node-context.js";
 import { getStatus } from "./node-status.js";
+import type { RunningNode } from "./open-node.js";
 import { openNode } from "./open-node.js";
-
-export type StartedNode = RunningNode & {
-  readonly forwarder: Forwarder;
-  readonly live: LiveRunner;
-};
 
 /**
  * Starts and closes a node, decides whether it accepts a call, and gives each call its deadline and
  * retries. `openNode` opens the components.
  */
-export class NodeLifecycle {
+export class NodeLifecycle implements Lifecycle<RunningNode> {
   readonly context: NodeContext;
-  readonly queries: QueryRunner;
+  readonly services: ServiceRegistry;
+  readonly leaderTasks: LeaderTasks;
   /** The proposals and queries that `close()` waits for. */
   readonly pending: PendingWork = new PendingWork();
   readonly leaderPolls: LeaderPolls;
-  continuousBackup: RunningBackup | undefined;
-  running: StartedNode | null = null;
+  running: RunningNode | null = null;
   isAccepting = true;
   readonly #closed = new AbortController();
   #starting: Promise<void> | null = null;
@@ -41,9 +37,10 @@ export class NodeLifecycle {
 
   constructor(config: NodeConfig, provided: EmbeddedNodeDependencies) {
     const dependencies = resolveDependencies(provided, config, () => this.close());
-    const { clock, scheduler } = dependencies;
+    const { scheduler } = dependencies;
     this.context = createNodeContext(config, dependencies);
-    this.queries = new QueryRunner(clock, scheduler);
+    this.services = new ServiceRegistry(dependencies);
+    this.leaderTasks = new LeaderTasks(this.context);
     this.leaderPolls = new LeaderPolls(() => this.status(), this.context.events.emitter, scheduler);
   }
 
@@ -56,12 +53,11 @@ export class NodeLifecycle {
   }
 
   status(): NodeStatus {
-    const lastBackupAt = this.continuousBackup?.restorableAt ?? null;
-    return getStatus(this.context, this.running, this.isStopped, lastBackupAt);
+    return getStatus(this.context, this.running, this.isStopped);
   }
 
   /** @param serve - Registers the handlers of calls, once the components are open. */
-  start(serve: (running: StartedNode) => void): Promise<void> {
+  start(serve: (running: RunningNode) => void): Promise<void> {
     if (this.#closing !== null)
       return Promise.reject(
         new CoreError(
@@ -80,16 +76,13 @@ export class NodeLifecycle {
     return this.#closing;
   }
 
-  async #start(serve: (running: StartedNode) => void): Promise<void> {
-    const { backup } = this.context.config;
-    if (backup) await prepareBackup(this.context, this.#closed.signal);
-    const running = await openNode(this.context, this.#closed.signal);
-    this.continuousBackup = backup?.start(createBackedUpNode(this.context, running));
-    const parts = { ...running, forwarder: new Forwarder(this.context, running) };
-    const live = new LiveRunner(this.context, parts, this.queries, this.#closed.signal);
-    this.running = { ...parts, live };
+  async #start(serve: (running: RunningNode) => void): Promise<void> {
+    const { context, services } = this;
+    const { signal } = this.#closed;
+    if (context.config.backup) await prepareBackup(context, signal);
+    this.running = await openNode(context, services, signal);
     serve(this.running);
-    this.context.leaderTasks.start(running.group);
+    this.leaderTasks.start(this.running.group);
   }
 
   async #shutDown(): Promise<void> {
@@ -99,14 +92,14 @@ export class NodeLifecycle {
     this.leaderPolls.close();
     this.running?.releaseLeader?.close();
     this.#closed.abort(closedNodeError());
-    const tasksEnded = this.context.leaderTasks.close();
+    const tasksEnded = this.leaderTasks.close();
     // A run may still have to record its last step, or the next leader's run would repeat it. The
     // node therefore keeps leading and accepting calls while it waits for the runs.
-    if (this.context.leaderTasks.isRunning) await tasksEnded;
+    if (this.leaderTasks.isRunning) await tasksEnded;
     const stopAccepting = (): boolean => (this.isAccepting = false);
     if (this.running === null) stopAccepting();
-    else await drainNode(this.context, this.running, this.pending, stopAccepting);
-    await this.continuousBackup?.flush(uploadDeadline);
+    else await drainNode(this.running, this.pending, stopAccepting);
+    await this.running?.continuousBackup?.flush(uploadDeadline);
     this.context.retryTimers.close(closedNodeError());
     this.running?.forwarder.close(closedNodeError("unknown"));
     // Let a start in progress finish, or fail and clean up, before closing anything.
@@ -117,14 +110,14 @@ export class NodeLifecycle {
   }
 
   /** A node that may not vote yet still forwards requests, if it knows a leader. */
-  readonly expectReady = (isAccepted?: boolean): StartedNode => {
+  expectReady(isAccepted?: boolean): RunningNode {
     const running = this.expectRunning(isAccepted);
     if (running.group.raft.leaderId === 0) expectRecovered(running);
     return running;
-  };
+  }
 
   /** @param isAccepted - Stays true for the retries of a call that began before `close()`. */
-  expectRunning(isAccepted: boolean = this.isAccepting): StartedNode {
+  expectRunning(isAccepted: boolean = this.isAccepting): RunningNode {
     if (this.running !== null && isAccepted) return this.running;
     throw this.#closing === null
       ? new CoreError("OCTOPII_CLOSED", "The node has not been started. Await start() first.")
@@ -132,20 +125,14 @@ export class NodeLifecycle {
   }
 
   readonly createRetryContext = (options: CallOptions): RetryContext => {
-    const { clock } = this.context.dependencies;
-    const { requestTimeoutMs: limitMs } = this.context.config;
-    return new RetryContext(
-      clock,
-      this.context.retryTimers,
-      options,
-      limitMs,
-      this.describeUnreachable,
-    );
+    const { config, clock, retryTimers } = this.context;
+    const { requestTimeoutMs: limitMs } = config;
+    return new RetryContext(clock, retryTimers, options, limitMs, this.describeUnreachable);
   };
 
   readonly describeUnreachable = (): string[] => {
     if (this.running === null) return [];
-    const { links, joining } = this.running;
-    return [...links.describeUnreachable(), joining.getFailure()].filter((cause) => cause !== null);
+    const { links, getJoinFailure } = this.running;
+    return [...links.describeUnreachable(), getJoinFailure()].filter((cause) => cause !== null);
   };
 }

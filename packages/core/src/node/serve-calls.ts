@@ -1,44 +1,101 @@
-import { serveHandover } from "../cluster/leadership/handover.js";
-import { leaderMethod, versionMethod } from "../protocol/methods.js";
+import { Slab } from "@octopii/common";
+import type { Method } from "@octopii/rpc";
+import { canApply, handoverMethod } from "../cluster/leadership/handover.js";
+import { adminMethod } from "../protocol/admin-request.js";
+import {
+  barrierMethod,
+  forwardMethod,
+  leaderMethod,
+  proposeMethod,
+  purgeLogMethod,
+  queryMethod,
+  revokedMethod,
+  snapshotMethod,
+  staleQueryMethod,
+  statusMethod,
+  versionMethod,
+} from "../protocol/methods.js";
 import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.js";
-import type { NodeFiles } from "../rpc/files/node-files.js";
-import { serveFiles } from "../rpc/files/serve-files.js";
-import { type ServedNode, serveNode, wrapHandler } from "../rpc/node-service.js";
+import { runAdminRequest } from "../rpc/admin/run-admin-request.js";
+import { prependCommit } from "../rpc/forwarded-commit.js";
+import { type BytesHandler, wrapBytesHandler, wrapHandler } from "../rpc/node-service.js";
 import type { Proposer } from "../rpc/proposer.js";
+import { runQuery } from "../rpc/query-runner.js";
 import { serveLive } from "../rpc/serve-live.js";
-import type { NodeBackups } from "../storage/backup/node-backups.js";
 import { purgeLogOnRequest } from "../storage/space/purge-log.js";
-import type { NodeLifecycle, StartedNode } from "./node-lifecycle.js";
+import type { CallOptions } from "../types/call-options.js";
+import type { Node } from "./node.js";
+import type { NodeLifecycle } from "./node-lifecycle.js";
+import type { RunningNode } from "./open-node.js";
 
-/** Registers the handlers of all built-in calls that clients and other members make. */
+/** Registers the handlers of the built-in calls, except those on files and backups. */
 export function serveCalls(
+  node: Node,
   life: NodeLifecycle,
-  running: StartedNode,
+  running: RunningNode,
   proposer: Proposer,
-  backups: NodeBackups,
-  files: NodeFiles,
-  calls: Pick<ServedNode, "query" | "operate" | "listRevoked" | "snapshot" | "status">,
 ): void {
-  const { context } = life;
   const { router } = running.rpc;
-  const propose = proposer.propose.bind(proposer);
-  const served: ServedNode = {
-    ...calls,
-    isTyped: running.group.executor !== undefined,
-    propose,
-    purgeLog: (options) => {
-      const retries = life.createRetryContext(options);
-      return retries.run(() => purgeLogOnRequest(context, running, retries, propose));
-    },
-    getLastCommit: () => running.group.raft.lastCommit,
-  };
-  serveNode(router, served, context.config.maxEntryBytes);
-  backups.start(router);
-  serveFiles(router, context, running.files, files.forClients());
-  serveSerialNumbers(running);
-  serveLive(router, running, context);
-  serveHandover(running, () => !life.isClosing && running.group.raft.isElectionEnabled);
+  const { raft } = running.group;
+  function serve<Response>(
+    method: Method<void, Response>,
+    call: (options: CallOptions) => Promise<Response>,
+  ): void {
+    router.handle(
+      method,
+      wrapHandler((_request, options) => call(options)),
+    );
+  }
+  serveData(life, running, proposer);
+  serve(snapshotMethod, (options) => node.snapshot(options));
+  serve(revokedMethod, (options) => node.listRevokedCertificates(options));
+  serve(purgeLogMethod, (options) => {
+    const retries = life.createRetryContext(options);
+    return retries.run(() => purgeLogOnRequest(running, retries, proposer.propose.bind(proposer)));
+  });
+  router.handle(
+    adminMethod,
+    wrapHandler((...call) => runAdminRequest(life, ...call)),
+  );
+  router.handle(
+    versionMethod,
+    wrapHandler(async (version) => proposer.expectClusterVersion(version)),
+  );
+  router.handle(statusMethod, () => life.status());
+  router.handle(barrierMethod, () => undefined);
   router.handle(leaderMethod, (afterTerm) => life.leaderPolls.poll(afterTerm));
-  const expectVersion = async (version: number) => proposer.expectClusterVersion(version);
-  router.handle(versionMethod, wrapHandler(expectVersion));
+  router.handle(handoverMethod, (_request, { peer }) => {
+    running.releaseLeader?.noteResignation(peer.nodeId);
+    const isWilling = !life.isClosing && raft.isElectionEnabled;
+    return isWilling && !raft.isRecovering && !raft.status().isDiverged && canApply(running.group);
+  });
+  serveSerialNumbers(running);
+  serveLive(running);
+}
+
+/** Serves commands and queries. */
+function serveData(
+  life: NodeLifecycle,
+  { config, rpc: { router }, group }: RunningNode,
+  proposer: Proposer,
+): void {
+  const { maxEntryBytes } = config;
+  const slab = new Slab(16 * 1024);
+  const propose: BytesHandler = (request, options, context) => {
+    // A typed machine logs its changes in place of the command.
+    if (group.executor !== undefined) return proposer.propose(request, options, context);
+    // The log may retain the command, which must not keep the rest of a transport buffer alive.
+    const command = slab.allocate(request.length);
+    command.set(request);
+    return proposer.propose(command, options, context);
+  };
+  const addCommit = (result: Uint8Array) => prependCommit(group.raft.lastCommit, result);
+  const query: BytesHandler = (request, options, context) =>
+    runQuery(life, request, options, context);
+  const queryStale: BytesHandler = (request, options, context) =>
+    query(request, Object.assign(options, { consistency: "stale" as const }), context);
+  router.handle(proposeMethod, wrapBytesHandler(propose, maxEntryBytes, "unknown"));
+  router.handle(forwardMethod, wrapBytesHandler(propose, maxEntryBytes, "unknown", addCommit));
+  router.handle(queryMethod, wrapBytesHandler(query, maxEntryBytes, "failed"));
+  router.handle(staleQueryMethod, wrapBytesHandler(queryStale, maxEntryBytes, "failed"));
 }

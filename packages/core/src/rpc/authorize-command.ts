@@ -1,8 +1,7 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-import type { Settings } from "../options/settings.js";
+import type { NodeContext } from "../context/node-context.js";
 import { attachedPeers } from "../permissions/attached-peers.js";
 import { audit } from "../permissions/audit.js";
-import type { Permissions } from "../permissions/permissions.js";
 import type { CommandCall } from "../types/command-call.js";
 import { CoreError } from "../types/errors.js";
 import { getForwardedCaller, isForwarded } from "./forwarder.js";
@@ -15,7 +14,7 @@ const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
  * `CommandCall.access` says what each level requires and which calls are logged.
  */
 export function authorizeCommand(
-  { permissions, dependencies }: Settings<"logger"> & { readonly permissions: Permissions },
+  { permissions, logger }: NodeContext,
   { context: rpc, access, command, details }: CommandCall,
 ): void {
   // An attached peer stands for this process, so its call is treated as a local one.
@@ -39,7 +38,7 @@ export function authorizeCommand(
         )
       : caller && permissions.findDenial(caller, operation);
   const call = { operation, caller, via: named && peer, arguments: { command, ...details } };
-  audit(dependencies.logger, denial ? "denied" : "allowed", call, denial ?? undefined);
+  audit(logger, denial ? "denied" : "allowed", call, denial ?? undefined);
   if (denial) throw denial;
 }
 

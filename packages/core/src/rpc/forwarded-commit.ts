@@ -1,10 +1,8 @@
 import { copyBytes, readU64, writeU64 } from "@octopii/common";
 import type { Commit } from "@octopii/raft";
-import type { Settings } from "../options/settings.js";
+import type { NodeParts } from "../context/node-parts.js";
 import { toCallerError } from "../protocol/error-mapping.js";
 import { type AttemptLimits, RetryContext, RetryState } from "../protocol/retry.js";
-import type { RetryTimers } from "../protocol/retry-timers.js";
-import type { RaftGroup } from "../replication/raft-group.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import { isRejection, type Rejection } from "../types/state-machine.js";
 
@@ -32,8 +30,7 @@ function readCommit(response: Uint8Array): Commit | null {
  * its stale queries see the command. Without a commit in the response, it requests a read index.
  */
 export async function waitUntilApplied(
-  { dependencies: { clock } }: Settings<"clock">,
-  { group, retryTimers }: { readonly group: RaftGroup; readonly retryTimers: RetryTimers },
+  { clock, group, retryTimers }: NodeParts,
   response: Promise<Uint8Array>,
   limits: AttemptLimits,
   hasCommit: boolean,

@@ -1,12 +1,12 @@
-import { concatBytes, type PendingWork } from "@octopii/common";
+import { concatBytes } from "@octopii/common";
 import type { RpcContext } from "@octopii/rpc";
-import type { Settings } from "../options/settings.js";
-import type { Permissions } from "../permissions/permissions.js";
+import type { Lifecycle } from "../context/lifecycle.js";
+import type { NodeContext } from "../context/node-context.js";
+import type { NodeParts } from "../context/node-parts.js";
 import { createEarlyError } from "../protocol/early-error.js";
 import { decodeEnvelope, encodeRandomOpen, isOpen, orderVersion } from "../protocol/envelope.js";
 import { forwardMethod, proposeMethod } from "../protocol/methods.js";
-import type { AttemptLimits, RetryContext } from "../protocol/retry.js";
-import type { RetryTimers } from "../protocol/retry-timers.js";
+import type { AttemptLimits } from "../protocol/retry.js";
 import type { SessionDependencies } from "../protocol/session.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { DiskMonitor } from "../storage/space/disk-monitor.js";
@@ -17,52 +17,40 @@ import { authorizeCommand } from "./authorize-command.js";
 import { waitUntilApplied } from "./forwarded-commit.js";
 import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.js";
 
-type Context = Settings<
-  "clock" | "scheduler" | "random" | "logger" | "stateMachine" | "remoteProposals"
-> & { readonly permissions: Permissions; readonly retryTimers: RetryTimers };
-
-interface Parts {
-  readonly group: RaftGroup;
-  readonly retryTimers: RetryTimers;
+interface Parts extends NodeParts {
   readonly diskMonitor: DiskMonitor;
   readonly forwarder: Forwarder;
-  listOlderMembers(version: number): readonly number[];
-}
-
-interface ProposerOwner extends Pick<SessionDependencies, "query" | "describeCauses"> {
-  readonly pending: PendingWork;
-  isAccepting(): boolean;
-  expectReady(isAccepted: boolean): Parts;
-  createRetryContext(options: CallOptions): RetryContext;
 }
 
 /** Brings the proposals of a node's sessions and of other processes to the leader. */
 export class Proposer {
   /** What a session needs to send its commands through this node. */
   readonly forSessions: SessionDependencies;
-  readonly #context: Context;
-  readonly #owner: ProposerOwner;
+  readonly #context: NodeContext;
+  readonly #life: Lifecycle<Parts>;
   /** Undefined until the first attempt. */
   #group: RaftGroup | undefined;
 
-  constructor(context: Context, owner: ProposerOwner) {
-    const { config, dependencies, retryTimers } = context;
-    this.#context = context;
-    this.#owner = owner;
+  constructor(life: Lifecycle<Parts>, query: SessionDependencies["query"]) {
+    const { config, clock, scheduler, retryTimers } = life.context;
+    this.#context = life.context;
+    this.#life = life;
     this.forSessions = {
-      ...owner,
-      clock: dependencies.clock,
-      scheduler: dependencies.scheduler,
+      query,
+      pending: life.pending,
+      describeCauses: life.describeUnreachable,
+      clock,
+      scheduler,
       retryTimers,
       requestTimeoutMs: config.requestTimeoutMs,
       findCommandError: (command) =>
-        owner.isAccepting() ? findCommandError(command, config.maxEntryBytes) : closedNodeError(),
+        life.isAccepting ? findCommandError(command, config.maxEntryBytes) : closedNodeError(),
       getClusterVersion: () => this.#group?.addressBook.version.current ?? 1,
       expectClusterVersion: async (version) => this.expectClusterVersion(version),
       send: (bytes, limits, stateMachine) => {
         this.#checkAddressee(stateMachine);
         // A call that began before `close()` continues for as long as the node drains.
-        return this.#attempt(owner.expectReady(!retryTimers.isClosed), bytes, limits, undefined);
+        return this.#attempt(life.expectReady(!retryTimers.isClosed), bytes, limits, undefined);
       },
     };
   }
@@ -74,9 +62,9 @@ export class Proposer {
   propose(data: Uint8Array, options: CallOptions, context?: RpcContext): Promise<Uint8Array> {
     if (context !== undefined) validateRemoteEntry(this.#context, data, context);
     this.#checkAddressee(options.stateMachine);
-    const wasAccepted = this.#owner.isAccepting();
+    const wasAccepted = this.#life.isAccepting;
     const attempt = (limits: AttemptLimits): Promise<Uint8Array> => {
-      const parts = this.#owner.expectReady(wasAccepted);
+      const parts = this.#life.expectReady(wasAccepted);
       if (context?.metadata.clusterVersion === undefined)
         return this.#attempt(parts, data, limits, context);
       // The client has yet to learn the version; see `VersionLearner`.
@@ -87,12 +75,12 @@ export class Proposer {
       if (!isOpen(data)) return response;
       return response.then((id) => concatBytes([id, Buffer.from(` ${version.current}`)]));
     };
-    return this.#owner.createRetryContext(options).run(attempt, undefined, this.#owner.pending);
+    return this.#life.createRetryContext(options).run(attempt, undefined, this.#life.pending);
   }
 
   /** @throws {CoreError} `UNAVAILABLE` unless this node has applied the record of `version`. */
   expectClusterVersion(version: number): void {
-    const parts = this.#owner.expectReady(!this.#context.retryTimers.isClosed);
+    const parts = this.#life.expectReady(!this.#context.retryTimers.isClosed);
     if (parts.group.addressBook.version.current >= version) return;
     const older = parts.listOlderMembers(version);
     const remedy =
@@ -133,7 +121,7 @@ export class Proposer {
           group.executor &&
             ((command, access) => authorizeCommand(settings, { context, access, command })),
         ),
-      onForwarded: (response, left) => waitUntilApplied(settings, parts, response, left, hasCommit),
+      onForwarded: (response, left) => waitUntilApplied(parts, response, left, hasCommit),
       context,
       onLeaderChange: "drain",
     };
@@ -143,7 +131,7 @@ export class Proposer {
 
 /** @throws {CoreError} if another process may not propose the entry. */
 function validateRemoteEntry(
-  { config, dependencies }: Settings<"remoteProposals">,
+  { config, dependencies }: NodeContext,
   data: Uint8Array,
   context: RpcContext,
 ): void {

@@ -121,12 +121,13 @@ function removeOnNewLeader(onSleep: (status: Record<string, unknown>) => void) {
   };
   const raft = { status: () => status, stoppedBy: null };
   const guard = new VoterGuard(
-    { config: { requestTimeoutMs: 1_000 }, dependencies: { clock: { now: () => 0 } } } as never,
     {
+      config: { requestTimeoutMs: 1_000 },
+      clock: { now: () => 0 },
       group: { raft, stageGate: new StageGate(), stateMachine: { files: catalog } },
       retryTimers: { sleep },
-      files: { holdsAll, status: () => undefined },
     } as never,
+    { holdsAll, status: () => undefined } as never,
   );
   return { holdsAll, done: guard.run({ removed: 3 }, { timeoutMs: 1_000 }, (wait) => wait()) };
 }

@@ -1,28 +1,27 @@
 import type { NodeId } from "@octopii/interfaces";
+import type { NodeParts } from "../../context/node-parts.js";
 import { hasDigest } from "../../replication/divergence/digest-samples.js";
 import {
   DivergenceDetector,
   type HashReport,
 } from "../../replication/divergence/divergence-detector.js";
 import type { Feature } from "../../types/feature.js";
-import { type RepairParts, type RepairSettings, StateRepairer } from "./state-repairer.js";
+import { StateRepairer } from "./state-repairer.js";
 
 /** Compares this replica's state with those of the other members, and repairs it if it can. */
 export class StateChecker implements Feature {
-  readonly repairer: Pick<StateRepairer, "runRound" | "stop" | "close">;
-  readonly #context: RepairSettings;
-  readonly #group: RepairParts["group"];
+  readonly repairer: StateRepairer;
+  readonly #node: NodeParts;
   readonly #detector: DivergenceDetector;
 
-  constructor(context: RepairSettings, parts: RepairParts) {
-    this.#context = context;
-    this.#group = parts.group;
-    this.#detector = new DivergenceDetector(context.config.id, parts.group.alarms);
-    this.repairer = new StateRepairer(context, parts, this.#detector);
+  constructor(node: NodeParts) {
+    this.#node = node;
+    this.#detector = new DivergenceDetector(node.config.id, node.group.alarms);
+    this.repairer = new StateRepairer(node, this.#detector);
   }
 
   runRound(): void {
-    const { raft, stateMachine, alarms } = this.#group;
+    const { raft, stateMachine, alarms } = this.#node.group;
     this.repairer.runRound();
     const failure = stateMachine.sampleDigest();
     if (failure === null) alarms.clear("digestFailed");
@@ -35,27 +34,27 @@ export class StateChecker implements Feature {
 
   /** Returns null while this replica has no state to compare. */
   createReport(member: NodeId): HashReport | null {
-    const own = this.#group.stateMachine.getHashes();
+    const own = this.#node.group.stateMachine.getHashes();
     return own && { ...own, hasMajority: this.#detector.outvotes(member) };
   }
 
   receive(member: NodeId, hashes: HashReport): void {
-    const own = this.#group.stateMachine.getHashes();
+    const own = this.#node.group.stateMachine.getHashes();
     if (own === null) return;
     this.#detector.compare(own, member, hashes);
-    this.#detector.updateAlarm(this.#group.raft.status().configuration);
+    this.#detector.updateAlarm(this.#node.group.raft.status().configuration);
   }
 
   /** Whether a majority of the voters has confirmed this node's state at an applied index. */
   isConfirmed(index: number): boolean {
-    const { raft, stateMachine, alarms } = this.#group;
+    const { raft, stateMachine, alarms } = this.#node.group;
     const own = stateMachine.getHashes();
     if (own === null) return false;
     // Only commands are hashed, so no member could confirm a later entry of another kind, such as a
     // new leader's empty one. A confirmation of the last command covers those entries.
     const [, lastCommandIndex = 0] = own.results.at(-1) ?? [];
     const needsDigest =
-      hasDigest(this.#context.dependencies.stateMachine) && !alarms.get("digestFailed");
+      hasDigest(this.#node.dependencies.stateMachine) && !alarms.get("digestFailed");
     const { configuration } = raft.status();
     return this.#detector.isConfirmed(
       configuration,

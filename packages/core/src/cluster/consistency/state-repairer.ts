@@ -1,15 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } from "@octopii/raft";
-import type { FileSnapshotStorage } from "@octopii/raft-server";
 import { isDamage, memberGroup } from "@octopii/raft-server/internal";
-import { cborCodec, defineStream, type Rpc, type StreamMethod } from "@octopii/rpc";
-import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
-import type { Settings } from "../../options/settings.js";
+import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
+import type { NodeParts } from "../../context/node-parts.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 
 /** Takes a snapshot at or after an index. Streams its metadata, then its bytes. */
@@ -28,15 +24,6 @@ const attemptWindowMs = 3_600_000;
 /** Fits in an RPC message, however small `maxEntryBytes` is. */
 const maxMessageBytes = 32 * 1024;
 
-export type RepairSettings = Settings<"clock" | "logger" | "stateMachine">;
-export interface RepairParts {
-  readonly group: RaftGroup;
-  readonly memberCalls: MemberCalls;
-  readonly rpc: Rpc;
-  readonly snapshots: FileSnapshotStorage;
-  readonly events: NodeEventEmitter;
-}
-
 /**
  * Repairs the state of a state machine with `integrity`, while the node keeps voting and
  * replicating. The state is rebuilt from the node's snapshot and log. If those are corrupt, or may
@@ -44,8 +31,7 @@ export interface RepairParts {
  */
 export class StateRepairer {
   readonly #detector: DivergenceDetector;
-  readonly #context: RepairSettings;
-  readonly #parts: RepairParts;
+  readonly #node: NodeParts;
   readonly #closing = new AbortController();
   #attemptTimes: number[] = [];
   /** The members to copy a snapshot from, in order. Empty if this node's own is usable. */
@@ -53,21 +39,20 @@ export class StateRepairer {
   #repairing: Promise<void> | null = null;
   #isExhausted = false;
 
-  constructor(context: RepairSettings, parts: RepairParts, detector: DivergenceDetector) {
-    this.#context = context;
-    this.#parts = parts;
+  constructor(node: NodeParts, detector: DivergenceDetector) {
+    this.#node = node;
     this.#detector = detector;
-    parts.rpc.router.handleStream(stateMethod, (requests, { signal }) =>
+    node.rpc.router.handleStream(stateMethod, (requests, { signal }) =>
       this.#serve(requests, signal),
     );
-    parts.events.emitter.on("alarm", () => this.#repairIfDamaged());
+    node.events.emitter.on("alarm", () => this.#repairIfDamaged());
   }
 
   /** Call it once per round of hash reports. */
   runRound(): void {
-    const { integrity } = this.#context.dependencies.stateMachine;
+    const { integrity } = this.#node.dependencies.stateMachine;
     if (integrity === undefined) return;
-    const { stateMachine } = this.#parts.group;
+    const { stateMachine } = this.#node.group;
     // A replica has no hashes while its state is damaged or being replaced.
     if (stateMachine.getHashes() !== null) {
       this.#isExhausted = false;
@@ -93,7 +78,7 @@ export class StateRepairer {
   }
 
   #repairIfDamaged(): void {
-    const { raft, stateMachine } = this.#parts.group;
+    const { raft, stateMachine } = this.#node.group;
     const isRunning = raft.stoppedBy === null && !this.#closing.signal.aborted;
     if (stateMachine.damage.description === null || !isRunning) return;
     this.#detector.reset();
@@ -104,8 +89,8 @@ export class StateRepairer {
 
   /** Makes one attempt. The next round makes another if the state is still damaged. */
   async #repair(): Promise<void> {
-    const { config, dependencies } = this.#context;
-    const { raft, stateMachine, history } = this.#parts.group;
+    const { config, logger } = this.#node;
+    const { raft, stateMachine, history } = this.#node.group;
     if (this.#isExhausted || !this.#hasAttemptsLeft()) return this.#stopRepairing();
     if (this.#sources.length > 0 && !(await this.#copySnapshot())) return;
     const { snapshotIndex } = history;
@@ -125,7 +110,7 @@ export class StateRepairer {
       // other error stops the node, as does corruption if there is no other member.
       this.#sources = listMembers(raft.status().configuration).filter((id) => id !== config.id);
       if (!isDamage(error) || this.#sources.length === 0) return raft.fail(error);
-      dependencies.logger.error({ error }, "Cannot rebuild the state from this node's files");
+      logger.error({ error }, "Cannot rebuild the state from this node's files");
     }
     // Raft does not know about a copied snapshot, and would still send followers its older one,
     // which may be corrupt or diverged. Take a new snapshot to replace it. Raft logs any failure.
@@ -135,8 +120,7 @@ export class StateRepairer {
 
   /** @returns False if it failed. The next call then tries the next member. */
   async #copySnapshot(): Promise<boolean> {
-    const { memberCalls, snapshots, group } = this.#parts;
-    const { logger } = this.#context.dependencies;
+    const { memberCalls, snapshots, group, logger } = this.#node;
     const { signal } = this.#closing;
     const source = this.#sources.shift() as NodeId;
     this.#sources.push(source);
@@ -175,14 +159,14 @@ export class StateRepairer {
     requests: AsyncIterable<Index>,
     signal: AbortSignal,
   ): AsyncGenerator<SnapshotMetadata | Uint8Array, void, void> {
-    const { group, snapshots } = this.#parts;
+    const { group, snapshots } = this.#node;
     try {
       for await (const minIndex of requests) {
         group.expectWorking();
         group.expectMajorityState();
         const metadata = await group.raft.snapshot({ timeoutMs: maxCallTimeoutMs, signal });
         if (metadata.index < minIndex) {
-          const message = `Node ${this.#context.config.id} has not applied entry ${minIndex} yet. Retry later.`;
+          const message = `Node ${this.#node.config.id} has not applied entry ${minIndex} yet. Retry later.`;
           throw new CoreError("OCTOPII_UNAVAILABLE", message);
         }
         yield metadata;
@@ -196,18 +180,18 @@ export class StateRepairer {
   }
 
   #countAttempt(): void {
-    this.#attemptTimes.push(this.#context.dependencies.clock.now());
+    this.#attemptTimes.push(this.#node.clock.now());
   }
 
   #hasAttemptsLeft(): boolean {
-    const since = this.#context.dependencies.clock.now() - attemptWindowMs;
+    const since = this.#node.clock.now() - attemptWindowMs;
     this.#attemptTimes = this.#attemptTimes.filter((time) => time > since);
     return this.#attemptTimes.length < maxAttempts;
   }
 
   #stopRepairing(): void {
     this.#isExhausted = true;
-    const { alarms, stateMachine } = this.#parts.group;
+    const { alarms, stateMachine } = this.#node.group;
     const message = `The node serves no calls, because ${stateMachine.damage.description}. It made ${maxAttempts} repairs within an hour, and makes no more. Check its disk and memory, then empty its data directory and restart it. If it is the only node, restart it on its own directory.`;
     alarms.raise({ type: "stateDamaged", message });
   }

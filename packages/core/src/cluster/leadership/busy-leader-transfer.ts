@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
-import type { Settings } from "../../options/settings.js";
+import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { Feature } from "../../types/feature.js";
-import { Handover, type HandoverParts, type HandoverSettings, handoverMethod } from "./handover.js";
+import { Handover, handoverMethod } from "./handover.js";
 import type { ReleaseLeader } from "./release-leader.js";
 
 /** The event loop's utilization is measured over at least this long. */
@@ -22,12 +22,6 @@ export const idleMethod: Method<void, boolean> = defineMethod("octopii.idle", {
   response: cborCodec<boolean>(),
 });
 
-type Context = HandoverSettings & Settings<"measureLeaderWork">;
-interface Parts extends HandoverParts {
-  readonly rpc: Rpc;
-  readonly releaseLeader: ReleaseLeader | undefined;
-}
-
 /** Running totals, in milliseconds. */
 interface Sample {
   readonly at: number;
@@ -45,18 +39,18 @@ interface Sample {
  * keep `minIntervalMs` between them.
  */
 export class BusyLeaderTransfer implements Feature {
-  readonly #context: Context;
-  readonly #parts: Parts;
+  readonly #node: NodeParts;
+  readonly #releaseLeader: ReleaseLeader | undefined;
   /** One sample for each round since the start of the window. */
   readonly #samples: Sample[] = [];
   #isRunning = false;
   #handedOverAt = -Infinity;
   #settlesAt = -Infinity;
 
-  constructor(context: Context, parts: Parts) {
-    this.#context = context;
-    this.#parts = parts;
-    parts.rpc.router.handle(idleMethod, () => {
+  constructor(node: NodeParts, releaseLeader: ReleaseLeader | undefined) {
+    this.#releaseLeader = releaseLeader;
+    this.#node = node;
+    node.rpc.router.handle(idleMethod, () => {
       const utilization = this.#measureUtilization(this.#takeSample());
       return utilization !== null && utilization.total < maxIdleUtilization;
     });
@@ -64,23 +58,20 @@ export class BusyLeaderTransfer implements Feature {
 
   /** For how much longer this node's last handover forbids another. */
   get settleMs(): number {
-    return Math.max(0, this.#handedOverAt + minIntervalMs - this.#context.dependencies.clock.now());
+    return Math.max(0, this.#handedOverAt + minIntervalMs - this.#node.clock.now());
   }
 
   /** Forbids a handover for the given time, such as another member's {@link settleMs}. */
   postpone(settleMs: number): void {
     if (settleMs > 0)
-      this.#settlesAt = Math.max(
-        this.#settlesAt,
-        this.#context.dependencies.clock.now() + settleMs,
-      );
+      this.#settlesAt = Math.max(this.#settlesAt, this.#node.clock.now() + settleMs);
   }
 
   runRound(): void {
     const sample = this.#takeSample();
     this.#samples.push(sample);
     const { other = 0 } = this.#measureUtilization(sample) ?? {};
-    const isLeader = this.#parts.group.raft.leaderId === this.#context.config.id;
+    const isLeader = this.#node.group.raft.leaderId === this.#node.config.id;
     if (this.#isRunning || !isLeader || other < minBusyUtilization) return;
     this.#isRunning = true;
     void this.#transferIfStillBusy().then(() => {
@@ -89,12 +80,12 @@ export class BusyLeaderTransfer implements Feature {
   }
 
   #takeSample(): Sample {
-    const { clock, measureLeaderWork } = this.#context.dependencies;
+    const { clock, measureLeaderWork } = this.#node.dependencies;
     const at = clock.now();
-    const { stateMachine, executor } = this.#parts.group;
+    const { stateMachine, executor } = this.#node.group;
     // A large snapshot or a migration takes seconds, but the next leader would run it too.
     const snapshotMs = executor?.hooks.snapshotMs ?? 0;
-    const migrationMs = this.#parts.releaseLeader?.trial.totalMs ?? 0;
+    const migrationMs = this.#releaseLeader?.trial.totalMs ?? 0;
     const leaderWorkMs = measureLeaderWork() + stateMachine.executionMs + snapshotMs + migrationMs;
     return { at, activeMs: at - (clock.idleTime?.() ?? 0), leaderWorkMs };
   }
@@ -113,8 +104,8 @@ export class BusyLeaderTransfer implements Feature {
   }
 
   async #transferIfStillBusy(): Promise<void> {
-    const { clock, logger } = this.#context.dependencies;
-    const handover = new Handover(this.#context, this.#parts, {
+    const { clock, logger } = this.#node;
+    const handover = new Handover(this.#node, {
       isEligible: (voter) => this.#isIdleSuccessor(voter),
       onTransfer: (target) => {
         this.#handedOverAt = clock.now();
@@ -139,7 +130,7 @@ export class BusyLeaderTransfer implements Feature {
 
   /** Skips the rest of the current turn, and returns the milliseconds that the next one takes. */
   async #measureTurn(): Promise<number> {
-    const { clock, scheduler } = this.#context.dependencies;
+    const { clock, scheduler } = this.#node;
     const endTurn = () => new Promise<void>((resolve) => scheduler.nextTurn(resolve));
     await endTurn();
     const startedAt = clock.now();
@@ -149,13 +140,13 @@ export class BusyLeaderTransfer implements Feature {
 
   /** Probes the voter instead of using its report, because all nodes may have just become busy. */
   async #isIdleSuccessor(voter: NodeId): Promise<boolean> {
-    const { config } = this.#context;
-    if (this.#parts.releaseLeader?.isRunBy(voter) === false) return false;
+    const { config } = this.#node;
+    if (this.#releaseLeader?.isRunBy(voter) === false) return false;
     // The responses wait for this node's slow turns.
     const options = { timeoutMs: config.electionTimeoutMs + windowMs };
     // `handoverMethod` transfers nothing. It returns whether the voter is able and willing to lead.
     const answers = [idleMethod, handoverMethod].map(async (method) =>
-      this.#parts.memberCalls.callNow(voter, method, undefined, options),
+      this.#node.memberCalls.callNow(voter, method, undefined, options),
     );
     return (await Promise.all(answers)).every(Boolean);
   }

@@ -1,9 +1,7 @@
 import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
-import type { ConnectedPeers } from "../../network/lane-routes.js";
-import type { Settings } from "../../options/settings.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
+import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import type { Alarm } from "../../types/events.js";
 
@@ -31,31 +29,6 @@ export function canApply({ stateMachine, alarms, isOutvoted }: RaftGroup): boole
   return stateMachine.halt === null && !disqualifyingAlarms.some((type) => alarms.get(type));
 }
 
-interface Successor {
-  readonly rpc: Rpc;
-  readonly group: RaftGroup;
-  readonly releaseLeader: { noteResignation(member: NodeId | null): void } | undefined;
-}
-
-/** @param isWilling - Whether this node stays up and has elections enabled. */
-export function serveHandover(
-  { rpc, group, releaseLeader }: Successor,
-  isWilling: () => boolean,
-): void {
-  const { raft } = group;
-  rpc.router.handle(handoverMethod, (_request, { peer }) => {
-    releaseLeader?.noteResignation(peer.nodeId);
-    return isWilling() && !raft.isRecovering && !raft.status().isDiverged && canApply(group);
-  });
-}
-
-export type HandoverSettings = Settings<"clock" | "scheduler" | "logger">;
-export interface HandoverParts {
-  readonly group: RaftGroup;
-  readonly memberCalls: MemberCalls;
-  readonly peers: ConnectedPeers;
-}
-
 interface HandoverOptions {
   /**
    * Whether a voter may become the leader. It must settle in bounded time, and a rejection means
@@ -75,20 +48,18 @@ interface HandoverOptions {
  */
 export class Handover {
   readonly deadline: number;
-  readonly #context: HandoverSettings;
-  readonly #parts: HandoverParts;
+  readonly #node: NodeParts;
   readonly #options: HandoverOptions;
   readonly #tried = new Set<NodeId>();
   /** The choice that {@link prepare} has started. */
   #firstChoice: Promise<NodeId | null> | null = null;
 
-  constructor(context: HandoverSettings, parts: HandoverParts, options: HandoverOptions = {}) {
-    const { electionTimeoutMs, closeTimeoutMs } = context.config;
+  constructor(node: NodeParts, options: HandoverOptions = {}) {
+    const { electionTimeoutMs, closeTimeoutMs } = node.config;
     const { timeoutMs = Math.min(3 * electionTimeoutMs, closeTimeoutMs / 2) } = options;
-    this.#context = context;
-    this.#parts = parts;
+    this.#node = node;
     this.#options = options;
-    this.deadline = context.dependencies.clock.now() + timeoutMs;
+    this.deadline = node.clock.now() + timeoutMs;
   }
 
   /** Chooses the successor now, so that {@link run} starts without a round trip. */
@@ -99,8 +70,8 @@ export class Handover {
 
   /** Tries each eligible voter in turn, for as long as this node leads. */
   async run(): Promise<void> {
-    const { raft } = this.#parts.group;
-    const { logger } = this.#context.dependencies;
+    const { raft } = this.#node.group;
+    const { logger } = this.#node;
     while (this.#canTransfer()) {
       const target = await (this.#firstChoice ?? this.#chooseSuccessor());
       this.#firstChoice = null;
@@ -120,30 +91,30 @@ export class Handover {
 
   /** Waits until the deadline at most, and returns whether `work` has settled. */
   async wait(work: Promise<unknown>, canSucceed: () => boolean): Promise<boolean> {
-    const { clock, scheduler } = this.#context.dependencies;
-    const { raft } = this.#parts.group;
+    const { clock, scheduler } = this.#node;
+    const { raft } = this.#node.group;
     while (clock.now() < this.deadline && raft.stoppedBy === null && canSucceed())
       if (await settlesWithin(work, checkIntervalMs, scheduler)) return true;
     return false;
   }
 
   isConnected(member: NodeId): boolean {
-    return member !== this.#context.config.id && this.#parts.peers.connectionTo(member) !== null;
+    return member !== this.#node.config.id && this.#node.peers.connectionTo(member) !== null;
   }
 
   hasQuorum(): boolean {
-    const { voters } = this.#parts.group.raft.status().configuration;
-    const reachable = voters.filter((id) => id === this.#context.config.id || this.isConnected(id));
+    const { voters } = this.#node.group.raft.status().configuration;
+    const reachable = voters.filter((id) => id === this.#node.config.id || this.isConnected(id));
     return reachable.length > voters.length / 2;
   }
 
   #canTransfer(): boolean {
-    const { leaderId, stoppedBy } = this.#parts.group.raft;
-    return leaderId === this.#context.config.id && stoppedBy === null && this.hasQuorum();
+    const { leaderId, stoppedBy } = this.#node.group.raft;
+    return leaderId === this.#node.config.id && stoppedBy === null && this.hasQuorum();
   }
 
   async #chooseSuccessor(): Promise<NodeId | null> {
-    const { configuration, progress } = this.#parts.group.raft.status();
+    const { configuration, progress } = this.#node.group.raft.status();
     const candidates = progress
       .filter(({ id }) => configuration.voters.includes(id) && !this.#tried.has(id))
       .filter(({ id, voteWaitsFor }) => voteWaitsFor === undefined && this.isConnected(id))
@@ -158,7 +129,7 @@ export class Handover {
       able.add(id);
       return matchIndex;
     });
-    const { clock } = this.#context.dependencies;
+    const { clock } = this.#node;
     let preferUntil = Number.POSITIVE_INFINITY;
     const isDecided = new Promise<unknown>((resolve) => {
       void Promise.all(probes).then(resolve);
@@ -176,10 +147,10 @@ export class Handover {
 
   async #isEligible(voter: NodeId): Promise<boolean> {
     const { isEligible } = this.#options;
-    const timeoutMs = this.#context.config.electionTimeoutMs / 2;
+    const timeoutMs = this.#node.config.electionTimeoutMs / 2;
     try {
       if (isEligible !== undefined) return await isEligible(voter);
-      return await this.#parts.memberCalls.callNow(voter, handoverMethod, undefined, { timeoutMs });
+      return await this.#node.memberCalls.callNow(voter, handoverMethod, undefined, { timeoutMs });
     } catch {
       // A voter that does not respond cannot lead, even if it is connected.
       return false;

@@ -1,10 +1,10 @@
 import { maxTimerMs, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, type Rpc } from "@octopii/rpc";
+import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import type { NodeParts } from "../../context/node-parts.js";
 import { statusMethod } from "../../protocol/methods.js";
 import type { RunInPause } from "../../replication/executor/resend-queue.js";
 import { CoreError } from "../../types/errors.js";
-import type { HandoverParts, HandoverSettings } from "./handover.js";
 import { hasMajority } from "./has-majority.js";
 import { PauseHistory, type PauseRecord } from "./pause-history.js";
 
@@ -52,20 +52,18 @@ export function getMigrationLimits(requestTimeoutMs: number): { trialMs: number;
  * but cannot change what is committed.
  */
 export class LeaderPause {
-  readonly #context: HandoverSettings;
-  readonly #parts: HandoverParts;
+  readonly #node: NodeParts;
   readonly #maxDurationMs: number;
   readonly #resendMs: number;
   readonly #history = new PauseHistory();
   #sequence = 0;
   #lastPause: Promise<unknown> = Promise.resolve();
 
-  constructor(context: HandoverSettings, parts: HandoverParts & { readonly rpc: Rpc }) {
-    this.#context = context;
-    this.#parts = parts;
-    this.#maxDurationMs = pauseFactor * getMigrationLimits(context.config.requestTimeoutMs).trialMs;
-    this.#resendMs = resendElectionTimeouts * context.config.electionTimeoutMs;
-    parts.rpc.router.handle(pauseMethod, (pause, { peer }) => this.#accept(peer.nodeId, pause));
+  constructor(node: NodeParts) {
+    this.#node = node;
+    this.#maxDurationMs = pauseFactor * getMigrationLimits(node.config.requestTimeoutMs).trialMs;
+    this.#resendMs = resendElectionTimeouts * node.config.electionTimeoutMs;
+    node.rpc.router.handle(pauseMethod, (pause, { peer }) => this.#accept(peer.nodeId, pause));
   }
 
   /**
@@ -77,7 +75,7 @@ export class LeaderPause {
   run<Result>(expectedMs: number, work: () => Promise<Result>): Promise<Result> {
     const durationMs = Math.min(pauseFactor * expectedMs, this.#maxDurationMs);
     return this.#enqueuePause(() => {
-      const endsAt = this.#context.dependencies.clock.now() + durationMs;
+      const endsAt = this.#node.clock.now() + durationMs;
       return this.#runPause(durationMs, [], async () => {
         const result = await work();
         await this.#waitUntilApplied(endsAt);
@@ -89,11 +87,10 @@ export class LeaderPause {
   /** Like {@link run}, for the commands of a `ResendQueue`. */
   readonly runResent: RunInPause = (commandIds, work) =>
     this.#enqueuePause(async () => {
-      const { config, dependencies } = this.#context;
-      const { scheduler } = dependencies;
+      const { config, scheduler } = this.#node;
       // Each announcement postpones this node's quorum check. A leader that is cut off would never
       // step down while calls are resent to it, so it must first confirm its leadership.
-      await this.#parts.group.raft.readIndex({ timeoutMs: config.electionTimeoutMs });
+      await this.#node.group.raft.readIndex({ timeoutMs: config.electionTimeoutMs });
       await this.#runPause(this.#resendMs, commandIds, async (suspectIds) => {
         work({ limitMs: this.#resendMs, suspectIds });
         // A handler can also crash the process from a callback, before Raft has sent its entry in
@@ -114,7 +111,7 @@ export class LeaderPause {
     commandIds: readonly string[],
     work: (suspectIds: string[]) => Promise<Result>,
   ): Promise<Result> {
-    const { raft } = this.#parts.group;
+    const { raft } = this.#node.group;
     const { role, currentTerm: term } = raft.status();
     // The end of a pause is accepted from any member, so a follower would clear its leader's list.
     if (role !== "leader") throw createRefusal();
@@ -133,8 +130,8 @@ export class LeaderPause {
     durationMs: number,
     commandIds: readonly string[],
   ): Promise<string[] | null> {
-    const { group, memberCalls } = this.#parts;
-    const { id, electionTimeoutMs: timeoutMs } = this.#context.config;
+    const { group, memberCalls } = this.#node;
+    const { id, electionTimeoutMs: timeoutMs } = this.#node.config;
     this.#sequence++;
     const pause = { term, sequence: this.#sequence, durationMs, commandIds };
     const merged = new PauseHistory();
@@ -157,7 +154,7 @@ export class LeaderPause {
     const { term, commandIds } = pause;
     const maxMs = commandIds.length > 0 ? this.#resendMs : this.#maxDurationMs;
     const durationMs = Math.min(pause.durationMs, maxMs);
-    const isLeader = this.#parts.group.raft.expectLeaderPause({ leaderId, term, durationMs });
+    const isLeader = this.#node.group.raft.expectLeaderPause({ leaderId, term, durationMs });
     // A deposed leader also ends its pause, which shows that it has survived the commands.
     if (isLeader || durationMs === 0) this.#history.add(pause);
     return isLeader ? this.#history.listEarlier(pause) : null;
@@ -168,9 +165,8 @@ export class LeaderPause {
    * that, the leader would receive no response for an election timeout, and step down.
    */
   async #waitUntilApplied(endsAt: number): Promise<void> {
-    const { group, memberCalls } = this.#parts;
-    const { id, electionTimeoutMs: timeoutMs } = this.#context.config;
-    const { clock, scheduler } = this.#context.dependencies;
+    const { group, memberCalls, clock, scheduler } = this.#node;
+    const { id, electionTimeoutMs: timeoutMs } = this.#node.config;
     const { configuration, appliedIndex } = group.raft.status();
     const hasApplied = async (voter: NodeId): Promise<boolean> => {
       if (voter === id) return true;

@@ -1,7 +1,5 @@
-import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { Executor } from "../../replication/executor/executor.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import type { Feature } from "../../types/feature.js";
 
 /**
@@ -10,8 +8,7 @@ import type { Feature } from "../../types/feature.js";
  * keeps the fields that it does not know, so unlike a migration, this needs no poll of the voters.
  */
 export function logNewFields(
-  { config, dependencies }: Settings<"logger">,
-  { group, events }: { readonly group: RaftGroup; readonly events: NodeEventEmitter },
+  { config, logger, group, events }: NodeParts,
   executor: Executor,
 ): Feature {
   const { hooks } = executor;
@@ -26,9 +23,7 @@ export function logNewFields(
     if (isRunning || group.raft.leaderId !== config.id) return;
     isRunning = true;
     void propose()
-      .catch((error: unknown) =>
-        dependencies.logger.debug({ error }, "New fields were not committed; retrying"),
-      )
+      .catch((error: unknown) => logger.debug({ error }, "New fields were not committed; retrying"))
       .finally(() => {
         isRunning = false;
       });

@@ -1,8 +1,7 @@
 import { getErrorMessage, objectOrEmpty } from "@octopii/common";
-import type { RaftGroup } from "../../replication/raft-group.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { Rollout } from "../../types/rollout.js";
 import { isMatching } from "./choose-leaders.js";
-import type { HandoverSettings } from "./handover.js";
 import { getMigrationLimits } from "./leader-pause.js";
 
 /** How often a failed migration is tried again, since a command may have corrected the data. */
@@ -26,8 +25,7 @@ export class MigrationCheck {
   totalMs = 0;
   /** Why the last trial could not even start, or null. See {@link describeGap}. */
   gap: string | null = null;
-  readonly #context: HandoverSettings;
-  readonly #group: RaftGroup;
+  readonly #node: NodeParts;
   readonly #rollout: Rollout;
   #hasPassed = false;
   /**
@@ -41,9 +39,8 @@ export class MigrationCheck {
     readonly retryAt: number;
   } | null = null;
 
-  constructor(context: HandoverSettings, group: RaftGroup, rollout: Rollout) {
-    this.#context = context;
-    this.#group = group;
+  constructor(node: NodeParts, rollout: Rollout) {
+    this.#node = node;
     this.#rollout = rollout;
   }
 
@@ -81,12 +78,12 @@ export class MigrationCheck {
 
   /** Runs the trial if it is due. It never rejects. */
   async run(): Promise<void> {
-    const { raft, stateMachine } = this.#group;
+    const { raft, stateMachine } = this.#node.group;
     const rollout = this.#rollout;
     const wasBehind = this.#isBehind;
     if (!(wasBehind || this.#isDue()) || raft.leaderId === 0) return;
     // A node that replays its log passes through old versions, which rolled-back code could use.
-    const timeoutMs = this.#context.config.electionTimeoutMs;
+    const timeoutMs = this.#node.config.electionTimeoutMs;
     const index = await raft.readIndex({ timeoutMs }).catch(() => null);
     if (wasBehind && index !== null) this.#isBehind = false;
     if (index === null) return;
@@ -110,8 +107,8 @@ export class MigrationCheck {
 
   /** Calls `migrate` with the named time limit, and records how long it blocks. */
   measure<Result>(limit: "trialMs" | "runMs", migrate: (limitMs: number) => Result): Result {
-    const { clock } = this.#context.dependencies;
-    const limitMs = getMigrationLimits(this.#context.config.requestTimeoutMs)[limit];
+    const { clock } = this.#node;
+    const limitMs = getMigrationLimits(this.#node.config.requestTimeoutMs)[limit];
     const startedAt = clock.now();
     try {
       return migrate(limitMs);
@@ -132,7 +129,7 @@ export class MigrationCheck {
 
   /** Takes the error of a step, whether it ran on a copy or for the log. */
   recordFailure(error: Error): void {
-    const { clock, logger } = this.#context.dependencies;
+    const { clock, logger } = this.#node;
     if (error.message !== this.#failure?.error.message)
       logger.error({ error, stack: objectOrEmpty(error.cause).stack }, "Migration failed");
     this.#hasPassed = false;
@@ -146,6 +143,6 @@ export class MigrationCheck {
   #isDue(): boolean {
     if (this.#hasPassed) return false;
     if (this.#failure === null || this.error === null) return true;
-    return this.#context.dependencies.clock.now() >= this.#failure.retryAt;
+    return this.#node.clock.now() >= this.#failure.retryAt;
   }
 }

@@ -1,20 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { statusMethod } from "../../protocol/methods.js";
 import { isImpaired } from "../../replication/storage-alarms.js";
 import type { Feature } from "../../types/feature.js";
-import {
-  canApply,
-  Handover,
-  type HandoverParts,
-  type HandoverSettings,
-  handoverMethod,
-} from "./handover.js";
-
-interface Parts extends HandoverParts {
-  readonly events: NodeEventEmitter;
-}
+import { canApply, Handover, handoverMethod } from "./handover.js";
 
 /**
  * Moves the leadership away from a node that cannot apply commands, take a snapshot or read its
@@ -22,25 +12,23 @@ interface Parts extends HandoverParts {
  * leading, so that an operator can still skip an entry.
  */
 export class UnhealthyLeaderTransfer implements Feature {
-  readonly #context: HandoverSettings;
-  readonly #parts: Parts;
+  readonly #node: NodeParts;
   #isRunning = false;
 
-  constructor(context: HandoverSettings, parts: Parts) {
-    this.#context = context;
-    this.#parts = parts;
-    parts.events.emitter.on("alarm", () => this.runRound());
+  constructor(node: NodeParts) {
+    this.#node = node;
+    node.events.emitter.on("alarm", () => this.runRound());
   }
 
   runRound(): void {
-    const { group } = this.#parts;
-    if (this.#isRunning || group.raft.leaderId !== this.#context.config.id) return;
+    const { group } = this.#node;
+    if (this.#isRunning || group.raft.leaderId !== this.#node.config.id) return;
     const isApplying = canApply(group);
     if (isApplying && !isImpaired(group.alarms.list())) return;
     this.#isRunning = true;
     const own = { isApplying, appliedIndex: group.history.appliedIndex };
     const isEligible = (voter: NodeId): Promise<boolean> => this.#isHealthier(voter, own);
-    void new Handover(this.#context, this.#parts, { isEligible }).run().then(() => {
+    void new Handover(this.#node, { isEligible }).run().then(() => {
       this.#isRunning = false;
     });
   }
@@ -50,8 +38,8 @@ export class UnhealthyLeaderTransfer implements Feature {
     voter: NodeId,
     own: { readonly isApplying: boolean; readonly appliedIndex: Index },
   ): Promise<boolean> {
-    const { group, memberCalls } = this.#parts;
-    const options = { timeoutMs: this.#context.config.electionTimeoutMs / 2 };
+    const { group, memberCalls } = this.#node;
+    const options = { timeoutMs: this.#node.config.electionTimeoutMs / 2 };
     const status = await memberCalls.callNow(voter, statusMethod, undefined, options);
     // The leader refuses proposals while the target of a transfer catches up. A leader that cannot
     // read its log or take a snapshot may never bring it up to date, so each attempt would only

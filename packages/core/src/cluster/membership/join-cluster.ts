@@ -1,22 +1,13 @@
 import { getBackoffMs, getErrorMessage, quoteForShell } from "@octopii/common";
-import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
+import type { NodeId } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import type { TaskContext } from "@octopii/runtime";
-import { type Client, createClient } from "../../client/client.js";
-import type { Settings } from "../../options/settings.js";
-import type { Permissions } from "../../permissions/permissions.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
+import type { Client } from "../../client/client.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { isCoreError } from "../../types/errors.js";
 import type { Member } from "../../types/node-options.js";
 import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
 import type { NodeStatus } from "../../types/status.js";
-
-export type JoinSettings = Settings<"clock" | "scheduler" | "random" | "logger" | "stateMachine">;
-export interface JoinParts {
-  readonly group: RaftGroup;
-  readonly transport: Transport;
-  readonly permissions: Permissions;
-}
 
 /** The first and the longest delay between polls of the seed member. */
 const pollDelayMs = { initial: 500, max: 10_000 };
@@ -34,97 +25,59 @@ const maxInconclusivePolls = 6;
 /**
  * Asks the seed member to add this node as a learner, and retries until it is a member. Does
  * nothing for a node that is already a member or was removed, so a restart does not undo a removal.
+ * @param client - A client of `seedAddress`.
  * @param onFailure - Receives the cause after each failed poll, and null after a response.
  */
 export async function joinCluster(
-  context: JoinSettings,
-  running: JoinParts,
+  node: NodeParts,
+  client: Client,
   seedAddress: string,
   { signal, sleep }: TaskContext,
   onFailure: (cause: string | null) => void,
 ): Promise<void> {
-  const { config, dependencies } = context;
-  const { logger } = dependencies;
-  const { raft, addressBook } = running.group;
-  const client = createNodeClient(context, running, seedAddress);
+  const { config, dependencies, logger } = node;
+  const { raft, addressBook } = node.group;
   let listings = 0;
   let inconclusivePolls = 0;
   let wasHalted = false;
   /** The seed's commit index in its previous response. */
   let committed: number | null = null;
-  try {
-    for (
-      let retries = 0;
-      raft.stoppedBy === null && !listMembers(raft.status().configuration).includes(config.id);
-    ) {
-      try {
-        const status = await client.status(seedAddress, { signal });
-        onFailure(null);
-        const mismatch = findSeedError(status, dependencies.stateMachine.name);
-        if (mismatch !== null) return raft.fail(mismatch);
-        if (status.halted !== null && !wasHalted)
-          logger.warn({ seedAddress }, describeHaltedSeed(seedAddress, status.halted));
-        wasHalted = status.halted !== null;
-        const isRemoved = addressBook.standings.isRemoved(config.id);
-        let state = getJoinState(status, committed, config.id, { ...raft.status(), isRemoved });
-        committed = status.commitIndex;
-        if (state === "absent") {
-          await client.addLearner(config.id, config.address, { signal });
-          state = "listed";
-        }
-        if (state === "removed") logger.warn({ seedAddress }, removedMessage(config));
-        listings = state === "listed" ? listings + 1 : 0;
-        if (listings === maxListings) logger.warn({ seedAddress }, notContactedMessage(config));
-        inconclusivePolls = state === "unknown" ? inconclusivePolls + 1 : 0;
-        if (inconclusivePolls === maxInconclusivePolls)
-          logger.warn({ seedAddress }, staleSeedMessage(seedAddress));
-        if (state === "member" || state === "removed" || listings === maxListings) return;
-      } catch (error) {
-        if (signal.aborted) return;
-        if (isCoreError(error) && error.details.role === "removed")
-          return logger.warn({ seedAddress }, removedMessage(config));
-        const cause = `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`;
-        logger.warn({ seedAddress, error }, cause);
-        onFailure(cause);
+  for (
+    let retries = 0;
+    raft.stoppedBy === null && !listMembers(raft.status().configuration).includes(config.id);
+  ) {
+    try {
+      const status = await client.status(seedAddress, { signal });
+      onFailure(null);
+      const mismatch = findSeedError(status, dependencies.stateMachine.name);
+      if (mismatch !== null) return raft.fail(mismatch);
+      if (status.halted !== null && !wasHalted)
+        logger.warn({ seedAddress }, describeHaltedSeed(seedAddress, status.halted));
+      wasHalted = status.halted !== null;
+      const isRemoved = addressBook.standings.isRemoved(config.id);
+      let state = getJoinState(status, committed, config.id, { ...raft.status(), isRemoved });
+      committed = status.commitIndex;
+      if (state === "absent") {
+        await client.addLearner(config.id, config.address, { signal });
+        state = "listed";
       }
-      await sleep(getBackoffMs(retries++, pollDelayMs.initial, pollDelayMs.max));
+      if (state === "removed") logger.warn({ seedAddress }, removedMessage(config));
+      listings = state === "listed" ? listings + 1 : 0;
+      if (listings === maxListings) logger.warn({ seedAddress }, notContactedMessage(config));
+      inconclusivePolls = state === "unknown" ? inconclusivePolls + 1 : 0;
+      if (inconclusivePolls === maxInconclusivePolls)
+        logger.warn({ seedAddress }, staleSeedMessage(seedAddress));
+      if (state === "member" || state === "removed" || listings === maxListings) return;
+    } catch (error) {
+      if (signal.aborted) return;
+      if (isCoreError(error) && error.details.role === "removed")
+        return logger.warn({ seedAddress }, removedMessage(config));
+      const cause = `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`;
+      logger.warn({ seedAddress, error }, cause);
+      onFailure(cause);
     }
-  } finally {
-    onFailure(null);
-    await client.close();
+    await sleep(getBackoffMs(retries++, pollDelayMs.initial, pollDelayMs.max));
   }
-}
-
-/**
- * Creates a client of one address. It borrows the node's transport and does not close it. A dial
- * fails if the peer's certificate is revoked.
- * @param onDialed - Receives the identity in the certificate of each admitted peer.
- */
-export function createNodeClient(
-  { dependencies: { clock, scheduler, random, logger } }: JoinSettings,
-  { transport, permissions }: JoinParts,
-  address: string,
-  onDialed?: (peer: PeerIdentity) => void,
-): Client {
-  const shared: Transport = {
-    async connect(target, options) {
-      const connection = await transport.connect(target, options);
-      const { peer } = connection;
-      if (!permissions.gate.admit(connection))
-        throw new Error(
-          `The certificate of ${peer.name} at ${target} is revoked. Give the node a new one.`,
-        );
-      onDialed?.(peer);
-      return connection;
-    },
-    resolve: async (target) => transport.resolve?.(target) ?? [target],
-    listen: transport.listen.bind(transport),
-    close: () => Promise.resolve(),
-  };
-  return createClient(
-    { addresses: [address] },
-    { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
-  );
 }
 
 /**
@@ -166,12 +119,17 @@ export function getJoinState(
   return own.isRemoved && isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
 }
 
-function removedMessage({ id, address }: Member): string {
-  return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${quoteForShell(address, "ADDRESS")}" or call addLearner().`;
+/** Returns the quoted command with which an operator adds a node. */
+export function formatAddCommand({ id, address }: Member): string {
+  return `"octopii members add ${id} ${quoteForShell(address, "ADDRESS")}"`;
 }
 
-function notContactedMessage({ id, address }: Member): string {
-  return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${quoteForShell(address, "ADDRESS")}".`;
+function removedMessage(own: Member): string {
+  return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run ${formatAddCommand(own)} or call addLearner().`;
+}
+
+function notContactedMessage(own: Member): string {
+  return `Node ${own.id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${own.address}. If they have another address for it, call updateAddress() or run ${formatAddCommand(own)}.`;
 }
 
 /** Returns an error if a member runs another state machine than `own`. */

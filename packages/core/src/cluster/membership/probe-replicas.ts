@@ -1,28 +1,12 @@
 import { formatAddress, getErrorMessage, orAborted, parseAddress } from "@octopii/common";
 import type { PeerIdentity, ResolvedHost } from "@octopii/interfaces";
-import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Client } from "../../client/client.js";
-import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { NodeStatus } from "../../types/status.js";
-import type { ClusterCreation } from "./cluster-creation.js";
-import { createNodeClient, type JoinParts, type JoinSettings } from "./join-cluster.js";
-import type { VoterGuard } from "./voter-guard.js";
+import { withClient } from "./with-client.js";
 
 /** The deadline of one status request, including the dial. */
 const statusTimeoutMs = 3_000;
-
-/** The dependencies of the discovery functions. */
-export interface DiscoveryDependencies {
-  readonly context: JoinSettings & Settings<"resolveHost">;
-  readonly running: JoinParts & {
-    readonly bootstrap: RaftMember["bootstrap"];
-    readonly creation: ClusterCreation;
-    readonly events: NodeEventEmitter;
-    readonly voterGuard: VoterGuard;
-  };
-  readonly signal: AbortSignal;
-}
 
 /** One address record of the service name, and the response from that address. */
 export interface ProbeResult {
@@ -37,17 +21,18 @@ export interface ProbeResult {
  * @throws the resolver's error.
  */
 export async function probeReplicas(
-  deps: DiscoveryDependencies,
+  node: NodeParts,
   name: string,
+  signal: AbortSignal,
 ): Promise<ProbeResult[]> {
   const service = parseAddress(name, { minPort: 1 }) ?? { host: name, port: 0 };
   // A resolver may ignore the signal, and must not delay `close()`.
-  const lookup = deps.context.dependencies.resolveHost(service.host, deps.signal);
-  const records = await orAborted(lookup, deps.signal);
+  const lookup = node.dependencies.resolveHost(service.host, signal);
+  const records = await orAborted(lookup, signal);
   return Promise.all(
     records.map(async (record) => {
       const address = formatAddress(record.host, service.port);
-      return { address, family: record.family, response: await fetchStatus(deps, address) };
+      return { address, family: record.family, response: await fetchStatus(node, address, signal) };
     }),
   );
 }
@@ -57,11 +42,12 @@ export async function probeReplicas(
  * `id` in a returned status is the one in the node's certificate.
  */
 export function fetchStatus(
-  deps: DiscoveryDependencies,
+  node: NodeParts,
   address: string,
+  signal: AbortSignal,
 ): Promise<NodeStatus | string> {
-  const options = { signal: deps.signal, timeoutMs: statusTimeoutMs };
-  const { cluster } = deps.context.config;
+  const options = { signal, timeoutMs: statusTimeoutMs };
+  const { cluster } = node.config;
   const dialed: PeerIdentity[] = [];
   const fetch = async (client: Client): Promise<NodeStatus | string> => {
     const status = await client.status(address, options);
@@ -73,20 +59,5 @@ export function fetchStatus(
     if (other === undefined) return status;
     return `${address} claims to be node ${status.id} of cluster ${cluster}, but has the certificate of ${other.name}. Check its DNS record and its certificate.`;
   };
-  return withClient(deps, address, fetch, (peer) => dialed.push(peer)).catch(getErrorMessage);
-}
-
-/** Calls `use` with a client of one address, and closes the client afterwards. */
-export async function withClient<Result>(
-  { context, running }: DiscoveryDependencies,
-  address: string,
-  use: (client: Client) => Promise<Result>,
-  onDialed?: (peer: PeerIdentity) => void,
-): Promise<Result> {
-  const client = createNodeClient(context, running, address, onDialed);
-  try {
-    return await use(client);
-  } finally {
-    await client.close();
-  }
+  return withClient(node, address, fetch, (peer) => dialed.push(peer)).catch(getErrorMessage);
 }

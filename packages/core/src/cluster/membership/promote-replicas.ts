@@ -1,23 +1,25 @@
 import { onAbort } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { TaskContext } from "@octopii/runtime";
+import type { NodeParts } from "../../context/node-parts.js";
 import { getReplica } from "../../options/discovery.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import { CoreError } from "../../types/errors.js";
 import type { Member, NodeConfig } from "../../types/node-options.js";
-import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";
+import { fetchStatus } from "./probe-replicas.js";
+import type { VoterGuard } from "./voter-guard.js";
 
 /** An attempt that waits for files ends after this time, to log why and to try other learners. */
 const maxFileWaitMs = 60_000;
 
 /** Implements the `autoPromote` option. */
 export async function promoteReplicas(
-  deps: DiscoveryDependencies,
-  sleep: TaskContext["sleep"],
+  node: NodeParts,
+  voterGuard: VoterGuard,
+  { signal, sleep }: TaskContext,
 ): Promise<void> {
-  const { config, dependencies } = deps.context;
-  const { logger } = dependencies;
-  const { raft, addressBook } = deps.running.group;
+  const { config, logger } = node;
+  const { raft, addressBook } = node.group;
   const reported = new Set<NodeId>();
   while (raft.stoppedBy === null) {
     await sleep(config.electionTimeoutMs);
@@ -29,7 +31,7 @@ export async function promoteReplicas(
       if ([...addressBook.claims].some((claim) => claim.id === id)) continue;
       const address = addressBook.getAddress(id);
       const listed = findListed(config, id);
-      if (listed?.address === address) await promote(deps, listed);
+      if (listed?.address === address) await promote(node, voterGuard, listed, signal);
       else if (!reported.has(id)) {
         reported.add(id);
         logger.warn({ peer: id, address, listedAddress: listed?.address }, unlistedWarning);
@@ -56,26 +58,31 @@ function findListed({ discovery, members }: NodeConfig, id: NodeId): Member | un
  * demotion. The promotion would then follow the demotion in the log, and undo it. Raft appends a
  * change only after it has applied the previous one, so applying a demotion cancels the attempt.
  */
-async function promote(deps: DiscoveryDependencies, learner: Member): Promise<void> {
-  const { logger } = deps.context.dependencies;
-  const { raft, addressBook } = deps.running.group;
+async function promote(
+  node: NodeParts,
+  voterGuard: VoterGuard,
+  learner: Member,
+  closing: AbortSignal,
+): Promise<void> {
+  const { logger } = node;
+  const { raft, addressBook } = node.group;
   const controller = new AbortController();
-  const stopListening = onAbort(deps.signal, () => controller.abort());
+  const stopListening = onAbort(closing, () => controller.abort());
   addressBook.standings.onDemoted = (id) => {
     if (id === learner.id) controller.abort();
   };
   try {
-    await verifyReplica(deps, learner);
+    await verifyReplica(node, learner, closing);
     // This waits for the learner to catch up, and for the files.
     const { signal } = controller;
-    await deps.running.voterGuard.run(
+    await voterGuard.run(
       { added: learner.id },
       { timeoutMs: maxFileWaitMs, signal },
       (onCaughtUp) => raft.addVoter(learner.id, { membersOnly: true, signal, onCaughtUp }),
     );
     logger.info({ peer: learner.id }, "Learner promoted");
   } catch (error) {
-    if (deps.signal.aborted || controller.signal.aborted) return;
+    if (closing.aborted || controller.signal.aborted) return;
     logger.warn({ peer: learner.id, error }, "Failed to promote a learner; retrying");
   } finally {
     addressBook.standings.onDemoted = null;
@@ -89,18 +96,19 @@ async function promote(deps: DiscoveryDependencies, learner: Member): Promise<vo
  * responds at its replica's address, it has that permission for the duration of `operate`.
  */
 export async function withReadmission(
-  deps: DiscoveryDependencies,
+  node: NodeParts,
   { nodeId }: PeerIdentity,
   request: AdminRequest,
+  signal: AbortSignal,
   operate: () => Promise<unknown>,
 ): Promise<unknown> {
-  const { permissions } = deps.running;
-  const { discovery } = deps.context.config;
+  const { permissions } = node;
+  const { discovery } = node.config;
   if (discovery === null || request.type !== "addLearner" || request.id !== nodeId)
     return operate();
   const { id, address } = getReplica(discovery, request.id);
   if (permissions.getNodeRole(id) !== "removed" || request.address !== address) return operate();
-  await verifyReplica(deps, { id, address });
+  await verifyReplica(node, { id, address }, signal);
   permissions.readmitted.add(id);
   try {
     return await operate();
@@ -113,8 +121,12 @@ export async function withReadmission(
  * Dials the listed address, so that a node certificate alone is not enough to gain a vote or to
  * undo a removal.
  */
-async function verifyReplica(deps: DiscoveryDependencies, { id, address }: Member): Promise<void> {
-  const response = await fetchStatus(deps, address);
+async function verifyReplica(
+  node: NodeParts,
+  { id, address }: Member,
+  signal: AbortSignal,
+): Promise<void> {
+  const response = await fetchStatus(node, address, signal);
   if (typeof response !== "string" && response.id === id) return;
   const cause = typeof response === "string" ? response : `Node ${response.id} runs there.`;
   const message = `Node ${id} does not respond at ${address}. Check the address and its DNS record. Cause: ${cause}`;

@@ -1,21 +1,14 @@
-import { quoteForShell } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
 import { statusMethod } from "../../protocol/methods.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { isCoreError } from "../../types/errors.js";
 import { type Feature, roundMs } from "../../types/feature.js";
+import { formatAddCommand } from "./join-cluster.js";
 
 /** More rounds than an ordinary election takes. */
 const minLeaderlessRounds = 3;
-
-interface Parts {
-  readonly memberCalls: MemberCalls;
-  readonly group: RaftGroup;
-}
 
 /** A member's status, or its refusal to serve a removed node, which does not say how old it is. */
 type Report = { readonly appliedIndex: number; readonly isListed: boolean } | "refused";
@@ -36,25 +29,23 @@ export function isRemovalLikely(reports: readonly Report[]): boolean {
 export class RemovalDetector implements Feature {
   /** Whether a member reports a removal that this node has not applied. */
   isRemoved = false;
-  readonly #context: Settings<"logger">;
-  readonly #parts: Parts;
+  readonly #node: NodeParts;
   #leaderlessRounds = 0;
 
-  constructor(context: Settings<"logger">, parts: Parts) {
-    this.#context = context;
-    this.#parts = parts;
+  constructor(node: NodeParts) {
+    this.#node = node;
   }
 
   runRound(): void {
-    const { raft } = this.#parts.group;
-    const isCutOff = raft.leaderId === 0 && raft.isMember(this.#context.config.id);
+    const { raft } = this.#node.group;
+    const isCutOff = raft.leaderId === 0 && raft.isMember(this.#node.config.id);
     this.#leaderlessRounds = isCutOff ? this.#leaderlessRounds + 1 : 0;
     if (!isCutOff) this.#record(false);
     else if (this.#leaderlessRounds >= minLeaderlessRounds) void this.#poll();
   }
 
   async #poll(): Promise<void> {
-    const { raft } = this.#parts.group;
+    const { raft } = this.#node.group;
     const { id, configuration } = raft.status();
     const others = listMembers(configuration).filter((member) => member !== id);
     const answers = await Promise.all(others.map((one) => this.#fetchReport(one)));
@@ -64,7 +55,7 @@ export class RemovalDetector implements Feature {
 
   /** Returns null if the member does not know, or does not respond. */
   async #fetchReport(member: NodeId): Promise<Report | null> {
-    const { memberCalls, group } = this.#parts;
+    const { memberCalls, group } = this.#node;
     try {
       // With `discovery`, a removed node may read the status.
       const status = await memberCalls.callNow(member, statusMethod, undefined, {
@@ -85,12 +76,12 @@ export class RemovalDetector implements Feature {
   #record(isRemoved: boolean): void {
     if (isRemoved === this.isRemoved) return;
     this.isRemoved = isRemoved;
-    this.#parts.group.raft.setRemoved(isRemoved);
+    this.#node.group.raft.setRemoved(isRemoved);
     if (!isRemoved) return;
-    const { config, dependencies } = this.#context;
-    dependencies.logger.warn(
+    const { config, logger } = this.#node;
+    logger.warn(
       {},
-      `A member reports that this node was removed from the cluster. Stop it, or add it again with "octopii members add ${config.id} ${quoteForShell(config.address, "ADDRESS")}".`,
+      `A member reports that this node was removed from the cluster. Stop it, or add it again with ${formatAddCommand(config)}.`,
     );
   }
 }

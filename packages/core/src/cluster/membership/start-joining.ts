@@ -1,51 +1,36 @@
-import type { PeerIdentity } from "@octopii/interfaces";
 import type { TaskContext } from "@octopii/runtime";
-import type { Settings } from "../../options/settings.js";
-import type { AdminRequest } from "../../protocol/admin-request.js";
+import type { NodeParts } from "../../context/node-parts.js";
+import type { ClusterCreation } from "./cluster-creation.js";
 import { findCluster } from "./find-cluster.js";
 import { joinCluster } from "./join-cluster.js";
-import type { DiscoveryDependencies } from "./probe-replicas.js";
-import { promoteReplicas, withReadmission } from "./promote-replicas.js";
+import { promoteReplicas } from "./promote-replicas.js";
+import type { VoterGuard } from "./voter-guard.js";
+import { withClient } from "./with-client.js";
 
-/** How a node becomes a member through the `join` or `discovery` option. */
-export interface Joining {
-  /** The reason why the node has not joined, or null. */
-  getFailure(): string | null;
-  /**
-   * Runs a remote admin operation. Ordinals are reused after scaling down, so a new node may
-   * join under a removed ID if it runs at its replica's address.
-   */
-  withReadmission(
-    caller: PeerIdentity,
-    request: AdminRequest,
-    signal: AbortSignal,
-    operate: () => Promise<unknown>,
-  ): Promise<unknown>;
-}
-
-/** Starts the background tasks of the options `join`, `discovery` and `autoPromote`. */
+/**
+ * Starts the background tasks of the options `join`, `discovery` and `autoPromote`.
+ * @returns A function that returns the reason why the node has not joined, or null.
+ */
 export function startJoining(
-  context: DiscoveryDependencies["context"] & Settings<"tasks">,
-  running: DiscoveryDependencies["running"],
-): Joining {
+  node: NodeParts,
+  creation: ClusterCreation,
+  voterGuard: VoterGuard,
+): () => string | null {
   let failure: string | null = null;
   const onFailure = (cause: string | null): void => {
     failure = cause;
   };
-  const { seedAddress, discovery, autoPromote } = context.config;
+  const { seedAddress, discovery, autoPromote } = node.config;
   const spawn = (name: string, run: (task: TaskContext) => Promise<void>): void =>
-    void context.dependencies.tasks.spawn(run, { name, onClose: "cancel" });
+    void node.dependencies.tasks.spawn(run, { name, onClose: "cancel" });
   if (seedAddress !== null)
-    spawn("join", (task) => joinCluster(context, running, seedAddress, task, onFailure));
-  if (discovery !== null)
-    spawn("discovery", ({ signal, sleep }) =>
-      findCluster({ context, running, signal }, discovery, sleep, onFailure),
+    spawn("join", (task) =>
+      withClient(node, seedAddress, (client) =>
+        joinCluster(node, client, seedAddress, task, onFailure).finally(() => onFailure(null)),
+      ),
     );
-  if (autoPromote)
-    spawn("promotion", ({ signal, sleep }) => promoteReplicas({ context, running, signal }, sleep));
-  return {
-    getFailure: () => failure,
-    withReadmission: (caller, request, signal, operate) =>
-      withReadmission({ context, running, signal }, caller, request, operate),
-  };
+  if (discovery !== null)
+    spawn("discovery", (task) => findCluster(node, creation, discovery, task, onFailure));
+  if (autoPromote) spawn("promotion", (task) => promoteReplicas(node, voterGuard, task));
+  return () => failure;
 }

@@ -1,21 +1,16 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
-import type { RetryTimers } from "../../protocol/retry-timers.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 
 const minPollMs = 5;
 const maxPollMs = 200;
 
-interface Parts {
-  readonly group: RaftGroup;
-  readonly retryTimers: RetryTimers;
-  readonly files: {
-    holdsAll(member: NodeId, index: number, limits: AttemptLimits): Promise<boolean>;
-    listMissing(limit: number): readonly { readonly name: string }[];
-    status(): { readonly lostCount: number } | undefined;
-  };
+/** The copies of files, as the `FileKeeper` of a higher layer knows them. */
+interface Copies {
+  holdsAll(member: NodeId, index: number, limits: AttemptLimits): Promise<boolean>;
+  listMissing(limit: number): readonly { readonly name: string }[];
+  status(): { readonly lostCount: number } | undefined;
 }
 
 /** The voters that a change adds and removes. */
@@ -40,14 +35,14 @@ interface Attempt extends VoterChange {
  * waits without that pause, so that a new member's long copy blocks no put.
  */
 export class VoterGuard {
-  readonly #context: Settings<"clock">;
-  readonly #parts: Parts;
+  readonly #node: NodeParts;
+  readonly #files: Copies;
   /** The new voters of a change depend on the one before it, so changes are checked in turn. */
   #isLocked = false;
 
-  constructor(context: Settings<"clock">, parts: Parts) {
-    this.#context = context;
-    this.#parts = parts;
+  constructor(node: NodeParts, files: Copies) {
+    this.#node = node;
+    this.#files = files;
   }
 
   /**
@@ -60,9 +55,9 @@ export class VoterGuard {
     limits: AttemptLimits,
     propose: (waitForFiles: () => Promise<AttemptLimits>) => Promise<unknown>,
   ): Promise<void> {
-    const { config, dependencies } = this.#context;
-    const { raft, stageGate, stateMachine } = this.#parts.group;
-    const deadline = dependencies.clock.now() + limits.timeoutMs;
+    const { config, clock } = this.#node;
+    const { raft, stageGate, stateMachine } = this.#node.group;
+    const deadline = clock.now() + limits.timeoutMs;
     let resume: (() => void) | undefined;
     let ownsLock = false;
     const unlock = (): void => {
@@ -85,14 +80,13 @@ export class VoterGuard {
         });
         resume = await stageGate.pause();
         // A member that fails now must not block puts for as long as the caller is willing to wait.
-        if (await this.#waitForCopies(attempt, dependencies.clock.now() + config.requestTimeoutMs))
-          break;
+        if (await this.#waitForCopies(attempt, clock.now() + config.requestTimeoutMs)) break;
         resume();
         resume = undefined;
         unlock();
       }
       if (stateMachine.files.index === 0) unlock();
-      return { ...limits, timeoutMs: Math.max(0, deadline - dependencies.clock.now()) };
+      return { ...limits, timeoutMs: Math.max(0, deadline - clock.now()) };
     };
     try {
       await propose(waitForFiles);
@@ -103,7 +97,8 @@ export class VoterGuard {
   }
 
   async #waitForCopies(attempt: Attempt, until = Infinity): Promise<boolean> {
-    const { group, files } = this.#parts;
+    const { group } = this.#node;
+    const files = this.#files;
     const { added, removed, signal } = attempt;
     const { lastIndex } = group.raft.status();
     const holders = new Set<NodeId>();
@@ -111,7 +106,7 @@ export class VoterGuard {
     const ask = async (id: NodeId): Promise<void> => {
       asked.add(id);
       const limits = {
-        timeoutMs: this.#context.config.requestTimeoutMs,
+        timeoutMs: this.#node.config.requestTimeoutMs,
         ...(signal && { signal }),
       };
       if (await files.holdsAll(id, lastIndex, limits).catch(() => false)) holders.add(id);
@@ -146,8 +141,7 @@ export class VoterGuard {
     findObstacle: () => string | null,
     until = Infinity,
   ): Promise<boolean> {
-    const { clock } = this.#context.dependencies;
-    const { group, retryTimers } = this.#parts;
+    const { clock, group, retryTimers } = this.#node;
     for (let delayMs = minPollMs; ; delayMs = Math.min(2 * delayMs, maxPollMs)) {
       attempt.signal?.throwIfAborted();
       // Raft rejects the change with the reason why it has stopped.

@@ -1,7 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { Settings } from "../../options/settings.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { CoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
 import { type ClockReport, ClusterClock } from "./cluster-clock.js";
@@ -11,8 +10,6 @@ export interface TimeReport extends ClockReport {
   /** Whether the receiver should report at once, instead of in its next round. */
   readonly wantsReply: boolean;
 }
-
-type TimekeeperContext = Settings<"clock" | "scheduler" | "replicatedTime">;
 
 /** A difference from the cluster time above this raises an alarm. Half of it clears the alarm. */
 const maxSkewMs = 5_000;
@@ -27,8 +24,7 @@ const timeAheadMessage = (aheadMs: number): string =>
 
 /** Maintains a node's cluster time, and the alarms about time. */
 export class Timekeeper implements Feature {
-  readonly #context: TimekeeperContext;
-  readonly #group: Pick<RaftGroup, "raft" | "alarms">;
+  readonly #node: NodeParts;
   readonly #send: (member: NodeId, report: TimeReport) => void;
   readonly #clock: ClusterClock;
   /** The difference that each alarm's message states, or 0 while the alarm is not active. */
@@ -39,15 +35,10 @@ export class Timekeeper implements Feature {
   /** Whether the clock has settled, or has had the time to, since it was last interrupted. */
   #hasWaited = false;
 
-  constructor(
-    context: TimekeeperContext,
-    group: Pick<RaftGroup, "raft" | "alarms">,
-    send: (member: NodeId, report: TimeReport) => void,
-  ) {
-    this.#context = context;
-    this.#group = group;
+  constructor(node: NodeParts, send: (member: NodeId, report: TimeReport) => void) {
+    this.#node = node;
     this.#send = send;
-    this.#clock = new ClusterClock(context.config.id, context.dependencies.clock);
+    this.#clock = new ClusterClock(node.config.id, node.clock);
   }
 
   /** See `EmbeddedNode.clusterTime`. */
@@ -62,7 +53,7 @@ export class Timekeeper implements Feature {
     // renewed at that time would expire as soon as the estimate caught up. A leader therefore
     // returns null until its estimate is current, whereas a follower waits only for the running
     // request.
-    const isLeader = this.#group.raft.leaderId === this.#context.config.id;
+    const isLeader = this.#node.group.raft.leaderId === this.#node.config.id;
     return this.#request !== null || (isLeader && !this.#clock.isCurrent) ? null : time;
   }
 
@@ -73,8 +64,8 @@ export class Timekeeper implements Feature {
 
   /** Whether the cluster time is current, or the application does not need it. */
   isCurrent(): boolean {
-    if (this.#context.dependencies.replicatedTime === null) return true;
-    if (this.#group.raft.leaderId !== this.#leaderId) this.#readGroup();
+    if (this.#node.dependencies.replicatedTime === null) return true;
+    if (this.#node.group.raft.leaderId !== this.#leaderId) this.#readGroup();
     // Called for its effect: after a pause or a clock step, it clears `#hasWaited` and requests new
     // reports.
     this.now();
@@ -110,7 +101,7 @@ export class Timekeeper implements Feature {
     this.#readGroup();
     const skewMs = this.#clock.measureSkew();
     if (skewMs === null) return;
-    const { config, dependencies } = this.#context;
+    const { config, dependencies } = this.#node;
     this.#updateAlarm("clockSkew", skewMs, () => clockSkewMessage(config.id, skewMs));
     const aheadMs = dependencies.replicatedTime?.measureLead() ?? 0;
     this.#updateAlarm("timeAhead", aheadMs, () => timeAheadMessage(aheadMs));
@@ -118,7 +109,7 @@ export class Timekeeper implements Feature {
 
   /** Each new message is logged, so an active alarm gets one only after a large change. */
   #updateAlarm(type: "clockSkew" | "timeAhead", errorMs: number, describe: () => string): void {
-    const { alarms } = this.#group;
+    const { alarms } = this.#node.group;
     // Only a clock can be wrong in both directions.
     const sizeMs = type === "clockSkew" ? Math.abs(errorMs) : errorMs;
     if (sizeMs < maxSkewMs / 2) {
@@ -134,7 +125,7 @@ export class Timekeeper implements Feature {
 
   /** Passes the current voters and leader to the clock, and returns all members. */
   #readGroup(): readonly NodeId[] {
-    const { configuration, leaderId } = this.#group.raft.status();
+    const { configuration, leaderId } = this.#node.group.raft.status();
     this.#leaderId = leaderId;
     this.#clock.setGroup({ voters: configuration.voters, leaderId });
     return listMembers(configuration);
@@ -144,8 +135,8 @@ export class Timekeeper implements Feature {
     if (this.#request !== null) return this.#request.done;
     const members = this.#readGroup();
     this.#hasWaited = this.#clock.isSettled;
-    if (this.#hasWaited || this.#group.raft.stoppedBy !== null) return Promise.resolve();
-    const { config, dependencies } = this.#context;
+    if (this.#hasWaited || this.#node.group.raft.stoppedBy !== null) return Promise.resolve();
+    const { config, scheduler } = this.#node;
     let resolve: () => void;
     const done = new Promise<void>((settle) => (resolve = settle));
     const finish = (): void => {
@@ -154,7 +145,7 @@ export class Timekeeper implements Feature {
       this.#hasWaited = this.#clock.isCurrent;
       resolve();
     };
-    const timer = dependencies.scheduler.setTimer(maxWaitMs, finish);
+    const timer = scheduler.setTimer(maxWaitMs, finish);
     this.#request = { done, finish };
     for (const member of members)
       if (member !== config.id) this.#send(member, this.createReport(member, true));

@@ -1,14 +1,10 @@
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
-import type { Rpc } from "@octopii/rpc";
-import type { ConnectedPeers } from "../../network/lane-routes.js";
-import type { ManagedTransport } from "../../network/transport/managed-transport.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { encodeRevoke } from "../../protocol/envelope.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
 import { type SerialNumbers, serialNumbersMethod } from "../../protocol/methods.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { parseSerialNumber } from "../../protocol/serial-number.js";
 import { unwrapResult } from "../../replication/apply-result.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 
 /** Bounds the list, which every snapshot and checkpoint contains. */
@@ -16,21 +12,8 @@ const maxRevokedCertificates = 10_000;
 /** How long to wait for a voter that the quorum may not need, since it may be down. */
 const probeTimeoutMs = 1_000;
 
-export interface RevocationParts {
-  readonly group: RaftGroup;
-  readonly memberCalls: MemberCalls;
-  readonly peers: ConnectedPeers;
-  readonly managedTransport: ManagedTransport | null;
-}
-
 /** Responds to the leader's check before a revocation. */
-export function serveSerialNumbers({
-  rpc,
-  managedTransport,
-}: {
-  readonly rpc: Rpc;
-  readonly managedTransport: ManagedTransport | null;
-}): void {
+export function serveSerialNumbers({ rpc, managedTransport }: NodeParts): void {
   rpc.router.handle(serialNumbersMethod, (_request, { peer }) => ({
     own: managedTransport?.serialNumber ?? null,
     caller: parseSerialNumber(peer.serialNumber),
@@ -42,7 +25,7 @@ export function serveSerialNumbers({
  * @param text - A valid serial number.
  */
 export async function revokeOnLeader(
-  leader: RevocationParts,
+  leader: NodeParts,
   text: string,
   caller: PeerIdentity | undefined,
   limits: AttemptLimits,
@@ -113,7 +96,7 @@ export async function revokeOnLeader(
  * predate a rotation, so it is only the fallback for a transport that was passed in.
  */
 async function fetchSerialNumbers(
-  { group, memberCalls, peers, managedTransport }: RevocationParts,
+  { group, memberCalls, peers, managedTransport }: NodeParts,
   limits: AttemptLimits,
 ): Promise<Map<NodeId, string | null>> {
   const { id: ownId, configuration } = group.raft.status();

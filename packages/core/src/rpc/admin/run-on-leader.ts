@@ -1,14 +1,12 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
-import type { Membership } from "@octopii/raft-server";
 import type { VoterGuard } from "../../cluster/membership/voter-guard.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import { encodeSkip } from "../../protocol/envelope.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
 import { statusMethod } from "../../protocol/methods.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { unwrapResult } from "../../replication/apply-result.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import { CoreError } from "../../types/errors.js";
 
@@ -23,7 +21,7 @@ const statusTimeoutMs = 1_000;
  * `NOT_LEADER`.
  */
 export async function runOnLeader(
-  leader: LeaderContext,
+  leader: NodeParts & { readonly voterGuard: VoterGuard },
   request: Exclude<
     AdminRequest,
     { type: "revoke" | "resetTime" | "claimBackup" | "turnOffBackup" }
@@ -98,24 +96,12 @@ async function isAlreadyDone(
   return appearsDone(raft.status());
 }
 
-/** The components that the leader needs to run an admin operation. */
-interface LeaderContext {
-  readonly group: RaftGroup;
-  readonly membership: Membership;
-  readonly memberCalls: MemberCalls;
-  readonly voterGuard: VoterGuard;
-}
-
 /**
  * Appends a skip entry for `index`. The leader must have halted at that entry, and no reachable
  * member may have applied it: if one member can apply it, the others can be fixed to do so, and no
  * command needs to be lost.
  */
-async function skipOnLeader(
-  leader: LeaderContext,
-  index: Index,
-  limits: AttemptLimits,
-): Promise<void> {
+async function skipOnLeader(leader: NodeParts, index: Index, limits: AttemptLimits): Promise<void> {
   const { raft, stateMachine } = leader.group;
   const { id, role, configuration } = raft.status();
   if (role !== "leader")
@@ -154,7 +140,7 @@ const rejectedError = (why: string): CoreError =>
 
 /** Returns the member's applied index, or 0 if it does not respond. */
 async function fetchAppliedIndex(
-  { memberCalls }: LeaderContext,
+  { memberCalls }: NodeParts,
   member: NodeId,
   { timeoutMs, signal }: AttemptLimits,
 ): Promise<Index> {

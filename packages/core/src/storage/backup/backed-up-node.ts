@@ -1,35 +1,29 @@
 import { resolveRaftNodeOptions } from "@octopii/raft/internal";
-import type { RaftMember } from "@octopii/raft-server/internal";
 import { readIdentity } from "@octopii/raft-server/internal";
+import type { StateChecker } from "../../cluster/consistency/state-checker.js";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
-import type { ConnectedPeers } from "../../network/lane-routes.js";
+import type { NodeContext } from "../../context/node-context.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { decodeEnvelope, encodeNonce } from "../../protocol/envelope.js";
-import type { BackupReport } from "../../types/backup.js";
 import type { BackedUpNode } from "../../types/backup-extension.js";
-import type { StorageContext } from "../directory/recover-cluster.js";
 import type { FileKeeper } from "../files/file-keeper.js";
 import { expectSpaceForFile } from "../space/expect-space.js";
 import {
   openOldestSnapshot,
   openSnapshotBackup,
-  type SnapshotParts,
-  type SnapshotSettings,
   takeSnapshot,
   waitForConfirmation,
 } from "./snapshot-backup.js";
 
-export type BackupSettings = SnapshotSettings & StorageContext & Pick<BackedUpNode, "dependencies">;
-export interface BackupParts extends SnapshotParts {
-  readonly bootstrap: RaftMember["bootstrap"];
-  readonly wal: RaftMember["wal"];
+/** The parts and features of a node that a backup needs. */
+export interface BackupParts extends NodeParts {
+  readonly stateChecker: StateChecker;
   readonly timekeeper: Timekeeper;
-  readonly peers: ConnectedPeers;
-  readonly backup: BackupReport;
   readonly files: FileKeeper;
 }
 
 /** Runs the steps of a continuous backup that precede the opening of the data directory. */
-export async function prepareBackup(context: BackupSettings, signal: AbortSignal): Promise<void> {
+export async function prepareBackup(context: NodeContext, signal: AbortSignal): Promise<void> {
   const { config, dependencies } = context;
   const { backup, directory } = config;
   await backup?.prepare(dependencies, signal);
@@ -46,9 +40,8 @@ export async function prepareBackup(context: BackupSettings, signal: AbortSignal
 }
 
 /** Returns the view that a continuous backup has of a started node. */
-export function createBackedUpNode(context: BackupSettings, running: BackupParts): BackedUpNode {
-  const { config, dependencies } = context;
-  const { group, backup, bootstrap, timekeeper, wal } = running;
+export function createBackedUpNode(node: BackupParts): BackedUpNode {
+  const { config, dependencies, group, backup, bootstrap, timekeeper, wal } = node;
   const { maxCatchUpBytes } = resolveRaftNodeOptions(config.raft);
   let retainedIndex: number | undefined;
   return {
@@ -69,13 +62,13 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     proposeNonce: (entry, signal) => group.raft.propose(encodeNonce(entry), { signal }),
     readIndex: (signal) => group.raft.readIndex({ signal }),
     status: () => group.raft.status(),
-    isConnected: (member) => running.peers.connectionTo(member) !== null,
+    isConnected: (member) => node.peers.connectionTo(member) !== null,
     getClusterTime: () => timekeeper.now(),
     getClusterVersion: (index) => group.addressBook.version.getAt(index),
     readEntries: (from, to) => group.history.read(from, to),
     retainLog(index) {
       if (retainedIndex === undefined)
-        running.files.retain(() => retainedIndex ?? 0, { yieldsToSpace: true });
+        node.files.retain(() => retainedIndex ?? 0, { yieldsToSpace: true });
       retainedIndex = index;
       // Stop at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
       group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity);
@@ -86,15 +79,14 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
       const envelope = decodeEnvelope(data, group.addressBook.version.getAt(index));
       return envelope.kind === "file" ? envelope.entry : null;
     },
-    readFile: (file, signal) => running.files.read(file, { signal }),
+    readFile: (file, signal) => node.files.read(file, { signal }),
     expectConsistentLog: () => group.expectConsistentLog(),
     expectMajorityState: () => group.expectMajorityState(),
-    takeSnapshot: (signal) => takeSnapshot(context, running, signal),
-    openSnapshot: (moment) => openSnapshotBackup(context, running, moment),
-    openOldestSnapshot: (time) => openOldestSnapshot(context, running, time),
-    waitForConfirmation: (index, signal) =>
-      waitForConfirmation(context, running, { index }, signal),
-    expectSpace: (directory, bytes) => expectSpaceForFile(context, directory, bytes),
+    takeSnapshot: (signal) => takeSnapshot(node, signal),
+    openSnapshot: (moment) => openSnapshotBackup(node, moment),
+    openOldestSnapshot: (time) => openOldestSnapshot(node, time),
+    waitForConfirmation: (index, signal) => waitForConfirmation(node, index, signal),
+    expectSpace: (directory, bytes) => expectSpaceForFile(node, directory, bytes),
     setAlarm(message) {
       if (message === null) group.alarms.clear("backupLate");
       else group.alarms.raise({ type: "backupLate", message });

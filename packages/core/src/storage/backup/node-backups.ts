@@ -1,17 +1,17 @@
 import { getErrorCode, getErrorMessage, getParentDirectory, orAborted } from "@octopii/common";
 import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
-import type { Settings } from "../../options/settings.js";
+import type { Lifecycle } from "../../context/lifecycle.js";
+import type { NodeContext } from "../../context/node-context.js";
 import { toCallerError, toRpcError } from "../../protocol/error-mapping.js";
 import type { FileRecord } from "../../protocol/file-entry.js";
 import { backupMethod, historyMethod } from "../../protocol/methods.js";
-import { maxCallTimeoutMs, type RetryContext, RetryState } from "../../protocol/retry.js";
+import { maxCallTimeoutMs, RetryState } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.js";
-import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { expectSpaceForFile, expectSpaceForSnapshot } from "../space/expect-space.js";
-import { type BackupParts, type BackupSettings, createBackedUpNode } from "./backed-up-node.js";
+import { type BackupParts, createBackedUpNode } from "./backed-up-node.js";
 import { describeFiles, encodeFiles, LostFileError, measureFiles } from "./backup-files.js";
 import {
   confirmationTimeoutMs,
@@ -21,30 +21,21 @@ import {
   waitForConfirmation,
 } from "./snapshot-backup.js";
 
-type Context = BackupSettings & Settings<"continuousBackup">;
-
-/** The dependencies of {@link NodeBackups}. */
-interface NodeBackupsDependencies {
-  /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` before the node has been admitted. */
-  expectReady(): BackupParts;
-  attempts(options: CallOptions): RetryContext;
-}
-
 /** A snapshot is missing if a newer one replaced it before it was opened, which is rare. */
 const maxAttempts = 3;
 
 /** Takes a backup file of a node, for its own process or a remote client. */
 export class NodeBackups {
-  readonly #context: Context;
-  readonly #deps: NodeBackupsDependencies;
+  readonly #context: NodeContext;
+  readonly #life: Lifecycle<BackupParts>;
   /** The temporary snapshot that is being written. Concurrent backups share it. */
   #copying: Promise<number> | null = null;
   /** The calls that are writing a temporary snapshot, or have yet to open one. */
   #holders = 0;
 
-  constructor(context: Context, deps: NodeBackupsDependencies) {
-    this.#context = context;
-    this.#deps = deps;
+  constructor(life: Lifecycle<BackupParts>) {
+    this.#context = life.context;
+    this.#life = life;
   }
 
   write(target: BackupTarget, options: BackupOptions): Promise<BackupInfo> {
@@ -70,7 +61,7 @@ export class NodeBackups {
           `Node ${config.id} cannot send its snapshot and log. Pass continuousBackup of @octopii/backup to createNode().`,
         );
       await this.#catchUp(signal, true);
-      const node = createBackedUpNode(this.#context, this.#deps.expectReady());
+      const node = createBackedUpNode(this.#life.expectReady());
       yield* dependencies.continuousBackup.streamHistory(node);
     } catch (error) {
       signal.throwIfAborted();
@@ -110,15 +101,14 @@ export class NodeBackups {
     isRemote: boolean,
     hasFiles: boolean,
   ): BackupMessages {
-    const context = this.#context;
-    const { config, dependencies } = context;
-    const time = Math.floor(dependencies.clock.wallTime());
+    const { config, clock } = this.#context;
+    const time = Math.floor(clock.wallTime());
     await this.#catchUp(signal, isRemote);
     let hasStarted = false;
     for (let attempt = 1; !hasStarted; attempt++) {
       let releaseFiles: (() => void) | undefined;
       try {
-        const running = this.#deps.expectReady();
+        const running = this.#life.expectReady();
         // The snapshot's files may be deleted while the backup is read, so keep their copies.
         const { appliedIndex } = running.group.raft.status();
         releaseFiles = running.files.retain(() => appliedIndex, { yieldsToSpace: true });
@@ -135,7 +125,7 @@ export class NodeBackups {
           const described = published.length > 0 && { files: describeFiles(published.length, []) };
           yield { ...info, bytes: info.bytes + measureFiles(published), ...described };
           for (let next = first; next.done !== true; next = await chunks.next()) {
-            this.#deps.expectReady();
+            this.#life.expectReady();
             yield next.value;
           }
           if (described) yield* this.#appendFiles(info, published, signal);
@@ -164,7 +154,7 @@ export class NodeBackups {
     files: readonly FileRecord[],
     signal: AbortSignal | undefined,
   ): BackupMessages {
-    const running = this.#deps.expectReady();
+    const running = this.#life.expectReady();
     async function* read(file: FileRecord): AsyncGenerator<Uint8Array, void, void> {
       try {
         yield* running.files.read(file, { ...(signal && { signal }) });
@@ -180,7 +170,7 @@ export class NodeBackups {
     const lost: string[] = [];
     let { bytes } = info;
     for await (const chunk of encodeFiles(files, read, lost)) {
-      this.#deps.expectReady();
+      this.#life.expectReady();
       bytes += chunk.length;
       yield chunk;
     }
@@ -198,24 +188,23 @@ export class NodeBackups {
     hasFiles: boolean,
     signal?: AbortSignal,
   ): Promise<SnapshotBackup> {
-    const context = this.#context;
     const { raft } = running.group;
     const { appliedIndex, snapshotIndex } = raft.status();
     if (snapshotIndex >= appliedIndex)
-      return openSnapshotBackup(context, running, { index: snapshotIndex, time }, hasFiles);
+      return openSnapshotBackup(running, { index: snapshotIndex, time }, hasFiles);
     let index = 0;
     // A snapshot that another backup has started may lack the last writes. Repeat until one has
     // them.
     while (index < appliedIndex) {
       this.#copying ??= this.#holdCopies(running, async () => {
-        await expectSpaceForSnapshot(context, running);
+        await expectSpaceForSnapshot(running);
         return (await raft.copySnapshot(copyGroup, { timeoutMs: maxCallTimeoutMs })).index;
       }).finally(() => {
         this.#copying = null;
       });
       index = await (signal ? orAborted(this.#copying, signal) : this.#copying);
     }
-    return openSnapshotBackup(context, running, { index, time }, hasFiles, copyGroup);
+    return openSnapshotBackup(running, { index, time }, hasFiles, copyGroup);
   }
 
   /** Keeps the temporary snapshots during `work`. The last call to finish removes them. */
@@ -238,20 +227,21 @@ export class NodeBackups {
     const limits = isRemote
       ? { timeoutMs: 2 * this.#context.config.electionTimeoutMs, retry: false }
       : {};
-    return this.#deps.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
-      const { group } = this.#deps.expectReady();
-      // A read index shows only that this node has applied enough entries. Also refuse the backup
-      // if its log is known to contradict the leader's, or its state that of the majority.
-      group.expectConsistentLog();
-      group.expectMajorityState();
-      await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
-      group.stateMachine.expectWorking();
-    }, new RetryState(true));
+    return this.#life
+      .createRetryContext({ ...limits, ...(signal && { signal }) })
+      .run(async (attempt) => {
+        const { group } = this.#life.expectReady();
+        // A read index shows only that this node has applied enough entries. Also refuse the backup
+        // if its log is known to contradict the leader's, or its state that of the majority.
+        group.expectConsistentLog();
+        group.expectMajorityState();
+        await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
+        group.stateMachine.expectWorking();
+      }, new RetryState(true));
   }
 
   async #expectConfirmed(index: number, signal: AbortSignal | undefined): Promise<void> {
-    if (await waitForConfirmation(this.#context, this.#deps.expectReady(), { index }, signal))
-      return;
+    if (await waitForConfirmation(this.#life.expectReady(), index, signal)) return;
     const message = `Node ${this.#context.config.id} takes no backup, because no majority of the voters confirmed its state within ${confirmationTimeoutMs} ms. Check "octopii status" for diverged or halted nodes, then retry. To save this state anyway, stop the node and copy its data directory.`;
     throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
   }

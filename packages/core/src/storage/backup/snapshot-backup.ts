@@ -1,30 +1,19 @@
 import { emptyConfiguration } from "@octopii/raft";
 import { encodeSnapshotFile, memberGroup } from "@octopii/raft-server/internal";
 import type { StateChecker } from "../../cluster/consistency/state-checker.js";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
-import type { RetryTimers } from "../../protocol/retry-timers.js";
 import type { FileCatalog } from "../../replication/file-catalog.js";
 import { readCatalog } from "../../replication/snapshot-layout.js";
 import type { BackupMoment } from "../../types/backup.js";
 import { getExecutorHooks } from "../../types/executor-hooks.js";
-import {
-  expectSpaceForSnapshot,
-  type SpaceParts,
-  type SpaceSettings,
-} from "../space/expect-space.js";
+import { expectSpaceForSnapshot } from "../space/expect-space.js";
 import {
   type EncodedBackup,
   encodeBackup,
   encodeManifest,
   type Manifest,
 } from "./backup-format.js";
-
-export type SnapshotSettings = SpaceSettings & Settings<"clock">;
-export interface SnapshotParts extends SpaceParts {
-  readonly retryTimers: RetryTimers;
-  readonly stateChecker: StateChecker;
-}
 
 export type SnapshotBackup = EncodedBackup & { readonly files: FileCatalog };
 
@@ -39,16 +28,15 @@ export const confirmationTimeoutMs = 5_000;
 
 /** Takes a snapshot of everything that has been applied, and returns its index. */
 export async function takeSnapshot(
-  context: SnapshotSettings,
-  running: SnapshotParts,
+  node: NodeParts,
   signal: AbortSignal | undefined,
 ): Promise<number> {
-  const { raft } = running.group;
+  const { raft } = node.group;
   const { appliedIndex } = raft.status();
   // A large snapshot may take any time, so set no deadline. A hang is still noticed, because
   // `snapshotStallMs` limits each chunk and a slow `snapshot()` raises an alarm.
   const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
-  await expectSpaceForSnapshot(context, running);
+  await expectSpaceForSnapshot(node);
   let { index } = await raft.snapshot(limits);
   // If a snapshot was already running, the call returned that one, which may lack the last writes.
   while (index < appliedIndex) ({ index } = await raft.snapshot(limits));
@@ -61,17 +49,17 @@ export async function takeSnapshot(
  * @throws {RaftError} `SNAPSHOT_MISSING` if a newer one replaces it before the first chunk is read.
  */
 export async function openSnapshotBackup(
-  context: SnapshotSettings,
-  { snapshots }: SnapshotParts,
+  node: NodeParts,
   { index, time }: Pick<BackupMoment, "index" | "time">,
   appendsFiles = false,
   group: number = memberGroup,
 ): Promise<SnapshotBackup> {
+  const { snapshots } = node;
   const listed = await snapshots.list(group);
   const fileBytes = await snapshots.getFileBytes(group, index);
   const metadata = listed.find((one) => one.index === index);
   if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
-  const manifest = createManifest(context, time);
+  const manifest = createManifest(node, time);
   const files = await readCatalog(snapshots.read(group, index));
   const snapshot = { fileBytes, chunks: snapshots.read(group, index) };
   return { ...encodeBackup(manifest, metadata, snapshot, appendsFiles && files.count > 0), files };
@@ -79,10 +67,10 @@ export async function openSnapshotBackup(
 
 /** Encodes the oldest state that the node's log continues as a backup. */
 export async function openOldestSnapshot(
-  context: SnapshotSettings,
-  { group, snapshots }: SnapshotParts,
+  node: NodeParts,
   time: number,
 ): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }> {
+  const { group, snapshots } = node;
   const stored = await snapshots.list(memberGroup);
   const { compactedIndex } = group.raft.status();
   const empty = { index: 0, term: 0, configuration: emptyConfiguration };
@@ -90,12 +78,12 @@ export async function openOldestSnapshot(
     .filter(({ index }) => index >= compactedIndex)
     .sort((a, b) => a.index - b.index);
   if (base === undefined) throw new Error("its snapshot has just been replaced");
-  const manifest = encodeManifest(createManifest(context, time));
+  const manifest = encodeManifest(createManifest(node, time));
   const state = base === empty ? getEmptyState() : snapshots.read(memberGroup, base.index);
   return { index: base.index, chunks: encodeSnapshotFile(base, manifest, state) };
 }
 
-function createManifest({ config, dependencies }: SnapshotSettings, createdAt: number): Manifest {
+function createManifest({ config, dependencies }: NodeParts, createdAt: number): Manifest {
   const { stateMachine } = dependencies;
   const manifest = { cluster: config.cluster, stateMachine: stateMachine.name ?? null, createdAt };
   return getExecutorHooks(stateMachine) ? { ...manifest, isTyped: true } : manifest;
@@ -114,16 +102,15 @@ async function* getEmptyState(): AsyncGenerator<Uint8Array, void, void> {
  * @throws {CoreError} `UNAVAILABLE` if a majority has another state.
  */
 export async function waitForConfirmation(
-  { config, dependencies }: SnapshotSettings,
-  { group, stateChecker, retryTimers }: SnapshotParts,
-  { index }: Pick<BackupMoment, "index">,
+  { config, clock, group, stateChecker, retryTimers }: NodeParts & { stateChecker: StateChecker },
+  index: number,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const deadline = dependencies.clock.now() + confirmationTimeoutMs;
+  const deadline = clock.now() + confirmationTimeoutMs;
   for (;;) {
     group.expectMajorityState();
     if (stateChecker.isConfirmed(index)) return true;
-    if (dependencies.clock.now() >= deadline) return false;
+    if (clock.now() >= deadline) return false;
     await retryTimers.sleep(config.tickMs, signal);
   }
 }

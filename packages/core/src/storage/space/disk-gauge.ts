@@ -1,5 +1,6 @@
+import type { NodeContext } from "../../context/node-context.js";
 import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.js";
-import { getSpace, type SpaceSettings } from "./expect-space.js";
+import { getSpace } from "./expect-space.js";
 
 /** The free space of the file system that contains a path. */
 export interface DiskSpace {
@@ -16,13 +17,13 @@ export interface DiskSpace {
  * This class therefore measures the directory and each folder.
  */
 export class DiskGauge {
-  readonly #context: SpaceSettings;
+  readonly #context: NodeContext;
   readonly #paths: readonly string[];
   /** The last measurement of each path. */
   readonly #disks = new Map<string, DiskSpace | null>();
   #turn = 0;
 
-  constructor(context: SpaceSettings, folders: readonly string[]) {
+  constructor(context: NodeContext, folders: readonly string[]) {
     const { directory } = context.config;
     this.#context = context;
     this.#paths = [directory, ...folders.map((name) => `${directory}/${name}`)];
@@ -59,7 +60,7 @@ export class DiskGauge {
   }
 }
 
-async function measureDisk(context: SpaceSettings, path: string): Promise<DiskSpace | null> {
+async function measureDisk(context: NodeContext, path: string): Promise<DiskSpace | null> {
   const { config } = context;
   const space = await getSpace(context, path);
   if (space === null) return null;

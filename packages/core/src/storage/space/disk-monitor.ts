@@ -1,12 +1,9 @@
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { RaftMember } from "@octopii/raft-server/internal";
-import { cborCodec, defineOneWay, type OneWayMethod, type Rpc } from "@octopii/rpc";
+import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
+import type { NodeParts } from "../../context/node-parts.js";
 import { getMinFreeBytes } from "../../options/min-free-space.js";
-import type { Settings } from "../../options/settings.js";
 import { decodeEnvelope } from "../../protocol/envelope.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 import { roundMs } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
@@ -26,14 +23,6 @@ export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
   cborCodec<boolean>(),
 );
 
-type Context = Settings<"fileSystem" | "logger" | "polls" | "stateMachine">;
-interface Parts {
-  readonly rpc: Rpc;
-  readonly memberCalls: MemberCalls;
-  readonly group: RaftGroup;
-  readonly walrus: RaftMember["walrus"];
-}
-
 /**
  * Measures the disk once a second until Raft stops, and decides whether the data may grow. It keeps
  * its own timer, so that a disk that hangs delays no other background work.
@@ -48,8 +37,7 @@ interface Parts {
  */
 export class DiskMonitor {
   usage: DiskUsage | null = null;
-  readonly #context: Context;
-  readonly #parts: Parts;
+  readonly #node: NodeParts;
   readonly #reclaimer: SpaceReclaimer;
   readonly #gauge: DiskGauge;
   /** The other voters that are low on space, with the rounds until their reports expire. */
@@ -61,18 +49,17 @@ export class DiskMonitor {
   /** The rounds since the log changed. */
   #idleRounds = 0;
 
-  constructor(context: Context, parts: Parts) {
-    this.#context = context;
-    this.#parts = parts;
-    const { rpc, group, walrus } = parts;
+  constructor(node: NodeParts) {
+    this.#node = node;
+    const { rpc, group, walrus } = node;
     this.#reclaimer = new SpaceReclaimer(group.raft, walrus);
     const folders = [walrus === null ? "custom-log" : "log", "snapshots"];
-    if (context.dependencies.stateMachine.persistence !== undefined) folders.push("state");
-    this.#gauge = new DiskGauge(context, folders);
+    if (node.dependencies.stateMachine.persistence !== undefined) folders.push("state");
+    this.#gauge = new DiskGauge(node, folders);
     rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
       // Ignore clients and nodes of other clusters. `cluster` is null only if the transport has no
       // cluster names, so there is nothing to compare.
-      if (nodeId === null || (cluster ?? context.config.cluster) !== context.config.cluster) return;
+      if (nodeId === null || (cluster ?? node.config.cluster) !== node.config.cluster) return;
       // Any node certificate can join as a learner, which must not be able to block writes.
       if (isLow === true && this.#isVoter(nodeId)) this.#lowVoters.set(nodeId, reportRounds);
       else this.#lowVoters.delete(nodeId);
@@ -84,7 +71,7 @@ export class DiskMonitor {
   getNoSpaceReason(pendingBytes: number): string | null {
     const overQuota = this.#checkQuota(pendingBytes);
     if (overQuota !== null) return overQuota;
-    if (this.#isLow) return this.#describeLowDisk(this.#context.config.id);
+    if (this.#isLow) return this.#describeLowDisk(this.#node.config.id);
     if (this.#lowVoters.size === 0) return null;
     return this.#describeLowDisk(Math.min(...this.#lowVoters.keys()));
   }
@@ -94,22 +81,22 @@ export class DiskMonitor {
     const reason = this.getNoSpaceReason(0);
     if (reason === null) return;
     const envelope = decodeEnvelope(data);
-    const { stateMachine } = this.#context.dependencies;
+    const { stateMachine } = this.#node.dependencies;
     if ("command" in envelope && stateMachine.mayGrow?.(envelope.command) !== false)
       throw new CoreError("OCTOPII_NO_SPACE", reason);
   }
 
   /** Raises the alarm at once, so that no command is rejected without it. Returns its message. */
   #checkQuota(pendingBytes: number): string | null {
-    const { maxDataBytes } = this.#context.config;
+    const { maxDataBytes } = this.#node.config;
     if (maxDataBytes === null) return null;
-    const dataBytes = this.#context.dependencies.stateMachine.getDataBytes?.() ?? 0;
+    const dataBytes = this.#node.dependencies.stateMachine.getDataBytes?.() ?? 0;
     if (dataBytes + pendingBytes < maxDataBytes) return null;
     const advice = this.#acceptsDeletes()
       ? "writes that grow it are rejected. Delete data, or raise"
       : "all commands are rejected. Raise";
     const message = `The data has reached the quota of ${maxDataBytes} bytes, so ${advice} maxDataBytes on every node.`;
-    this.#parts.group.alarms.raise({ type: "quotaExceeded", message });
+    this.#node.group.alarms.raise({ type: "quotaExceeded", message });
     return message;
   }
 
@@ -117,7 +104,7 @@ export class DiskMonitor {
     const advice = this.#acceptsDeletes()
       ? "writes that grow the data are rejected. Free or add space on that node, or delete data"
       : "all commands are rejected. Free or add space on that node";
-    const { config } = this.#context;
+    const { config } = this.#node;
     const isOwnDisk = id === config.id && this.#lowPath !== config.directory;
     const place = isOwnDisk ? ` in ${this.#lowPath}` : "";
     return `Node ${id} has less free disk space${place} than minFreeBytes, or too few inodes (see df -i), so ${advice}.`;
@@ -125,16 +112,16 @@ export class DiskMonitor {
 
   /** Without `mayGrow`, a delete is refused like any other command, so it is no remedy. */
   #acceptsDeletes(): boolean {
-    return this.#context.dependencies.stateMachine.mayGrow !== undefined;
+    return this.#node.dependencies.stateMachine.mayGrow !== undefined;
   }
 
   #isVoter(id: NodeId): boolean {
-    return this.#parts.group.raft.status().configuration.voters.includes(id);
+    return this.#node.group.raft.status().configuration.voters.includes(id);
   }
 
   async #runRound(): Promise<void> {
-    const { raft, alarms } = this.#parts.group;
-    const { polls, logger } = this.#context.dependencies;
+    const { raft, alarms } = this.#node.group;
+    const { polls, logger } = this.#node.dependencies;
     if (raft.stoppedBy !== null) return;
     for (const [id, rounds] of this.#lowVoters) {
       if (rounds > 1) this.#lowVoters.set(id, rounds - 1);
@@ -153,8 +140,8 @@ export class DiskMonitor {
   }
 
   async #measure(): Promise<{ usage: DiskUsage; disk: DiskSpace | null }> {
-    const { directory, maxDataBytes } = this.#context.config;
-    const { fileSystem, stateMachine } = this.#context.dependencies;
+    const { directory, maxDataBytes } = this.#node.config;
+    const { fileSystem, stateMachine } = this.#node.dependencies;
     const isListingDue = this.#isListingDue();
     const directoryBytes =
       (isListingDue ? undefined : this.usage?.directoryBytes) ??
@@ -167,7 +154,7 @@ export class DiskMonitor {
   }
 
   #isListingDue(): boolean {
-    const { durableIndex, snapshotIndex, compactedIndex } = this.#parts.group.raft.status();
+    const { durableIndex, snapshotIndex, compactedIndex } = this.#node.group.raft.status();
     const position = `${durableIndex} ${snapshotIndex} ${compactedIndex}`;
     this.#idleRounds = position === this.#logPosition ? this.#idleRounds + 1 : 0;
     this.#logPosition = position;
@@ -177,8 +164,7 @@ export class DiskMonitor {
   }
 
   #checkFreeSpace(usage: DiskUsage, disk: DiskSpace | null): void {
-    const { config, dependencies } = this.#context;
-    const { group, memberCalls } = this.#parts;
+    const { config, dependencies, group, memberCalls } = this.#node;
     const minFreeBytes = getMinFreeBytes(config, usage.totalBytes ?? 0);
     const wasLow = this.#isLow;
     const { lacksBytes = false, lacksInodes = false } = disk ?? {};

@@ -1,34 +1,29 @@
 import type { FileSystem } from "@octopii/interfaces";
-import type { FileSnapshotStorage } from "@octopii/raft-server";
 import { memberGroup } from "@octopii/raft-server/internal";
+import type { NodeContext } from "../../context/node-context.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { getMinFreeBytes } from "../../options/min-free-space.js";
-import type { Settings } from "../../options/settings.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
 
 /** Kept free beside a snapshot or a rewritten log, because a full disk fails the next append. */
 export const reservedBytes: number = 128 * 1024;
 
 type Space = Awaited<ReturnType<NonNullable<FileSystem["getSpace"]>>>;
-export type SpaceSettings = Settings<"fileSystem" | "stateMachine">;
-export interface SpaceParts {
-  readonly group: RaftGroup;
-  readonly snapshots: FileSnapshotStorage;
-}
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
 export async function getSpace(
-  { dependencies }: SpaceSettings,
+  { dependencies }: NodeContext,
   directory: string,
 ): Promise<Space | null> {
   const space = await dependencies.fileSystem.getSpace?.(directory).catch(() => undefined);
   return space?.totalBytes ? space : null;
 }
 
-async function estimateSnapshotBytes(
-  { dependencies }: SpaceSettings,
-  { group, snapshots }: SpaceParts,
-): Promise<number> {
+async function estimateSnapshotBytes({
+  dependencies,
+  group,
+  snapshots,
+}: NodeParts): Promise<number> {
   const { snapshotIndex } = group.raft.status();
   const lastBytes =
     snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(memberGroup, snapshotIndex);
@@ -36,14 +31,11 @@ async function estimateSnapshotBytes(
 }
 
 /** Whether another snapshot would still fit if the node kept its current one beside a new one. */
-export async function hasSpaceForTwoSnapshots(
-  context: SpaceSettings,
-  running: SpaceParts,
-): Promise<boolean> {
-  const { config } = context;
-  const space = await getSpace(context, `${config.directory}/snapshots`);
+export async function hasSpaceForTwoSnapshots(node: NodeParts): Promise<boolean> {
+  const { config } = node;
+  const space = await getSpace(node, `${config.directory}/snapshots`);
   if (space === null) return true;
-  const bytes = await estimateSnapshotBytes(context, running);
+  const bytes = await estimateSnapshotBytes(node);
   return 2 * bytes + getMinFreeBytes(config, space.totalBytes) + reservedBytes <= space.freeBytes;
 }
 
@@ -53,15 +45,14 @@ export async function hasSpaceForTwoSnapshots(
  * @throws {CoreError} `BACKUP_FAILED`.
  */
 export async function expectSpaceForSnapshot(
-  context: SpaceSettings,
-  running: SpaceParts,
+  node: NodeParts,
   purpose: "backup" | "purge" = "backup",
 ): Promise<void> {
-  const { config } = context;
-  const space = await getSpace(context, `${config.directory}/snapshots`);
-  const { appliedIndex, snapshotIndex } = running.group.raft.status();
+  const { config } = node;
+  const space = await getSpace(node, `${config.directory}/snapshots`);
+  const { appliedIndex, snapshotIndex } = node.group.raft.status();
   if (space === null || snapshotIndex >= appliedIndex) return;
-  const bytes = await estimateSnapshotBytes(context, running);
+  const bytes = await estimateSnapshotBytes(node);
   const marginBytes = Math.min(bytes, getMinFreeBytes(config, space.totalBytes));
   const neededBytes = Math.ceil(bytes + marginBytes + reservedBytes);
   if (neededBytes <= space.freeBytes) return;
@@ -71,7 +62,7 @@ export async function expectSpaceForSnapshot(
 
 /** Throws unless a file of `bytes` fits into `directory` and leaves the node its `minFreeBytes`. */
 export async function expectSpaceForFile(
-  context: SpaceSettings,
+  context: NodeContext,
   directory: string,
   bytes: number,
 ): Promise<void> {

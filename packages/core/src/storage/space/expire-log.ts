@@ -1,7 +1,7 @@
 import { ifMissing } from "@octopii/common";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { hasSpaceForTwoSnapshots } from "./expect-space.js";
-import { type PurgeParts, type PurgeSettings, purgeLog } from "./purge-log.js";
+import { purgeLog } from "./purge-log.js";
 
 const maxCheckIntervalMs = 60 * 60 * 1000;
 
@@ -13,14 +13,11 @@ const maxCheckIntervalMs = 60 * 60 * 1000;
  * A timer alone would never fire on a node that restarts often. The period therefore begins at the
  * modification time of the empty file `unpurged-since`. An idle node writes nothing.
  */
-export function expireLog(
-  context: PurgeSettings & Settings<"scheduler" | "logger">,
-  running: PurgeParts,
-): void {
-  const { directory, logRetentionMs } = context.config;
-  const { clock, scheduler, fileSystem, logger, stateMachine } = context.dependencies;
+export function expireLog(node: NodeParts): void {
+  const { directory, logRetentionMs } = node.config;
+  const { clock, scheduler, fileSystem, logger, stateMachine } = node.dependencies;
   if (stateMachine.snapshot === undefined) return;
-  const { raft } = running.group;
+  const { raft } = node.group;
   const path = `${directory}/unpurged-since`;
   const intervalMs = Math.min(maxCheckIntervalMs, logRetentionMs / 16);
   let purgedIndex = 0;
@@ -39,13 +36,8 @@ export function expireLog(
     if (marker === null) return mark();
     // A time far ahead comes from a wrong clock, and must not postpone the purge indefinitely.
     if (Math.abs(clock.wallTime() - marker.modifiedAtMs) < logRetentionMs / 2) return;
-    const keepsPrevious = await hasSpaceForTwoSnapshots(context, running);
-    purgedIndex = await purgeLog(
-      context,
-      running,
-      { timeoutMs: maxCheckIntervalMs },
-      keepsPrevious,
-    );
+    const keepsPrevious = await hasSpaceForTwoSnapshots(node);
+    purgedIndex = await purgeLog(node, { timeoutMs: maxCheckIntervalMs }, keepsPrevious);
     await fileSystem.remove(path);
     if (raft.status().appliedIndex > purgedIndex) await mark();
   };

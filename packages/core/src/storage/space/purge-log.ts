@@ -1,21 +1,14 @@
-import { entryTopic, memberGroup, type RaftMember } from "@octopii/raft-server/internal";
-import type { Settings } from "../../options/settings.js";
+import { entryTopic, memberGroup } from "@octopii/raft-server/internal";
+import type { NodeParts } from "../../context/node-parts.js";
 import { encodePurge } from "../../protocol/envelope.js";
 import type { AttemptLimits, RetryContext } from "../../protocol/retry.js";
-import type { RetryTimers } from "../../protocol/retry-timers.js";
-import type { BackupReport } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import type { FileKeeper } from "../files/file-keeper.js";
-import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
+import { expectSpaceForSnapshot } from "./expect-space.js";
 
 const pollMs = 50;
 
-export type PurgeSettings = SpaceSettings & Settings<"clock">;
-export interface PurgeParts extends SpaceParts {
-  readonly wal: RaftMember["wal"];
-  readonly walrus: RaftMember["walrus"];
-  readonly retryTimers: RetryTimers;
-  readonly backup: BackupReport;
+interface PurgeParts extends NodeParts {
   /** If present, a purge also waits for the removal of deleted files. */
   readonly files?: Pick<FileKeeper, "cleaner" | "load">;
 }
@@ -25,21 +18,20 @@ export interface PurgeParts extends SpaceParts {
  * @throws {CoreError} `CONFIGURATION_INVALID` with a custom log, whose files it cannot rewrite.
  */
 export async function purgeLogOnRequest(
-  context: PurgeSettings,
-  running: PurgeParts,
+  node: PurgeParts,
   retries: RetryContext,
   propose: (entry: Uint8Array, limits: AttemptLimits) => Promise<unknown>,
 ): Promise<number> {
-  if (running.walrus === null)
+  if (node.walrus === null)
     throw configurationError([
-      `purging the log needs Walrus, but node ${context.config.id} has the dependency openLog. Take a snapshot, and erase the dropped entries with that log's own tools`,
+      `purging the log needs Walrus, but node ${node.config.id} has the dependency openLog. Take a snapshot, and erase the dropped entries with that log's own tools`,
     ]);
-  const { raft, stateMachine } = running.group;
+  const { raft, stateMachine } = node.group;
   await raft.readIndex(retries.limits);
   // Every snapshot has the results that the sessions keep, and a result may quote a deleted value.
   const hasKeys = (stateMachine.hooks?.keys.bytes ?? 0) > 0;
   if (stateMachine.sessions.size > 0 || hasKeys) await propose(encodePurge(), retries.limits);
-  return purgeLog(context, running, retries.limits);
+  return purgeLog(node, retries.limits);
 }
 
 /**
@@ -51,18 +43,16 @@ export async function purgeLogOnRequest(
  * @throws {CoreError} `TIMEOUT`, `UNAVAILABLE`, or `BACKUP_FAILED` if a snapshot does not fit.
  */
 export async function purgeLog(
-  context: PurgeSettings,
-  running: PurgeParts,
+  node: PurgeParts,
   limits: AttemptLimits,
   keepsPrevious = false,
 ): Promise<number> {
-  const { config, dependencies } = context;
-  const { group, wal, walrus, snapshots, backup, retryTimers } = running;
+  const { config, dependencies, clock, group, wal, walrus, snapshots, backup, retryTimers } = node;
   const { raft } = group;
-  const deadline = dependencies.clock.now() + limits.timeoutMs;
+  const deadline = clock.now() + limits.timeoutMs;
   const waitUntil = async (isDone: () => Promise<boolean> | boolean, cause: string) => {
     while (!(await isDone())) {
-      if (dependencies.clock.now() + 2 * pollMs >= deadline)
+      if (clock.now() + 2 * pollMs >= deadline)
         throw new CoreError("OCTOPII_TIMEOUT", `Node ${config.id} kept its log: ${cause}.`);
       await retryTimers.sleep(pollMs, limits.signal);
     }
@@ -88,12 +78,12 @@ export async function purgeLog(
     // Release the entries up to `index`, which Raft may still be retaining for the backup.
     raft.retainLog(index);
   }
-  if (group.stateMachine.files.index > 0) await running.files?.load();
+  if (group.stateMachine.files.index > 0) await node.files?.load();
   await waitUntil(
-    () => running.files?.cleaner.isClean(index) ?? true,
+    () => node.files?.cleaner.isClean(index) ?? true,
     "a deleted file is still on the disk, because it is being read. Retry when that has finished",
   );
-  await expectSpaceForSnapshot(context, running, "purge");
+  await expectSpaceForSnapshot(node, "purge");
   // `previous` compacts the log up to the snapshot before the new one. `unretained` compacts up to
   // the new one, without the usual trailing entries. Both obey `retainLog`.
   const compact = keepsPrevious ? "previous" : "unretained";

@@ -10,13 +10,14 @@ function create() {
     readIndex: async () => 0,
     expectLeaderPause: vi.fn(() => true),
   };
-  const context = {
-    config: { id: 1, requestTimeoutMs: 10_000, electionTimeoutMs: 1_000 },
-    dependencies: { clock: systemClock, scheduler: systemScheduler },
-  };
   const handle = vi.fn();
-  const parts = { group: { raft }, rpc: { router: { handle } } };
-  const pauses = new LeaderPause(context as never, parts as never);
+  const pauses = new LeaderPause({
+    config: { id: 1, requestTimeoutMs: 10_000, electionTimeoutMs: 1_000 },
+    clock: systemClock,
+    scheduler: systemScheduler,
+    group: { raft },
+    rpc: { router: { handle } },
+  } as never);
   const announce = (nodeId: number, pause: object) =>
     handle.mock.lastCall?.[1](pause, { peer: { nodeId } });
   return { raft, pauses, announce };

@@ -6,20 +6,17 @@ import { shareLoadedLane } from "../network/load-lane.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 import { Permissions } from "../permissions/permissions.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
-import { ServiceRegistry } from "../rpc/service-registry.js";
+import type { BaseDependencies } from "../types/base-dependencies.js";
 import type { NodeConfig } from "../types/node-options.js";
-import type { Components } from "./components.js";
-import { LeaderTasks } from "./leader-tasks.js";
-import type { EmbeddedNode } from "./node.js";
-import type { Features } from "./start-features.js";
 
 /** The state that a node has from its creation, before it is started. */
-export interface NodeContext extends Pick<Components, "permissions" | "events" | "retryTimers"> {
+export interface NodeContext extends BaseDependencies {
   readonly config: NodeConfig;
   readonly dependencies: ResolvedDependencies;
-  readonly services: ServiceRegistry;
+  readonly permissions: Permissions;
+  readonly events: NodeEventEmitter;
+  readonly retryTimers: RetryTimers;
   readonly lane: ShippingLane;
-  readonly leaderTasks: LeaderTasks;
   readonly recorders: Recorders;
   readonly commitTimer: CommitTimer;
 }
@@ -40,23 +37,17 @@ export function createNodeContext(
   lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
   lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
   const recorders = new Recorders(clock);
-  const events = new NodeEventEmitter(scheduler, logger);
   return {
     config,
     dependencies,
-    services: new ServiceRegistry(dependencies),
+    clock,
+    scheduler,
+    logger,
     lane,
     permissions,
     retryTimers: new RetryTimers(scheduler),
     recorders,
     commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
-    events,
-    leaderTasks: new LeaderTasks({ config, dependencies }, events.emitter),
+    events: new NodeEventEmitter(scheduler, logger),
   };
-}
-
-/** A started node. Only the code that wires the node sees all of it. */
-export interface RunningNode extends Components, Features, Pick<EmbeddedNode, "listenLocally"> {
-  /** Closes every component, even if some fail to close. */
-  close(): Promise<void>;
 }
