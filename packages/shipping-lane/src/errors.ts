@@ -134,12 +134,12 @@ export function createStorageError(
 }
 
 /** The error for a destination that may not be replaced. */
-export function createExistsError(path: string): LaneError {
-  return createLocalError(
-    "OCTOPII_LANE_EXISTS",
-    `${path} already exists. Choose another path or set the 'replace' option.`,
-    "a file with that name already exists",
-  );
+export function createExistsError(
+  path: string,
+  problem = "already exists. Choose another path, or repeat the transfer with the 'replace' option",
+): LaneError {
+  const reason = "a file with that name already exists";
+  return createLocalError("OCTOPII_LANE_EXISTS", `${path} ${problem}.`, reason);
 }
 
 /** The codes with which a file system refuses to replace one file, such as an immutable one. */
@@ -171,3 +171,10 @@ export function createPathError(path: string, action: string, cause: unknown): L
     { cause },
   );
 }
+
+export const createClosedError = (): LaneError =>
+  createLocalError(
+    "OCTOPII_LANE_CLOSED",
+    "The shipping lane is closed. Create a new one.",
+    "its shipping lane was closed",
+  );

@@ -22,8 +22,6 @@ const hiddenInAscii = /(?![\u00ad\u200c\u200e])\p{Cf}/u;
 const invalidOnWindows =
   /[<>:"|?*]|[. ]$|^(?:con|conin\$|conout\$|prn|aux|nul|(?:com|lpt)[\d¹²³]) *(?:\.|$)/i;
 
-const encoder = new TextEncoder();
-
 /**
  * Returns the reason why a transfer name is invalid, or null if it is valid. A valid name is a
  * single path component, so joining it to a directory cannot escape that directory.
@@ -97,29 +95,22 @@ export function checkName(name: string): string {
   throw new LaneError("OCTOPII_LANE_NAME_INVALID", message, { details });
 }
 
-/**
- * Encodes metadata as key-value pairs.
- * @throws {LaneError} `NAME_INVALID` if a value is not a string or a limit is exceeded.
- */
-export function encodeMetadata(
-  metadata: Readonly<Record<string, string>>,
-): (readonly [Uint8Array, Uint8Array])[] {
-  const fields = Object.entries(metadata).map(([key, value]) => {
+/** @throws {LaneError} `NAME_INVALID` if a value is not a string or a limit is exceeded. */
+export function checkMetadata(metadata: Readonly<Record<string, string>>): void {
+  const fields = Object.entries(metadata);
+  let bytes = 0;
+  for (const [key, value] of fields) {
     if (typeof value !== "string")
       throw new LaneError(
         "OCTOPII_LANE_NAME_INVALID",
         `Metadata values must be strings, but ${quoteStart(key)} is of type ${typeof value}.`,
       );
-    return [encoder.encode(key), encoder.encode(value)] as const;
-  });
-  let bytes = 0;
-  // The key and the value each have a 2-byte length prefix.
-  for (const [key, value] of fields) bytes += 4 + key.length + value.length;
-  if (fields.length > maxMetadataFields || bytes > maxMetadataBytes) {
-    const message = `Metadata is too large: ${fields.length} fields and ${bytes} bytes, but the limits are ${maxMetadataFields} fields and ${maxMetadataBytes} bytes.`;
-    throw new LaneError("OCTOPII_LANE_NAME_INVALID", message);
+    // The key and the value each have a 2-byte length prefix.
+    bytes += 4 + Buffer.byteLength(key) + Buffer.byteLength(value);
   }
-  return fields;
+  if (fields.length <= maxMetadataFields && bytes <= maxMetadataBytes) return;
+  const message = `Metadata is too large: ${fields.length} fields and ${bytes} bytes, but the limits are ${maxMetadataFields} fields and ${maxMetadataBytes} bytes.`;
+  throw new LaneError("OCTOPII_LANE_NAME_INVALID", message);
 }
 
 /** Whether this process runs on Windows. */

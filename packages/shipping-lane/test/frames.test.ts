@@ -16,7 +16,6 @@ import {
   matchesTotal,
 } from "../src/protocol/frames.js";
 
-const utf8 = new TextEncoder();
 // A leading byte order mark must be preserved.
 const text = fc
   .tuple(fc.constantFrom("", "\uFEFF"), fc.string({ unit: "grapheme", maxLength: 60 }))
@@ -46,12 +45,7 @@ describe("frame encoding", () => {
           { path: `a/${name}`, size: 1, checksum, attributes, mayCollide: false },
         ];
         const rest = (common.features & featureBatch) === 0 ? common : { ...common, entries };
-        const fields = Object.entries(metadata).map(
-          ([key, value]) => [utf8.encode(key), utf8.encode(value)] as const,
-        );
-        const decoded = decodeOffer(
-          body(encodeOffer({ ...rest, name: utf8.encode(name), fields })),
-        );
+        const decoded = decodeOffer(body(encodeOffer({ ...rest, name, metadata })));
         expect(decoded).toEqual({
           ...rest,
           name,
@@ -64,8 +58,8 @@ describe("frame encoding", () => {
   it("drops setuid, setgid and sticky from an offer, and rejects an invalid time", () => {
     const offer = {
       id: new Uint8Array(16),
-      name: utf8.encode("x"),
-      fields: [],
+      name: "x",
+      metadata: {},
       size: 1,
       chunkBytes: 1,
       hash: 1,

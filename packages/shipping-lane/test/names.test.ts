@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { createPathError } from "../src/errors.js";
-import { checkName, encodeMetadata, findNameProblem } from "../src/name.js";
+import { checkMetadata, checkName, findNameProblem } from "../src/name.js";
 import { createFileError } from "../src/sender/file-source.js";
 
 it.each([
@@ -44,7 +44,7 @@ const long = "x".repeat(10_000_000);
 
 it.each<[string, () => unknown]>([
   ["name", () => checkName(long)],
-  ["metadata key", () => encodeMetadata({ [long]: 1 as never })],
+  ["metadata key", () => checkMetadata({ [long]: 1 as never })],
   ["source", () => createFileError("open", long, { code: "ENAMETOOLONG" })],
   ["destination", () => createPathError(long, "create", { code: "ENAMETOOLONG" })],
 ])("quotes only the start of a long %s", async (_, fail) => {

@@ -197,8 +197,8 @@ describe("resumption frames", () => {
     const protocol = new IncomingProtocol("a");
     const offer = {
       id: new Uint8Array(16),
-      name: Uint8Array.of(120),
-      fields: [],
+      name: "x",
+      metadata: {},
       size: 5_000,
       chunkBytes,
       hash: 1,

@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import type { FileSystem } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { foldName } from "../src/name.js";
-import { ExclusiveRenamer } from "../src/receiver/exclusive-rename.js";
+import { renameExclusively } from "../src/receiver/exclusive-rename.js";
 import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
 
 const job = { root: "/in", signal: new AbortController().signal, onWork: () => undefined };
@@ -24,9 +24,12 @@ async function setUp(seed = 1) {
         },
     }) as FileSystem;
     const dependencies = { fileSystem: delayed, clock, scheduler, random };
-    const renamer = new ExclusiveRenamer(dependencies as never);
     return async () => {
-      const [error] = await renamer.renameAll([{ temporary, path: "/in/f" }], job);
+      const [error] = await renameExclusively(
+        dependencies as never,
+        [{ temporary, path: "/in/f" }],
+        job,
+      );
       return (error as { code: string } | undefined)?.code ?? "saved";
     };
   };
@@ -109,7 +112,7 @@ it("a stale claim fails no batch that is still being written", async () => {
     const file = await fileSystem.open(path, options);
     if (options.mode !== "create" || ++creations > 1) return file;
     await Promise.all([createFile(claim), createFile(rival.temporary)]);
-    rivalErrors = await new ExclusiveRenamer(harness.b as never).renameAll([rival], job);
+    rivalErrors = await renameExclusively(harness.b as never, [rival], job);
     return file;
   };
   const racing = new Proxy(fileSystem, {

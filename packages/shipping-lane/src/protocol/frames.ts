@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { sanitizeText, toDataView } from "@octopii/common";
+import { addLengthPrefix, concatBytes, sanitizeText, toDataView } from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
 import type { DirectorySummary } from "../transfer.js";
 import {
@@ -75,12 +75,6 @@ export interface Offer {
   readonly entries?: readonly Entry[] | undefined;
 }
 
-/** An {@link Offer} whose strings are already encoded. */
-export interface OfferToEncode extends Omit<Offer, "name" | "metadata"> {
-  readonly name: Uint8Array;
-  readonly fields: readonly (readonly [Uint8Array, Uint8Array])[];
-}
-
 /** The body of an `abort` frame: why the receiver aborted the transfer. */
 export interface Abort {
   /** The error code as a number, from `toFailureNumber`. */
@@ -95,16 +89,16 @@ export interface Total {
   readonly digest: Uint8Array;
 }
 
-/** Allocates a frame with a body of `bytes` bytes, which starts at offset `at`. */
-function frame(
-  kind: number,
-  bytes: number,
-): { readonly frame: Uint8Array; readonly view: DataView; readonly at: number } {
-  const whole = new Uint8Array(prefixBytes + 1 + bytes);
-  const view = new DataView(whole.buffer);
-  view.setUint32(0, 1 + bytes, true);
-  view.setUint8(prefixBytes, kind);
-  return { frame: whole, view, at: prefixBytes + 1 };
+/** Joins the parts of a body, after the frame's length and kind. */
+function encodeFrame(kind: keyof typeof frameKinds, ...body: Uint8Array[]): Uint8Array {
+  return concatBytes(addLengthPrefix([Uint8Array.of(frameKinds[kind]), ...body]));
+}
+
+/** Encodes an unsigned little-endian integer of `size` bytes. */
+function encodeInteger(size: 1 | 2 | 4 | 8, value: number | bigint): Uint8Array {
+  const bytes = new Uint8Array(8);
+  toDataView(bytes).setBigUint64(0, BigInt(value), true);
+  return bytes.subarray(0, size);
 }
 
 /**
@@ -112,30 +106,28 @@ function frame(
  * name, the metadata fields, and a batch's entries in JSON, each with a u16 length prefix. The
  * offer of a file ends with its permissions u16 and modification time f64.
  */
-export function encodeOffer(offer: OfferToEncode): Uint8Array {
-  const texts = [offer.name, ...offer.fields.flat()];
-  if (offer.entries !== undefined) texts.push(encoder.encode(JSON.stringify(offer.entries)));
-  let bytes = 4 + 1 + 4 + 8 + idBytes + 2;
-  for (const text of texts) bytes += 2 + text.length;
-  if (offer.attributes !== undefined) bytes += attributesBytes;
-  const { frame: whole, view, at } = frame(frameKinds.offer, bytes);
-  view.setUint32(at, offer.features, true);
-  view.setUint8(at + 4, offer.hash);
-  view.setUint32(at + 5, offer.chunkBytes, true);
-  view.setBigUint64(at + 9, BigInt(offer.size ?? unknownSize), true);
-  whole.set(offer.id, at + 17);
-  view.setUint16(at + 17 + idBytes, offer.fields.length, true);
-  let position = at + 19 + idBytes;
+export function encodeOffer(offer: Offer): Uint8Array {
+  const fields = Object.entries(offer.metadata);
+  const texts = [offer.name, ...fields.flat()];
+  if (offer.entries !== undefined) texts.push(JSON.stringify(offer.entries));
+  const body = [
+    encodeInteger(4, offer.features),
+    encodeInteger(1, offer.hash),
+    encodeInteger(4, offer.chunkBytes),
+    encodeInteger(8, offer.size ?? unknownSize),
+    offer.id,
+    encodeInteger(2, fields.length),
+  ];
   for (const text of texts) {
-    view.setUint16(position, text.length, true);
-    whole.set(text, position + 2);
-    position += 2 + text.length;
+    const bytes = encoder.encode(text);
+    body.push(encodeInteger(2, bytes.length), bytes);
   }
   if (offer.attributes !== undefined) {
-    view.setUint16(position, offer.attributes.permissions, true);
-    view.setFloat64(position + 2, offer.attributes.modifiedAtMs, true);
+    const time = new Uint8Array(8);
+    toDataView(time).setFloat64(0, offer.attributes.modifiedAtMs, true);
+    body.push(encodeInteger(2, offer.attributes.permissions), time);
   }
-  return whole;
+  return encodeFrame("offer", ...body);
 }
 
 /** Decodes an `offer` frame. Returns a reason string if it is malformed. */
@@ -287,9 +279,7 @@ export function encodeCount(
   kind: "accept" | "ack" | "copy" | "receipt",
   count: number,
 ): Uint8Array {
-  const { frame: whole, view, at } = frame(frameKinds[kind], 8);
-  view.setBigUint64(at, BigInt(count), true);
-  return whole;
+  return encodeFrame(kind, encodeInteger(8, count));
 }
 
 /** Decodes a frame whose body is one u64. Returns null if its length is wrong. */
@@ -299,17 +289,12 @@ export function decodeCount(bytes: Uint8Array): bigint | null {
 
 /** Encodes `need`: one byte per entry of the batch, 1 if its content is needed. */
 export function encodeNeed(needed: readonly boolean[]): Uint8Array {
-  const { frame: whole, at } = frame(frameKinds.need, needed.length);
-  whole.set(needed.map(Number), at);
-  return whole;
+  return encodeFrame("need", Uint8Array.from(needed, Number));
 }
 
 /** Encodes `request`: the name in UTF-8. */
 export function encodeRequest(name: string): Uint8Array {
-  const text = encoder.encode(name);
-  const { frame: whole, at } = frame(frameKinds.request, text.length);
-  whole.set(text, at);
-  return whole;
+  return encodeFrame("request", encoder.encode(name));
 }
 
 /** Returns the name in a `request` frame, or null if it is another frame or is malformed. */
@@ -324,9 +309,7 @@ export function decodeRequest(bytes: Uint8Array): string | null {
 
 /** Encodes `have`: the digest of the next chunk of the receiver's partial file. */
 export function encodeHave(digest: Uint8Array): Uint8Array {
-  const { frame: whole, at } = frame(frameKinds.have, digestBytes);
-  whole.set(digest, at);
-  return whole;
+  return encodeFrame("have", digest);
 }
 
 /** Returns a copy of the digest in a `have` frame, or null if its length is wrong. */
@@ -336,10 +319,7 @@ export function decodeHave(bytes: Uint8Array): Uint8Array | null {
 
 /** Encodes `end` or `done`: size u64, then the digest. */
 export function encodeTotal(kind: "end" | "done", { size, digest }: Total): Uint8Array {
-  const { frame: whole, view, at } = frame(frameKinds[kind], 8 + digestBytes);
-  view.setBigUint64(at, BigInt(size), true);
-  whole.set(digest, at + 8);
-  return whole;
+  return encodeFrame(kind, encodeInteger(8, size), digest);
 }
 
 /**
@@ -355,11 +335,8 @@ export function matchesTotal(bytes: Uint8Array, { size, digest }: Total): boolea
 /** Encodes `abort`: number u16, outcome u8 (0 failed, 1 unknown), then the reason in UTF-8. */
 export function encodeAbort({ number, outcome, reason }: Abort): Uint8Array {
   const text = encoder.encode(sanitizeText(reason, maxReasonChars));
-  const { frame: whole, view, at } = frame(frameKinds.abort, 3 + text.length);
-  view.setUint16(at, number, true);
-  view.setUint8(at + 2, outcome === "unknown" ? 1 : 0);
-  whole.set(text, at + 3);
-  return whole;
+  const isUnknown = Uint8Array.of(outcome === "unknown" ? 1 : 0);
+  return encodeFrame("abort", encodeInteger(2, number), isUnknown, text);
 }
 
 /** Decodes an `abort` frame. Returns null if it is too short. */

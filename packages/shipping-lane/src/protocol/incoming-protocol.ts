@@ -19,7 +19,6 @@ import {
   encodeCount,
   encodeHave,
   encodeNeed,
-  encodeTotal,
   matchesTotal,
   type Offer,
   sumSizes,
@@ -55,26 +54,18 @@ export class IncomingProtocol {
   expectedChecksum: string | null = null;
   readonly #peer: string;
   #offer: Offer | null = null;
-  #received = 0;
-  #resumed = 0;
+  /** The bytes received with a valid checksum or copied from the basis file. */
+  received = 0;
+  /** The bytes copied from the basis file. */
+  resumed = 0;
   /** The offset up to which the basis file can be reused. */
   #kept = 0;
   /** The offset up to which `have` frames have been sent. */
   #announced = 0;
-  #end: Uint8Array | null = null;
+  #end: Uint8Array = new Uint8Array(0);
 
   constructor(peer: string) {
     this.#peer = peer;
-  }
-
-  /** The bytes received with a valid checksum or copied from the basis file. */
-  get received(): number {
-    return this.#received;
-  }
-
-  /** The bytes copied from the basis file. */
-  get resumed(): number {
-    return this.#resumed;
   }
 
   /**
@@ -82,34 +73,29 @@ export class IncomingProtocol {
    * @throws `PROTOCOL`, `NAME_INVALID`
    */
   offer(frame: Uint8Array, isWindows: boolean): Offer {
-    if (frame[0] !== frameKinds.offer)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "the first frame is not an offer");
+    if (frame[0] !== frameKinds.offer) throw this.#error("the first frame is not an offer");
     const offer = decodeOffer(frame);
-    if (typeof offer === "string")
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `malformed offer: ${offer}`);
+    if (typeof offer === "string") throw this.#error(`malformed offer: ${offer}`);
     const unknown = (offer.features & ~(featureResume | featureBatch)) >>> 0;
     if (unknown !== 0)
-      throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `the offer requires unsupported features (bits ${unknown})`,
-      );
+      throw this.#error(`the offer requires unsupported features (bits ${unknown})`);
     if (offer.hash !== hashSha256)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `the offer uses unsupported hash ${offer.hash}`);
+      throw this.#error(`the offer uses unsupported hash ${offer.hash}`);
     if (offer.chunkBytes < 1 || offer.chunkBytes > maxChunkBytes) {
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `invalid chunk size ${offer.chunkBytes}`);
+      throw this.#error(`invalid chunk size ${offer.chunkBytes}`);
     }
     const { entries = [] } = offer;
     if (offer.entries !== undefined && sumSizes(entries) !== offer.size)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "the size differs from that of the entries");
+      throw this.#error("the size differs from that of the entries");
     // A batch of several entries is held in memory. A single file is streamed to disk instead.
     if (entries.length > 1 && sumSizes(entries) > maxBatchBytes)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "the batch is too large");
+      throw this.#error("the batch is too large");
     // The entry with the empty path is the transferred directory itself.
     const names = entries.flatMap(({ path }) => (path === "" ? [] : path.split("/")));
     const problems = [...new Set(names)].map((name) => findEntryNameProblem(name, isWindows));
     for (const problem of [findNameProblem(offer.name, isWindows), ...problems]) {
       if (problem !== null)
-        throw this.#error("OCTOPII_LANE_NAME_INVALID", `invalid name: ${problem}`);
+        throw this.#error(`invalid name: ${problem}`, "OCTOPII_LANE_NAME_INVALID");
     }
     this.#offer = offer;
     return offer;
@@ -140,7 +126,7 @@ export class IncomingProtocol {
   nextHave(): Span | null {
     const isDue =
       this.#announced < this.#kept &&
-      this.#announced - this.#received < maxOutstandingHaves * this.#requireOffer().chunkBytes;
+      this.#announced - this.received < maxOutstandingHaves * this.#requireOffer().chunkBytes;
     return isDue ? this.#keptAt(this.#announced) : null;
   }
 
@@ -151,48 +137,36 @@ export class IncomingProtocol {
   }
 
   /**
-   * Handles a frame after the offer.
+   * Handles a frame after the offer, up to the `end` frame.
    * @throws `CORRUPT`, `PROTOCOL`
    */
   handleFrame(frame: Uint8Array): SenderFrame {
     const offer = this.#requireOffer();
-    if (this.#end !== null)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "unexpected frame after the end frame");
     if (frame[0] === frameKinds.end) {
       this.#end = frame;
       return { type: "end" };
     }
     if (frame[0] === frameKinds.copy) return this.#copy(frame);
     if (frame[0] !== frameKinds.chunk)
-      throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `unexpected frame (kind ${frame[0] ?? "missing"})`,
-      );
+      throw this.#error(`unexpected frame (kind ${frame[0] ?? "missing"})`);
     const chunk = decodeChunk(frame);
     if (chunk === null)
       throw this.#error(
+        `checksum mismatch in the chunk at offset ${this.received}`,
         "OCTOPII_LANE_CORRUPT",
-        `checksum mismatch in the chunk at offset ${this.#received}`,
       );
-    if (typeof chunk === "string") throw this.#error("OCTOPII_LANE_PROTOCOL", chunk);
-    if (chunk.offset !== BigInt(this.#received)) {
+    if (typeof chunk === "string") throw this.#error(chunk);
+    if (chunk.offset !== BigInt(this.received)) {
       throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `expected a chunk at offset ${this.#received}, but got offset ${chunk.offset}`,
+        `expected a chunk at offset ${this.received}, but got offset ${chunk.offset}`,
       );
     }
     const { data } = chunk;
-    if (data.length > offer.chunkBytes)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk exceeds the offered chunk size");
-    if (offer.size !== null && data.length > offer.size - this.#received)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "the content exceeds the offered size");
-    this.#received += data.length;
+    if (data.length > offer.chunkBytes) throw this.#error("a chunk exceeds the offered chunk size");
+    if (offer.size !== null && data.length > offer.size - this.received)
+      throw this.#error("the content exceeds the offered size");
+    this.received += data.length;
     return { type: "chunk", data };
-  }
-
-  /** Builds the `ack` frame, which reports the bytes written so far. */
-  ack(bytes: number): Uint8Array {
-    return encodeCount("ack", bytes);
   }
 
   /**
@@ -200,41 +174,29 @@ export class IncomingProtocol {
    * @throws `CORRUPT`, `PROTOCOL`
    */
   verify(digest: Uint8Array): Total {
-    const size = this.#requireOffer().size ?? this.#received;
-    if (this.#end === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the end frame is missing");
-    if (this.#received !== size)
-      throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        `expected ${size} bytes, but received ${this.#received}`,
-      );
+    const size = this.#requireOffer().size ?? this.received;
+    if (this.received !== size)
+      throw this.#error(`expected ${size} bytes, but received ${this.received}`);
     const total: Total = { size, digest };
     const matches = matchesTotal(this.#end, total);
-    if (matches === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "malformed end frame");
-    if (!matches) throw this.#error("OCTOPII_LANE_CORRUPT", "content checksum mismatch");
+    if (matches === null) throw this.#error("malformed end frame");
+    if (!matches) throw this.#error("content checksum mismatch", "OCTOPII_LANE_CORRUPT");
     const expected = this.expectedChecksum;
     if (expected !== null && expected !== toHex(digest))
       throw this.#error(
-        "OCTOPII_LANE_CORRUPT",
         `the file has the checksum ${toHex(digest)}, not the requested ${expected}`,
+        "OCTOPII_LANE_CORRUPT",
       );
     return total;
   }
 
-  /** Builds the `done` frame, which reports that the content is verified and published. */
-  done(total: Total): Uint8Array {
-    return encodeTotal("done", total);
-  }
-
   #copy(frame: Uint8Array): SenderFrame {
-    if (this.#received >= this.#announced || decodeCount(frame) !== BigInt(this.#received)) {
-      throw this.#error(
-        "OCTOPII_LANE_PROTOCOL",
-        "a copy frame is out of order or has no matching have frame",
-      );
+    if (this.received >= this.#announced || decodeCount(frame) !== BigInt(this.received)) {
+      throw this.#error("a copy frame is out of order or has no matching have frame");
     }
-    const span = this.#keptAt(this.#received);
-    this.#received += span.length;
-    this.#resumed += span.length;
+    const span = this.#keptAt(this.received);
+    this.received += span.length;
+    this.resumed += span.length;
     return { type: "copy", ...span };
   }
 
@@ -247,7 +209,7 @@ export class IncomingProtocol {
     return this.#offer;
   }
 
-  #error(code: LaneErrorCode, reason: string): LaneError {
+  #error(reason: string, code: LaneErrorCode = "OCTOPII_LANE_PROTOCOL"): LaneError {
     return new LaneError(code, `Transfer from ${this.#peer} failed: ${reason}.`, {
       details: { reason },
     });

@@ -1,6 +1,6 @@
-import type { FileAttributes, Outcome } from "@octopii/interfaces";
-import { LaneError } from "../errors.js";
-import { checkName, encodeMetadata } from "../name.js";
+import type { Outcome } from "@octopii/interfaces";
+import { LaneError, type LaneErrorCode } from "../errors.js";
+import { checkMetadata } from "../name.js";
 import { toFailureCode } from "./failure-codes.js";
 import {
   featureBatch,
@@ -19,21 +19,13 @@ import {
   encodeOffer,
   encodeTotal,
   matchesTotal,
+  type Offer,
   sumSizes,
   type Total,
 } from "./frames.js";
 
 /** Describes an outgoing transfer. */
-export interface OutgoingTransfer {
-  readonly id: Uint8Array;
-  readonly name: string;
-  /** Null for a stream of unknown length. */
-  readonly size: number | null;
-  readonly chunkBytes: number;
-  readonly attributes?: FileAttributes | undefined;
-  readonly entries?: readonly Entry[] | undefined;
-  readonly metadata: Readonly<Record<string, string>>;
-}
+export type OutgoingTransfer = Omit<Offer, "hash" | "features">;
 
 /** A decoded frame from the receiver. */
 export type ReceiverFrame =
@@ -57,13 +49,17 @@ export type ReceiverFrame =
  */
 export class OutgoingProtocol {
   readonly #peer: string;
-  #size: number | null;
+  /** The size of the content, which in a batch excludes the files that are not needed. */
+  size: number | null;
   #state: "offered" | "accepted" | "ended" | "done" = "offered";
   /** The entries of a batch, until `need` arrives. */
   #entries: readonly Entry[] | undefined;
-  #sent = 0;
-  #acked = 0;
-  #resumed = 0;
+  /** The bytes of content that have been sent or copied. */
+  sent = 0;
+  /** The bytes that the receiver has acknowledged as verified and written. */
+  acked = 0;
+  /** The bytes skipped because the receiver already had them. */
+  resumed = 0;
   /** The offset up to which the receiver has chunks from an earlier attempt. */
   #kept = 0;
   /** The receiver's digests of the next chunks. */
@@ -72,7 +68,7 @@ export class OutgoingProtocol {
 
   constructor(peer: string, size: number | null) {
     this.#peer = peer;
-    this.#size = size;
+    this.size = size;
   }
 
   /**
@@ -83,29 +79,9 @@ export class OutgoingProtocol {
     return this.#state === "ended" ? "unknown" : "failed";
   }
 
-  /** The bytes that the receiver has acknowledged as verified and written. */
-  get acked(): number {
-    return this.#acked;
-  }
-
-  /** The bytes skipped because the receiver already had them. */
-  get resumed(): number {
-    return this.#resumed;
-  }
-
-  /** The bytes of content that have been sent or copied. */
-  get sent(): number {
-    return this.#sent;
-  }
-
-  /** The size of the content, which in a batch excludes the files that are not needed. */
-  get size(): number | null {
-    return this.#size;
-  }
-
   /** Whether the receiver's basis file covers the next chunk. */
   get isNextKept(): boolean {
-    return this.#sent < this.#kept;
+    return this.sent < this.#kept;
   }
 
   /** Whether the next chunk must wait for an `accept` or `have` frame. */
@@ -117,27 +93,17 @@ export class OutgoingProtocol {
    * Builds the `offer` frame.
    * @throws `NAME_INVALID`
    */
-  offer({ id, name, chunkBytes, metadata, attributes, entries }: OutgoingTransfer): Uint8Array {
-    this.#entries = entries;
-    const fields = encodeMetadata(metadata);
-    const bytes = new TextEncoder().encode(checkName(name));
-    return encodeOffer({
-      id,
-      name: bytes,
-      fields,
-      attributes,
-      entries,
-      size: this.#size,
-      chunkBytes,
-      hash: hashSha256,
-      features: featureResume | (entries === undefined ? 0 : featureBatch),
-    });
+  offer(transfer: OutgoingTransfer): Uint8Array {
+    checkMetadata(transfer.metadata);
+    this.#entries = transfer.entries;
+    const features = featureResume | (transfer.entries === undefined ? 0 : featureBatch);
+    return encodeOffer({ ...transfer, hash: hashSha256, features });
   }
 
   /** Builds the next `chunk` frame without copying `data`. */
   chunk(data: Uint8Array): [Uint8Array, Uint8Array] {
-    const frame = encodeChunk(this.#sent, data);
-    this.#sent += data.length;
+    const frame = encodeChunk(this.sent, data);
+    this.sent += data.length;
     return frame;
   }
 
@@ -148,15 +114,15 @@ export class OutgoingProtocol {
   chunkOrCopy(data: Uint8Array, digest: Uint8Array): Uint8Array[] {
     const theirs = this.#haves.shift();
     if (!digest.every((byte, at) => byte === theirs?.[at])) return this.chunk(data);
-    const frame = encodeCount("copy", this.#sent);
-    this.#sent += data.length;
-    this.#resumed += data.length;
+    const frame = encodeCount("copy", this.sent);
+    this.sent += data.length;
+    this.resumed += data.length;
     return [frame];
   }
 
   /** Builds the `end` frame. */
   end(digest: Uint8Array): Uint8Array {
-    this.#total = { size: this.#sent, digest };
+    this.#total = { size: this.sent, digest };
     this.#state = "ended";
     return encodeTotal("end", this.#total);
   }
@@ -174,7 +140,7 @@ export class OutgoingProtocol {
     if (this.#entries !== undefined) return this.#need(frame, this.#entries);
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);
-      if (kept !== null && kept <= BigInt(this.#size ?? 0)) {
+      if (kept !== null && kept <= BigInt(this.size ?? 0)) {
         this.#kept = Number(kept);
         this.#state = "accepted";
         return { type: "accepted" };
@@ -189,45 +155,40 @@ export class OutgoingProtocol {
     }
     if (kind === frameKinds.ack && this.#state !== "offered") {
       const count = decodeCount(frame);
-      if (count !== null && count >= BigInt(this.#acked) && count <= BigInt(this.#sent)) {
-        this.#acked = Number(count);
-        return { type: "ack", bytes: this.#acked };
+      if (count !== null && count >= BigInt(this.acked) && count <= BigInt(this.sent)) {
+        this.acked = Number(count);
+        return { type: "ack", bytes: this.acked };
       }
     }
     if (kind === frameKinds.done && this.#total !== null) return this.#done(frame, this.#total);
-    throw this.#error(
-      "OCTOPII_LANE_PROTOCOL",
-      `${this.#peer} sent an unexpected or malformed frame (kind ${kind ?? "missing"}).`,
-    );
+    throw this.#error(`sent an unexpected or malformed frame (kind ${kind ?? "missing"}).`);
   }
 
   #need(frame: Uint8Array, entries: readonly Entry[]): ReceiverFrame {
     if (frame[0] !== frameKinds.need || frame.length !== 1 + entries.length)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent no valid need frame.`);
+      throw this.#error("sent no valid need frame.");
     const needed = Array.from(frame.subarray(1), Boolean);
-    this.#size = sumSizes(entries.filter((_, at) => needed[at]));
+    this.size = sumSizes(entries.filter((_, at) => needed[at]));
     this.#entries = undefined;
     return { type: "need", needed };
   }
 
   #done(frame: Uint8Array, total: Total): ReceiverFrame {
     const matches = matchesTotal(frame, total);
-    if (matches === null)
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent a malformed done frame.`);
+    if (matches === null) throw this.#error("sent a malformed done frame.");
     if (!matches)
       throw this.#error(
+        "published content whose size or checksum differs from the source.",
         "OCTOPII_LANE_CORRUPT",
-        `${this.#peer} published content whose size or checksum differs from the source.`,
       );
     this.#state = "done";
-    this.#acked = total.size;
+    this.acked = total.size;
     return { type: "done" };
   }
 
   #decodeAbort(frame: Uint8Array): LaneError {
     const abort = decodeAbort(frame);
-    if (abort === null)
-      return this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent a malformed abort frame.`);
+    if (abort === null) return this.#error("sent a malformed abort frame.");
     const message = `${this.#peer} rejected the transfer: ${abort.reason}`;
     return new LaneError(toFailureCode(abort.number), message, {
       outcome: abort.outcome,
@@ -235,7 +196,7 @@ export class OutgoingProtocol {
     });
   }
 
-  #error(code: "OCTOPII_LANE_PROTOCOL" | "OCTOPII_LANE_CORRUPT", message: string): LaneError {
-    return new LaneError(code, message, { outcome: this.outcome });
+  #error(problem: string, code: LaneErrorCode = "OCTOPII_LANE_PROTOCOL"): LaneError {
+    return new LaneError(code, `${this.#peer} ${problem}`, { outcome: this.outcome });
   }
 }

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
-import { ifMissing } from "@octopii/common";
+import { ifMissing, sleep } from "@octopii/common";
+import type { FileSystem } from "@octopii/interfaces";
 import { type FileJob, type FileStep, runFileJob } from "@octopii/system";
 import type { ResolvedDependencies } from "../dependencies.js";
 import { getSystemCode } from "../errors.js";
@@ -12,7 +13,7 @@ const claimPrefix = `${temporaryPrefix}claim-`;
 const maxPauseMs = 20;
 
 /** A complete temporary file, and its destination in the same directory. */
-export interface Rename {
+interface Rename {
   readonly temporary: string;
   readonly path: string;
 }
@@ -39,94 +40,84 @@ interface Attempt extends Rename {
  * Of two writers in step 3, the later one to reach step 2 has found the claim and the other's
  * candidate. So the other has either been evicted, or has published before the later one's check.
  * No writer waits for a crashed one, and only a conflict costs a listing.
+ *
+ * @returns the error of each file, or undefined if it was renamed. The code `EEXIST` means that
+ *   its path is taken. A file that failed keeps its temporary name. Never rejects.
  */
-export class ExclusiveRenamer {
-  readonly #dependencies: ResolvedDependencies;
-
-  constructor(dependencies: ResolvedDependencies) {
-    this.#dependencies = dependencies;
+export async function renameExclusively(
+  dependencies: ResolvedDependencies,
+  files: readonly Rename[],
+  job: Pick<FileJob, "root" | "signal" | "onWork">,
+): Promise<unknown[]> {
+  const attempts = files.map(planAttempt);
+  const sequences = attempts.map(({ temporary, candidate, claim, path }): FileStep[] => [
+    ["rename", temporary, candidate],
+    ["createEmpty", claim],
+    ["expectUnused", path],
+    ["rename", candidate, path],
+    ["tryRemove", claim],
+  ]);
+  const results = await runFileJob(dependencies.fileSystem, { ...job, sequences });
+  const errors: unknown[] = [];
+  for (const [at, attempt] of attempts.entries()) {
+    const error = results[at]?.error;
+    errors.push(error === undefined ? undefined : await recover(dependencies, attempt, error, job));
   }
+  return errors;
+}
 
-  /**
-   * Returns the error of each file, or undefined if it was renamed. The code `EEXIST` means that
-   * its path is taken. A file that failed keeps its temporary name. Never rejects.
-   */
-  async renameAll(
-    files: readonly Rename[],
-    job: Pick<FileJob, "root" | "signal" | "onWork">,
-  ): Promise<unknown[]> {
-    const attempts = files.map(planAttempt);
-    const sequences = attempts.map(({ temporary, candidate, claim, path }): FileStep[] => [
-      ["rename", temporary, candidate],
-      ["createEmpty", claim],
-      ["expectUnused", path],
-      ["rename", candidate, path],
-      ["tryRemove", claim],
-    ]);
-    const results = await runFileJob(this.#dependencies.fileSystem, { ...job, sequences });
-    const errors: unknown[] = [];
-    for (const [at, attempt] of attempts.entries()) {
-      const error = results[at]?.error;
-      errors.push(error === undefined ? undefined : await this.#recover(attempt, error, job));
-    }
-    return errors;
-  }
-
-  /** Continues after a failed first attempt, and returns the final error, if any. */
-  async #recover(
-    attempt: Attempt,
-    cause: unknown,
-    job: Pick<FileJob, "signal" | "onWork">,
-  ): Promise<unknown> {
-    const { fileSystem, random, scheduler } = this.#dependencies;
-    try {
-      if (!["EEXIST", "ENOENT"].includes(getSystemCode(cause))) throw cause;
-      await fileSystem.rename(attempt.candidate, attempt.temporary).catch(ifMissing(undefined));
-      while (!(await this.#renameAmongRivals(attempt))) {
-        job.signal.throwIfAborted();
-        job.onWork();
-        const pauseMs = random.uint32() % maxPauseMs;
-        await new Promise<void>((resolve) => scheduler.setTimer(pauseMs, resolve));
-      }
-      return undefined;
-    } catch (error) {
-      // If this fails too, the candidate remains as a partial file.
-      await fileSystem.rename(attempt.candidate, attempt.temporary).catch(() => undefined);
-      return error;
-    } finally {
-      // A claim that remains only costs the next writer a listing, and a sweep removes it.
-      await this.#releaseClaim(attempt).catch(() => undefined);
+/** Continues after a failed first attempt, and returns the final error, if any. */
+async function recover(
+  { fileSystem, random, scheduler }: ResolvedDependencies,
+  attempt: Attempt,
+  cause: unknown,
+  job: Pick<FileJob, "signal" | "onWork">,
+): Promise<unknown> {
+  try {
+    if (!["EEXIST", "ENOENT"].includes(getSystemCode(cause))) throw cause;
+    await fileSystem.rename(attempt.candidate, attempt.temporary).catch(ifMissing(undefined));
+    while (!(await renameAmongRivals(fileSystem, attempt))) {
+      job.signal.throwIfAborted();
       job.onWork();
+      const pauseMs = random.uint32() % maxPauseMs;
+      await sleep(scheduler, pauseMs);
     }
+    return undefined;
+  } catch (error) {
+    // If this fails too, the candidate remains as a partial file.
+    await fileSystem.rename(attempt.candidate, attempt.temporary).catch(() => undefined);
+    return error;
+  } finally {
+    // A claim that remains only costs the next writer a listing, and a sweep removes it.
+    await releaseClaim(fileSystem, attempt).catch(() => undefined);
+    job.onWork();
   }
+}
 
-  /** Runs steps 1 to 3. Returns false if another writer has evicted this one. */
-  async #renameAmongRivals(attempt: Attempt): Promise<boolean> {
-    const { fileSystem } = this.#dependencies;
-    const { temporary, candidate, claim, path, tag } = attempt;
-    await fileSystem.rename(temporary, candidate);
-    await fileSystem.open(claim, { mode: "create" }).then(
-      (file) => file.close(),
-      (error: unknown) => {
-        if (getSystemCode(error) !== "EEXIST") throw error;
-      },
-    );
-    for (const name of findCandidates(await fileSystem.readDirectory(dirName(path)), tag)) {
-      if (name === baseName(candidate)) continue;
-      const rival = `${dirName(path)}/${name}`;
-      await fileSystem.rename(rival, rival.slice(0, -tagLength)).catch(ifMissing(undefined));
-    }
-    const existing = await fileSystem.stat(path, { followLinks: false }).catch(ifMissing(null));
-    if (existing !== null) throw Object.assign(new Error(`${path} exists`), { code: "EEXIST" });
-    return fileSystem.rename(candidate, path).then(() => true, ifMissing(false));
+/** Runs steps 1 to 3. Returns false if another writer has evicted this one. */
+async function renameAmongRivals(fileSystem: FileSystem, attempt: Attempt): Promise<boolean> {
+  const { temporary, candidate, claim, path, tag } = attempt;
+  await fileSystem.rename(temporary, candidate);
+  await fileSystem.open(claim, { mode: "create" }).then(
+    (file) => file.close(),
+    (error: unknown) => {
+      if (getSystemCode(error) !== "EEXIST") throw error;
+    },
+  );
+  for (const name of findCandidates(await fileSystem.readDirectory(dirName(path)), tag)) {
+    if (name === baseName(candidate)) continue;
+    const rival = `${dirName(path)}/${name}`;
+    await fileSystem.rename(rival, rival.slice(0, -tagLength)).catch(ifMissing(undefined));
   }
+  const existing = await fileSystem.stat(path, { followLinks: false }).catch(ifMissing(null));
+  if (existing !== null) throw Object.assign(new Error(`${path} exists`), { code: "EEXIST" });
+  return fileSystem.rename(candidate, path).then(() => true, ifMissing(false));
+}
 
-  /** The last writer to leave removes the claim, because the others rely on it. */
-  async #releaseClaim({ claim }: Attempt): Promise<void> {
-    const { fileSystem } = this.#dependencies;
-    const names = await fileSystem.readDirectory(dirName(claim));
-    if (!isClaimInUse(baseName(claim), names)) await fileSystem.remove(claim);
-  }
+/** The last writer to leave removes the claim, because the others rely on it. */
+async function releaseClaim(fileSystem: FileSystem, { claim }: Attempt): Promise<void> {
+  const names = await fileSystem.readDirectory(dirName(claim));
+  if (!isClaimInUse(baseName(claim), names)) await fileSystem.remove(claim);
 }
 
 /** Whether `name` is a claim for which its directory, with these names, has a candidate. */

@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
 import type { File, FileStats, FileSystem } from "@octopii/interfaces";
-import { createLocalError, createStorageError, LaneError } from "../errors.js";
+import { createExistsError, createStorageError, LaneError } from "../errors.js";
 import { runsOnWindows } from "../name.js";
 import type { Target } from "./target.js";
 
@@ -93,11 +93,9 @@ export class ExistingTarget implements Target {
   }
 
   #createConflictError(): LaneError {
-    return createLocalError(
-      "OCTOPII_LANE_EXISTS",
-      `${this.#options.path} already exists with different content. Choose another path, or repeat the transfer with the 'replace' option.`,
-      "a file with that name already exists",
-    );
+    const problem =
+      "already exists with different content. Choose another path, or repeat the transfer with the 'replace' option";
+    return createExistsError(this.#options.path, problem);
   }
 }
 

@@ -20,17 +20,13 @@ export class IncomingQueue {
   /** The incoming streams that wait for a slot, oldest first. */
   readonly #queued = new Map<Stream, LaneConnection>();
   #queueReportedAt = Number.NEGATIVE_INFINITY;
-  #receiving = 0;
+  receiving = 0;
 
   /** @param receive - Runs one transfer, and never rejects. */
   constructor(clock: Clock, maxPerPeer: number, receive: Receive) {
     this.#clock = clock;
     this.#maxPerPeer = maxPerPeer;
     this.#receive = receive;
-  }
-
-  get receiving(): number {
-    return this.#receiving;
   }
 
   /** Starts the transfer now, or when a slot is free. */
@@ -73,16 +69,16 @@ export class IncomingQueue {
 
   #hasSlotFor(peer: PeerIdentity): boolean {
     const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
-    return fromPeer < this.#maxPerPeer && this.#receiving < 4 * this.#maxPerPeer;
+    return fromPeer < this.#maxPerPeer && this.receiving < 4 * this.#maxPerPeer;
   }
 
   async #run(stream: Stream, connection: LaneConnection): Promise<void> {
     const { name } = connection.peer;
     this.#queued.delete(stream);
-    this.#receiving += 1;
+    this.receiving += 1;
     this.#receivingFrom.set(name, (this.#receivingFrom.get(name) ?? 0) + 1);
     await this.#receive(stream, connection);
-    this.#receiving -= 1;
+    this.receiving -= 1;
     const left = (this.#receivingFrom.get(name) ?? 1) - 1;
     if (left === 0) this.#receivingFrom.delete(name);
     else this.#receivingFrom.set(name, left);

@@ -1,19 +1,18 @@
 import { resolve } from "node:path";
-import type { Scheduler } from "@octopii/interfaces";
-import type { LaneConnection } from "../dependencies.js";
+import type { PeerIdentity, Scheduler } from "@octopii/interfaces";
 
 /** The longest interval at which a waiting transfer checks the holder of its lock. */
 const maxCheckIntervalMs = 100;
 
 /** A transfer that holds or requests the lock on a path. */
 export interface LockRequester {
-  readonly connection: LaneConnection;
+  readonly peer: PeerIdentity;
   /** Aborts when the transfer fails. */
   readonly signal: AbortSignal;
   /** Returns the time since the transfer last made progress. */
   readonly getIdleMs: () => number;
   /** Keeps the transfer from timing out, on both sides. */
-  readonly keepAlive: () => void;
+  readonly onWork: () => void;
 }
 
 interface Waiter {
@@ -49,7 +48,7 @@ export class PathLocks {
     this.#waiters.add(waiter);
     try {
       for (let holder = this.#findHolder(keys); holder !== null; holder = this.#findHolder(keys)) {
-        if (holder.getIdleMs() < this.#timeoutMs) requester.keepAlive();
+        if (holder.getIdleMs() < this.#timeoutMs) requester.onWork();
         await this.#wait(waiter);
         requester.signal.throwIfAborted();
       }

@@ -3,7 +3,7 @@ import { transferWindowBytes } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { digestBytes } from "../protocol/frame-format.js";
-import { computeDigest, type Offer } from "../protocol/frames.js";
+import { computeDigest, encodeCount, type Offer } from "../protocol/frames.js";
 import type { IncomingProtocol, Span } from "../protocol/incoming-protocol.js";
 import type { FrameStream } from "../stream/frame-stream.js";
 import type { OnProgress } from "../transfer.js";
@@ -53,7 +53,7 @@ export async function receiveContent(
     // The next chunk is received and hashed while this one is written.
     writing = target.write(data, isCopy).then(() => {
       signal.throwIfAborted();
-      frames.tryWrite(protocol.ack(transferredBytes));
+      frames.tryWrite(encodeCount("ack", transferredBytes));
       onProgress({ transferredBytes, totalBytes: offer.size });
     });
     writing.catch(abort);

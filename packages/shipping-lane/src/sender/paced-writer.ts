@@ -1,41 +1,41 @@
 import type { TransferWindow } from "@octopii/common";
-import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import type { Timer } from "@octopii/interfaces";
+import type { ResolvedDependencies } from "../dependencies.js";
 import type { FrameStream } from "../stream/frame-stream.js";
-
-/** The limits on the speed of one transfer. */
-export interface Pacing {
-  readonly window: TransferWindow;
-  readonly rates: readonly RateLimit[];
-}
 
 /** Writes the frames of one transfer in pieces, within its congestion window and rate limits. */
 export class PacedWriter {
   readonly #frames: FrameStream;
-  readonly #pacing: Pacing;
-  readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
+  readonly #window: TransferWindow;
+  readonly #rates: readonly RateLimit[];
+  readonly #time: ResolvedDependencies;
   #timer: Timer | null = null;
   #isStopped = false;
   #wake: () => void = () => undefined;
 
-  constructor(frames: FrameStream, pacing: Pacing, time: { clock: Clock; scheduler: Scheduler }) {
+  constructor(
+    frames: FrameStream,
+    window: TransferWindow,
+    rates: readonly RateLimit[],
+    time: ResolvedDependencies,
+  ) {
     this.#frames = frames;
-    this.#pacing = pacing;
-    this.#clock = time.clock;
-    this.#scheduler = time.scheduler;
+    this.#window = window;
+    this.#rates = rates;
+    this.#time = time;
   }
 
   /** Like {@link FrameStream.write}. The last part is paced; those before it are small headers. */
   async write(parts: readonly Uint8Array[]): Promise<boolean> {
-    const { window, rates } = this.#pacing;
+    const window = this.#window;
     let headers = parts.slice(0, -1);
     let rest = parts.at(-1) as Uint8Array;
     while (rest.length > 0) {
       while (window.isFull && !this.#isStopped) await this.#sleep();
       let length = window.getWriteBytes(rest.length);
-      for (const rate of rates) length = Math.min(length, rate.maxWriteBytes);
+      for (const rate of this.#rates) length = Math.min(length, rate.maxWriteBytes);
       const bytes = headers.reduce((sum, header) => sum + header.length, length);
-      if (rates.length > 0) await this.#throttle(bytes);
+      if (this.#rates.length > 0) await this.#throttle(bytes);
       window.add(bytes);
       if (!(await this.#frames.write([...headers, rest.subarray(0, length)]))) return false;
       if (this.#isStopped) return false;
@@ -47,7 +47,7 @@ export class PacedWriter {
 
   /** Records that the receiver has read the first `bytes` bytes of the stream. */
   confirm(bytes: number): void {
-    this.#pacing.window.confirm(bytes);
+    this.#window.confirm(bytes);
     // While the timer is set, the writer waits for a rate limit, which a receipt must not cut
     // short.
     if (this.#timer === null) this.#wake();
@@ -61,10 +61,10 @@ export class PacedWriter {
   }
 
   async #throttle(bytes: number): Promise<void> {
-    const now = this.#clock.now();
-    const delayMs = Math.max(...this.#pacing.rates.map((rate) => rate.reserve(bytes, now)));
+    const now = this.#time.clock.now();
+    const delayMs = Math.max(...this.#rates.map((rate) => rate.reserve(bytes, now)));
     if (delayMs <= 0 || this.#isStopped) return;
-    this.#timer = this.#scheduler.setTimer(delayMs, () => this.#wake());
+    this.#timer = this.#time.scheduler.setTimer(delayMs, () => this.#wake());
     await this.#sleep();
     this.#timer = null;
   }

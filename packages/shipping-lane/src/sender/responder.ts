@@ -1,114 +1,76 @@
-import { aPath, aString, checkArgument, checkOptions, onAbort } from "@octopii/common";
-import type { PeerIdentity, Stream } from "@octopii/interfaces";
+import { aPath, checkArgument, checkOptions } from "@octopii/common";
+import type { Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
-import type { ResolvedDependencies } from "../dependencies.js";
-import { createLocalError, getSystemCode, isLaneError, LaneError, withDetails } from "../errors.js";
+import type { LaneConnection } from "../dependencies.js";
+import { getSystemCode, isLaneError, LaneError, withDetails } from "../errors.js";
+import { type LaneContext, withSignal } from "../lane-context.js";
 import { findNameProblem, runsOnWindows } from "../name.js";
-import type { ShippingLaneConfig } from "../options.js";
-import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { maxResponseBytes } from "../protocol/frame-format.js";
 import { decodeRequest, encodeCount } from "../protocol/frames.js";
-import { createAbortFrame } from "../protocol/incoming-protocol.js";
-import { FrameStream } from "../stream/frame-stream.js";
-import { createHandlerTimeoutError, HandlerWatchdog } from "../stream/handler-watchdog.js";
-import { describeStall, ProgressWatchdog } from "../stream/progress-watchdog.js";
-import type { IncomingRequest, RequestHandler, SendOptions, TransferResult } from "../transfer.js";
+import { HandledStream } from "../stream/handled-stream.js";
+import { createHandlerTimeoutError } from "../stream/handler-watchdog.js";
+import { describeStall } from "../stream/progress-watchdog.js";
+import type { IncomingRequest, RequestHandler } from "../transfer.js";
+import { openFileSource } from "./file-source.js";
 import { sendRules } from "./send-rules.js";
+import { type PendingSource, sendSource } from "./sender.js";
 
-interface ResponderOptions {
-  readonly dependencies: ResolvedDependencies;
-  readonly peer: PeerIdentity;
-  readonly stream: Stream;
-  readonly config: ShippingLaneConfig;
-  /** Aborts when the lane closes. */
-  readonly closing: AbortSignal;
-  /** Called while the handler works. */
-  readonly onActivity: () => void;
-  /** Sends a file. Calls `takeStream` once the file is open, and then owns the stream. */
-  readonly send: (
-    file: { readonly name: string; readonly path: string; readonly takeStream: () => Stream },
-    options: SendOptions,
-  ) => Promise<TransferResult>;
-}
-
-/** Runs one incoming request, until it is rejected or a `Sender` takes over its stream. */
-export class Responder {
-  readonly #options: ResponderOptions;
-  readonly #frames: FrameStream;
-  readonly #watchdog: ProgressWatchdog;
-  readonly #handlerWatchdog: HandlerWatchdog;
-  readonly #controller: AbortController = new AbortController();
-  #isDecided = false;
+/**
+ * Runs one incoming request, until it is rejected or a `Sender` takes over its stream.
+ *
+ * A response runs in the slot of its request. If it needed a send slot too, two lanes whose slots
+ * are full of fetches from each other would deadlock.
+ */
+export class Responder extends HandledStream {
+  readonly #connection: LaneConnection;
   #ownsStream = true;
-  #transfer: Promise<unknown> | null = null;
 
-  constructor(options: ResponderOptions) {
-    this.#options = options;
-    const { dependencies, peer, stream, config } = options;
-    const timeoutMs = config.noProgressTimeoutMs;
-    this.#frames = new FrameStream(stream, maxResponseBytes, (close) =>
-      createStreamError(peer.name, close, "failed"),
-    );
-    this.#frames.onClosed = (reason) => this.#abort(reason);
-    this.#watchdog = new ProgressWatchdog(dependencies, timeoutMs, () => {
-      const message = `The request from ${peer.name} ${describeStall(timeoutMs, false)}`;
-      this.#abort(new LaneError("OCTOPII_LANE_INTERRUPTED", message));
-    });
-    this.#handlerWatchdog = new HandlerWatchdog({
-      dependencies,
-      config,
-      keepAlive: () => {
-        this.#watchdog.recordProgress();
-        if (this.#ownsStream) this.#frames.tryWrite(encodeCount("receipt", 0));
-        options.onActivity();
-      },
-      onExpired: () => {
-        const error = createHandlerTimeoutError("The request handler", config, "failed");
-        dependencies.logger.warn({ peer: peer.name, err: error }, "Request handler timed out");
-        if (this.#ownsStream) this.#abort(error);
-      },
-    });
+  constructor(lane: LaneContext, stream: Stream, connection: LaneConnection) {
+    super(lane, stream, connection.peer, maxResponseBytes);
+    this.#connection = connection;
+  }
+
+  protected keepAlive(): void {
+    this.watchdog.recordProgress();
+    if (this.#ownsStream) this.frames.tryWrite(encodeCount("receipt", 0));
+    this.lane.onActivity();
+  }
+
+  protected onStalled(): void {
+    const message = `The request from ${this.peer.name} ${describeStall(this.lane.config.noProgressTimeoutMs, false)}`;
+    this.abort(new LaneError("OCTOPII_LANE_INTERRUPTED", message));
+  }
+
+  protected onHandlerTimeout(): void {
+    const error = createHandlerTimeoutError("The request handler", this.lane.config, "failed");
+    this.lane.logger.warn({ peer: this.peer.name, err: error }, "Request handler timed out");
+    if (this.#ownsStream) this.abort(error);
   }
 
   /**
    * Resolves when the transfer and the handler have finished. Stops waiting for the handler once
    * the lane closes. Never rejects.
    */
-  async run(handler: RequestHandler): Promise<void> {
-    const { closing, dependencies, peer } = this.#options;
-    let unwatch = (): void => undefined;
-    const closed = new Promise<void>((resolve) => {
-      unwatch = onAbort(closing, () => {
-        this.#abort(closing.reason);
-        resolve();
-      });
+  run(handler: RequestHandler): Promise<void> {
+    return this.watchLane(async (closed) => {
+      try {
+        const request = this.#createRequest(await this.#readName());
+        this.#watchRequester().catch((error: unknown) => this.abort(error));
+        this.handlerWatchdog.start();
+        await Promise.race([handler(request), closed]);
+      } catch (error) {
+        // A missing file is normal, because a peer may search several holders. It gets the error.
+        const level = isMissingFile(error) ? "debug" : "warn";
+        this.lane.logger[level]({ peer: this.peer.name, err: error }, "Incoming request failed");
+      }
+      this.rejectUndecided("request", "sendFile()");
+      await this.transfer;
     });
-    try {
-      const request = this.#createRequest(await this.#readName());
-      this.#watchRequester().catch((error: unknown) => this.#abort(error));
-      this.#handlerWatchdog.start();
-      await Promise.race([handler(request), closed]);
-    } catch (error) {
-      // A missing file is normal, because a peer may search several holders. It gets the error.
-      const level = isMissingFile(error) ? "debug" : "warn";
-      dependencies.logger[level]({ peer: peer.name, err: error }, "Incoming request failed");
-    }
-    if (!this.#isDecided) {
-      // The request stays undecided. A callback that accepts it later then gets a rejected promise,
-      // whereas an exception would end the process.
-      const message =
-        "The request was rejected, because its handler ended without accepting it. Return or await the promise of sendFile().";
-      const reason = "the request was not accepted";
-      this.#abort(createLocalError("OCTOPII_LANE_REJECTED", message, reason));
-    }
-    await this.#transfer;
-    this.#handlerWatchdog.close();
-    unwatch();
   }
 
   async #readName(): Promise<string> {
     try {
-      const frame = await this.#frames.next();
+      const frame = await this.frames.next();
       const name = frame === null ? null : decodeRequest(frame);
       if (name === null)
         throw new LaneError("OCTOPII_LANE_PROTOCOL", "The first frame is not a valid request.");
@@ -116,75 +78,67 @@ export class Responder {
       if (problem === null) return name;
       throw new LaneError("OCTOPII_LANE_NAME_INVALID", `Invalid name: ${problem}.`);
     } catch (error) {
-      this.#abort(error);
+      this.abort(error);
       throw error;
     }
   }
 
   /** Rejects if the requester ends its side before the offer, which it does only to abort. */
   async #watchRequester(): Promise<void> {
-    while ((await this.#frames.next()) !== null);
-    throw new LaneError(
-      "OCTOPII_LANE_CANCELLED",
-      `${this.#options.peer.name} cancelled the request.`,
-    );
+    while ((await this.frames.next()) !== null);
+    throw new LaneError("OCTOPII_LANE_CANCELLED", `${this.peer.name} cancelled the request.`);
   }
 
   #createRequest(name: string): IncomingRequest {
-    const { dependencies, peer, send } = this.#options;
+    const { lane, peer } = this;
     return {
       name,
       peer,
-      signal: this.#controller.signal,
+      signal: this.controller.signal,
       sendFile: (path, options = {}) => {
         checkArgument("sendFile()", "path", path, aPath);
         checkOptions("sendFile()", options, sendRules);
-        this.#assertUndecided();
-        this.#isDecided = true;
-        this.#handlerWatchdog.stop();
-        const file = { name, path: anchorPath(path, dependencies.fileSystem) };
-        const transfer = send({ ...file, takeStream: () => this.#takeStream() }, options);
-        this.#transfer = transfer
-          .catch((error: unknown) => this.#abort(hideLocalPath(error)))
+        this.assertUndecided();
+        this.isDecided = true;
+        this.handlerWatchdog.stop();
+        const file = anchorPath(path, lane.fileSystem);
+        const pending: PendingSource = {
+          name,
+          open: (limits) => openFileSource(lane, file, limits),
+          takeStream: () => this.#takeStream(),
+          onActivity: lane.onActivity,
+        };
+        const transfer = withSignal(lane, options.signal, (signal) =>
+          sendSource(lane, this.#connection, pending, options, signal),
+        );
+        this.transfer = transfer
+          .catch((error: unknown) => this.abort(hideLocalPath(error)))
           // A handler that works on keeps its slot, so the queued transfers wait for it.
-          .then(() => this.#handlerWatchdog.start());
+          .then(() => this.handlerWatchdog.start());
         return transfer;
       },
-      reject: (reason) => {
-        checkArgument("reject()", "reason", reason, aString);
-        this.#assertUndecided();
-        this.#reject(reason);
-      },
+      reject: (reason) => this.reject("request", reason),
     };
   }
 
   #takeStream(): Stream {
-    this.#controller.signal.throwIfAborted();
+    this.controller.signal.throwIfAborted();
     this.#ownsStream = false;
-    this.#watchdog.stop();
-    return this.#options.stream;
+    this.watchdog.stop();
+    return this.stream;
   }
 
-  #assertUndecided(): void {
-    if (this.#isDecided)
+  protected assertUndecided(): void {
+    if (this.isDecided)
       throw new Error(
         "This request was already accepted or rejected. Call sendFile() or reject() only once.",
       );
   }
 
-  #reject(reason: string): void {
-    this.#isDecided = true;
-    const message = `The request was rejected: ${reason}`;
-    // `createAbortFrame` adds a period to the reason.
-    this.#abort(createLocalError("OCTOPII_LANE_REJECTED", message, reason.replace(/\.$/, "")));
-  }
-
-  #abort(reason: unknown): void {
-    this.#controller.abort(reason);
-    this.#watchdog.stop();
-    if (!this.#ownsStream) return;
-    this.#frames.fail(reason);
-    this.#frames.finish(createAbortFrame(reason), toFailureNumber(reason));
+  protected override abort(reason: unknown): void {
+    this.watchdog.stop();
+    if (this.#ownsStream) super.abort(reason);
+    else this.controller.abort(reason);
   }
 }
 

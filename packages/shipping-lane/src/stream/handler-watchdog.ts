@@ -1,18 +1,9 @@
-import type { Clock, Outcome, Scheduler, Timer } from "@octopii/interfaces";
+import type { Outcome, Timer } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
-import type { ShippingLaneConfig } from "../options.js";
+import type { LaneContext } from "../lane-context.js";
 
 /** Short, because the peer's `noProgressTimeoutMs` is unknown and may be far below this side's. */
 const maxKeepAliveIntervalMs = 250;
-
-/** Constructor options of {@link HandlerWatchdog}. */
-export interface HandlerWatchdogOptions {
-  readonly dependencies: { readonly clock: Clock; readonly scheduler: Scheduler };
-  readonly config: Pick<ShippingLaneConfig, "handlerTimeoutMs" | "noProgressTimeoutMs">;
-  /** Keeps the peer and the queued transfers from timing out. */
-  readonly keepAlive: () => void;
-  readonly onExpired: () => void;
-}
 
 /**
  * Times the steps in which a transfer waits for the application's handler or sink. No bytes flow
@@ -20,23 +11,27 @@ export interface HandlerWatchdogOptions {
  * until the step ends or exceeds `handlerTimeoutMs`.
  */
 export class HandlerWatchdog {
-  readonly #options: HandlerWatchdogOptions;
+  readonly #lane: LaneContext;
+  readonly #keepAlive: () => void;
+  readonly #onExpired: () => void;
   #step = 0;
   #deadline = Number.POSITIVE_INFINITY;
   #timer: Timer | null = null;
   #isClosed = false;
 
-  constructor(options: HandlerWatchdogOptions) {
-    this.#options = options;
+  /** @param keepAlive - Keeps the peer and the queued transfers from timing out. */
+  constructor(lane: LaneContext, keepAlive: () => void, onExpired: () => void) {
+    this.#lane = lane;
+    this.#keepAlive = keepAlive;
+    this.#onExpired = onExpired;
   }
 
   /** Starts a step, which ends the previous one. */
   start(): void {
     this.stop();
     if (this.#isClosed) return;
-    const { dependencies, config } = this.#options;
     this.#step += 1;
-    this.#deadline = dependencies.clock.now() + config.handlerTimeoutMs;
+    this.#deadline = this.#lane.clock.now() + this.#lane.config.handlerTimeoutMs;
     this.#arm();
   }
 
@@ -53,7 +48,7 @@ export class HandlerWatchdog {
 
   /** Lets the current step expire within `delayMs`. */
   shorten(delayMs: number): void {
-    this.#deadline = Math.min(this.#deadline, this.#options.dependencies.clock.now() + delayMs);
+    this.#deadline = Math.min(this.#deadline, this.#lane.clock.now() + delayMs);
   }
 
   stop(): void {
@@ -68,14 +63,13 @@ export class HandlerWatchdog {
   }
 
   #arm(): void {
-    const { dependencies, config, keepAlive, onExpired } = this.#options;
-    const { clock, scheduler } = dependencies;
+    const { clock, scheduler, config } = this.#lane;
     const intervalMs = Math.min(maxKeepAliveIntervalMs, config.noProgressTimeoutMs / 4);
     const delayMs = Math.ceil(Math.min(intervalMs, this.#deadline - clock.now()));
     this.#timer = scheduler.setTimer(delayMs, () => {
-      if (clock.now() >= this.#deadline) return onExpired();
+      if (clock.now() >= this.#deadline) return this.#onExpired();
       this.#arm();
-      keepAlive();
+      this.#keepAlive();
     });
   }
 }
@@ -83,7 +77,7 @@ export class HandlerWatchdog {
 /** The error for a step that exceeded `handlerTimeoutMs`. The peer gets the same message. */
 export function createHandlerTimeoutError(
   subject: string,
-  { handlerTimeoutMs }: HandlerWatchdogOptions["config"],
+  { handlerTimeoutMs }: LaneContext["config"],
   outcome: Outcome,
 ): LaneError {
   const message = `${subject} did not continue within ${handlerTimeoutMs} ms. If it is only slow, raise handlerTimeoutMs on its lane.`;
