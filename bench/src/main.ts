@@ -23,7 +23,7 @@ const [name = "", file] = process.argv.slice(2);
 const benchmark = benchmarks[name];
 if (benchmark === undefined) throw new RangeError(`There is no benchmark "${name}".`);
 const context = await describeRun();
-const rows = await benchmark.run((line) => console.error(line));
+const rows = await benchmark.run();
 for (const row of rows) console.log(formatRow(row));
 if (file !== undefined && rows.length > 0) {
   mkdirSync(dirname(file), { recursive: true });

@@ -27,7 +27,7 @@ export interface Row {
 export type Figure = Pick<Row, "name" | "unit" | "samples" | "better"> & {
   readonly goal?: number;
   /** Requires one interleaved peer sample for each of ours. */
-  readonly goalRatio?: number;
+  readonly goalRatio?: number | undefined;
   readonly peer?: { readonly name: string } & (
     | { readonly value: number | null }
     | { readonly samples: readonly number[] }

@@ -1,15 +1,16 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePort, type Host, loopback, Member } from "../../bench/src/cluster/cluster.js";
+import {
+  findFreePort,
+  type Host,
+  loopback,
+  Member,
+  stopAll,
+} from "../../bench/src/cluster/cluster.js";
+import { createIssuer, type Issuer } from "../../bench/src/cluster/create-issuer.js";
 import { writeCertificates } from "../../bench/src/cluster/octopii-cluster.js";
 import { createNetwork } from "../../bench/src/failover/network.js";
-import {
-  createAuthority,
-  type IssuedCertificate,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from "../../packages/certificates/src/index.js";
 import {
   type Client,
   createClient,
@@ -80,7 +81,7 @@ export async function startCluster(
   isTyped: boolean,
 ): Promise<ChaosCluster> {
   const network = isIsolated ? await createNetwork(size) : null;
-  const authority = await createAuthority({ cluster });
+  const issuer = await createIssuer(cluster);
   const nodes: ChaosNode[] = [];
   let lastId = 0;
   while (lastId < size) {
@@ -92,14 +93,12 @@ export async function startCluster(
     nodes.push(node);
   }
   for (const node of nodes) {
-    await configure(node, nodes, authority);
+    await configure(node, nodes, issuer);
     node.start();
   }
   const certificates = join(directory, "client");
-  const issued = await issueClientCertificate(authority, { cluster, name: "chaos", role: "admin" });
-  writeCertificates(certificates, authority, issued);
-  const { certificate, privateKey } = issued;
-  const credentials = { certificate, privateKey, authorities: authority.certificate };
+  const credentials = await issuer.issueClient("admin");
+  writeCertificates(certificates, credentials);
   const admin = createClient(
     { addresses: nodes.map(({ address }) => address) },
     { transport: await createTransport({ transport: "tcp", credentials }) },
@@ -110,11 +109,11 @@ export async function startCluster(
     certificates,
     renumber(node) {
       node.id = ++lastId;
-      return configure(node, nodes, authority);
+      return configure(node, nodes, issuer);
     },
     async close() {
       await admin.close();
-      await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+      await stopAll(nodes, "SIGKILL");
       network?.close();
     },
   };
@@ -123,12 +122,10 @@ export async function startCluster(
 async function configure(
   node: ChaosNode,
   nodes: readonly ChaosNode[],
-  authority: IssuedCertificate,
+  issuer: Issuer,
 ): Promise<void> {
   const { id, home, data } = node;
-  const name = `node-${id}`;
-  const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
-  writeCertificates(home, authority, issued);
+  writeCertificates(home, await issuer.issueNode(id));
   const options = {
     cluster,
     id,

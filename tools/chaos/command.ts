@@ -1,7 +1,6 @@
-import { spawnSync } from "node:child_process";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkNamespaces, isolate } from "../../bench/src/failover/network.js";
+import { checkNamespaces, findProblem, isolate } from "../../bench/src/failover/network.js";
 
 /** Deliberate mistakes of the clients. Each must fail the run, which shows that a checker works. */
 export interface Controls {
@@ -39,10 +38,4 @@ export function createChaosCommand(options: ChaosOptions): [program: string, arg
 
 function checkMounts(): string | null {
   return findProblem([...namespaces, "mount", "-t", "tmpfs", "probe", tmpdir()]);
-}
-
-/** Runs a command. Returns why it failed, or null if it succeeded. */
-export function findProblem([program = "", ...args]: readonly string[]): string | null {
-  const { status, error, stderr } = spawnSync(program, args, { encoding: "utf8" });
-  return status === 0 ? null : (error?.message ?? stderr.trim());
 }

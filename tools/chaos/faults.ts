@@ -2,9 +2,9 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { findProblem } from "../../bench/src/failover/network.js";
 import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { type ChaosCluster, type ChaosNode, diskSize } from "./cluster.js";
-import { findProblem } from "./command.js";
 import { describeError } from "./history.js";
 
 export interface FaultContext {

@@ -1,23 +1,19 @@
-/**
- * A busy application. Arguments: its database's options, `--http` and a port. Each request to that
- * port runs one round. A failed call ends the process.
- */
+/** A busy application. Arguments: its database's options, the port of its probes, and its system. */
 import { once } from "node:events";
-import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { serveProbes } from "../cluster/serve-probes.js";
 import { block } from "../load/load-store.js";
 import { time } from "../load/timing.js";
-import { type Database, openDatabase } from "./open-database.js";
+import { type Database, openDatabase, type System } from "./open-database.js";
 
-export interface ApplicationRound {
+interface ApplicationRound {
   readonly durationMs: number;
   /** Whether the application calls its database. It is busy in either case. */
   readonly isCalling: boolean;
 }
 
-export type Latencies = Record<keyof Database, number[]>;
+type Latencies = Record<keyof Database, number[]>;
 
 const turnMs = 40;
 const requestsPerTurn = 4;
@@ -70,16 +66,15 @@ async function runRound({ durationMs, isCalling }: ApplicationRound): Promise<La
   return latencies;
 }
 
-const [options = "", , port] = process.argv.slice(2);
-const database = await openDatabase(JSON.parse(options));
+const [options = "", port, system] = process.argv.slice(2);
+const database = await openDatabase(system as System, JSON.parse(options));
 await openSockets();
 // Creates the rows, and warms up the compiler and the connections.
 for (let key = 0; key < keys; key++) {
   await database.write(key);
   await database.read(key);
 }
-createHttpServer((request, response) => {
-  void json(request)
-    .then((round) => runRound(round as ApplicationRound))
-    .then((latencies) => response.setHeader("connection", "close").end(JSON.stringify(latencies)));
-}).listen(Number(port), "127.0.0.1", () => console.log("Application ready"));
+const probes = { runRound };
+export type ApplicationProbes = typeof probes;
+
+serveProbes(Number(port), probes);

@@ -3,24 +3,26 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { connect, type StartOptions, type Store, startNode } from "@octopii/store";
-import { readNodeOptions } from "../cluster/node-options.js";
 import { loadStore } from "../load/load-store.js";
 
-/** How an application reaches its data. `home` has the certificates and a node's options. */
-export type DatabaseOptions =
-  | { readonly system: "embedded" | "worker"; readonly home: string }
-  | { readonly system: "etcd"; readonly home: string; readonly address: string };
+export type System = "embedded" | "worker" | "etcd";
+
+/** `home` has the certificate. */
+interface EtcdOptions {
+  readonly home: string;
+  readonly address: string;
+}
 
 export type Database = Record<"write" | "read", (key: number) => Promise<unknown>>;
 
 const document = crypto.getRandomValues(Buffer.alloc(4_096));
 
-export async function openDatabase(options: DatabaseOptions): Promise<Database> {
-  if (options.system === "etcd") return connectEtcd(options.home, options.address);
-  const node = readNodeOptions(options.home);
-  const store = await (options.system === "worker"
-    ? startThread(node)
-    : startNode(loadStore, node));
+export async function openDatabase(
+  system: System,
+  options: StartOptions | EtcdOptions,
+): Promise<Database> {
+  if ("home" in options) return connectEtcd(options);
+  const store = await (system === "worker" ? startThread(options) : startNode(loadStore, options));
   return {
     write: (key) => store.commands.save({ key, document }),
     read: (key) => store.queries.get(key),
@@ -36,7 +38,7 @@ async function startThread(workerData: StartOptions): Promise<Store<typeof loadS
   return connect<typeof loadStore>({ directory: workerData.directory as string });
 }
 
-async function connectEtcd(home: string, address: string): Promise<Database> {
+async function connectEtcd({ home, address }: EtcdOptions): Promise<Database> {
   const { Etcd3 } = await import("etcd3");
   const certChain = readFileSync(join(home, "tls.crt"));
   const privateKey = readFileSync(join(home, "tls.key"));

@@ -1,9 +1,8 @@
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readCpuMs } from "../cluster/cluster.js";
+import { readCpuMs, stopAll } from "../cluster/cluster.js";
 import { isSelected, readSettings } from "../cluster/settings.js";
 import { getTitle } from "../libraries/systems.js";
-import type { Progress } from "../load/load-cluster.js";
 import { createRow, expectNone, median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import { type Contender, createHashicorp, createOctopii, type Load } from "./contenders.js";
@@ -29,14 +28,14 @@ const loads: Record<string, Load> = {
 const peerLoad = "client/put";
 
 /** Measures calls as an application's request handlers make them, through each interface. */
-export async function benchCalls(progress: Progress): Promise<Row[]> {
+export async function benchCalls(): Promise<Row[]> {
   const rows: Row[] = [];
   for (const machine of ["typed", "hand-written"] as const) {
     const names = Object.keys(loads).filter(
       (name) => loads[name]?.machine === machine && isSelected(`calls/${name}`),
     );
     if (names.length > 0)
-      rows.push(...(await withDirectory((parent) => compare(machine, names, parent, progress))));
+      rows.push(...(await withDirectory((parent) => compare(machine, names, parent))));
   }
   return rows;
 }
@@ -45,7 +44,6 @@ async function compare(
   machine: Load["machine"],
   names: readonly string[],
   parent: string,
-  progress: Progress,
 ): Promise<Row[]> {
   const builds = [await createOctopii("this build", checkout, machine, parent)];
   // Two clusters of one build differ too. The control shows by how much.
@@ -59,13 +57,13 @@ async function compare(
   const all = peer === null ? builds : [...builds, peer];
   try {
     for (const contender of all) {
-      progress(`calls: starting ${contender.title}`);
+      console.error(`calls: starting ${contender.title}`);
       await contender.start();
     }
     const rows: Row[] = [];
     for (const name of names) {
       const contenders = name === peerLoad ? all : builds;
-      const [samples = [], ...others] = await measure(contenders, name, progress);
+      const [samples = [], ...others] = await measure(contenders, name);
       const figure = { name: `calls/${name}`, unit: "calls/s", better: "more", samples } as const;
       const peers = others.map((rates, at) => ({
         name: (contenders[at + 1] as Contender).title,
@@ -78,16 +76,15 @@ async function compare(
     }
     return rows;
   } finally {
-    await Promise.all(all.flatMap(({ processes }) => processes.map((one) => one.stop("SIGTERM"))));
+    await stopAll(
+      all.flatMap(({ processes }) => processes),
+      "SIGTERM",
+    );
   }
 }
 
 /** Returns the rate of each contender in each round. Their order rotates. */
-async function measure(
-  contenders: readonly Contender[],
-  name: string,
-  progress: Progress,
-): Promise<number[][]> {
+async function measure(contenders: readonly Contender[], name: string): Promise<number[][]> {
   const run = async ({ processes, title, run }: Contender, durationMs: number) => {
     const beforeMs = readCpuMs(processes);
     const { successes, failures, perSecond } = await run(loads[name] as Load, durationMs);
@@ -107,6 +104,6 @@ async function measure(
     const microseconds = Math.round(median(list.map((result) => result.cpuMicroseconds)));
     return `${contenders[at]?.title} ${microseconds} µs`;
   });
-  progress(`calls: ${name}, CPU time of all processes per call: ${costs.join(", ")}`);
+  console.error(`calls: ${name}, CPU time of all processes per call: ${costs.join(", ")}`);
   return results.map((list) => list.map(({ perSecond }) => perSecond));
 }

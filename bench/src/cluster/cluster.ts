@@ -65,14 +65,15 @@ export class Member {
   }
 
   /** Spawns the process, without waiting for it to listen. */
-  start(): void {
+  start(...channels: "ipc"[]): ChildProcess {
     const [program = "", ...args] = this.#command;
     const log = openSync(this.#logFile, "a");
-    const child = spawn(program, args, { stdio: ["ignore", log, log] });
+    const child = spawn(program, args, { stdio: ["ignore", log, log, ...channels] });
     closeSync(log);
     running.add(child);
     child.once("exit", () => running.delete(child));
     this.#child = child;
+    return child;
   }
 
   signal(signal: NodeJS.Signals): void {
@@ -98,6 +99,18 @@ export class Member {
   }
 }
 
+export async function stopAll(members: readonly Member[], signal: NodeJS.Signals): Promise<void> {
+  await Promise.all(members.map((member) => member.stop(signal)));
+}
+
+/** Resolves with a child's next IPC message. Rejects if the child exits first. */
+export function nextMessage<Message>(child: ChildProcess): Promise<Message> {
+  return new Promise((resolve, reject) => {
+    child.once("message", (message) => resolve(message as Message));
+    child.once("exit", (code) => reject(new Error(`A child process exited with ${code}.`)));
+  });
+}
+
 /** Returns the resident set size of a process. Needs Linux. */
 export function readMemoryMiB(pid: number): number {
   return Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024;
@@ -112,15 +125,15 @@ export function readCpuMs(members: readonly Member[]): number {
 }
 
 /** Polls `find` until it returns the leader. After 30 s, stops the members and throws. */
-export async function waitForLeader(
-  members: readonly Member[],
-  find: () => Promise<Member | undefined>,
-): Promise<Member> {
+export async function waitForLeader<One extends Member>(
+  members: readonly One[],
+  find: () => Promise<One | undefined>,
+): Promise<One> {
   for (const end = performance.now() + 30_000; performance.now() < end; await sleep(50)) {
     const leader = await find();
     if (leader !== undefined) return leader;
   }
-  await Promise.all(members.map((member) => member.stop("SIGKILL")));
+  await stopAll(members, "SIGKILL");
   const logs = members.map((member) => member.readLog()).join("\n");
   throw new Error(`The cluster did not elect a leader within 30 s. Its logs end with:\n${logs}`);
 }
@@ -143,4 +156,9 @@ export async function findFreePort(): Promise<number> {
     await once(server.close(), "close");
     return port;
   }
+}
+
+/** Returns the host's address with a port of {@link findFreePort}. */
+export async function findFreeAddress({ ip }: Host = loopback): Promise<string> {
+  return `${ip}:${await findFreePort()}`;
 }

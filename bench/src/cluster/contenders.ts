@@ -1,14 +1,13 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync } from "node:fs";
-import { basename, join } from "node:path";
-import { createInterface } from "node:readline";
+import { join } from "node:path";
 import { withDirectory } from "../store/cluster.js";
 import type { Cluster, Member } from "./cluster.js";
 import { findPostgresProgram, findVersion } from "./databases/programs.js";
 import { type Etcd, findEtcd, startEtcdCluster } from "./etcd-cluster.js";
+import { startLineProcess } from "./line-process.js";
 import type { Round, RoundResult } from "./load.js";
-import { getProfileFlags, startOctopiiCluster } from "./octopii-cluster.js";
+import { startOctopiiCluster } from "./octopii-cluster.js";
+import { getScriptCommand } from "./probed-member.js";
 
 /**
  * `node` is `octopii node`, and `embedded` calls `startNode()`, both with default options. `tcp` is
@@ -25,6 +24,13 @@ export const contenderNames = [
   "postgres",
 ] as const;
 export type ContenderName = (typeof contenderNames)[number];
+
+const nodeSettings = {
+  node: {},
+  embedded: { script: "databases/accounts-node.ts" },
+  tcp: { transport: "tcp" },
+  typed: { script: "typed/items-node.ts" },
+} as const;
 
 /** A running cluster and its client process. */
 export interface Contender {
@@ -71,57 +77,30 @@ export function withContenders<Result>(
 
 async function startContender(name: ContenderName, directory: string): Promise<Contender> {
   if (name === "redis" || name === "postgres")
-    return startClient(name, getScriptCommand(`databases/${name}.ts`, directory));
+    return startClient(name, getScriptCommand(`databases/${name}.ts`, name, directory));
   if (name === "etcd") {
     const cluster = await startEtcdCluster(findEtcd() as Etcd, { directory });
     return startClient(name, cluster.getClientCommand("rounds"), cluster);
   }
-  const isTyped = name === "typed";
-  const getCommand = (home: string): string[] =>
-    getScriptCommand(
-      isTyped ? "typed/items-node.ts" : "databases/accounts-node.ts",
-      home,
-      getProfileFlags(`${name}-${basename(home)}`),
-    );
-  const cluster = await startOctopiiCluster({
-    directory,
-    ...(name === "tcp" && { transport: name }),
-    ...((name === "embedded" || isTyped) && { getCommand }),
-  });
-  const profileFlags = getProfileFlags(`${name}-client`);
-  if (profileFlags.length > 0)
+  const cluster = await startOctopiiCluster({ directory, ...nodeSettings[name] });
+  if (process.env.OCTOPII_BENCH_PROFILES !== undefined)
     console.error(`${name}: node ${cluster.members.indexOf(await cluster.findLeader()) + 1} leads`);
   const options = JSON.stringify(await cluster.getConnectOptions());
-  const script = isTyped ? "typed/items-client.ts" : "octopii-client.ts";
-  return startClient(name, getScriptCommand(script, options, profileFlags), cluster);
-}
-
-/** Returns the command that runs `script`, whose path is relative to this file. */
-export function getScriptCommand(script: string, argument: string, flags: string[] = []): string[] {
-  const file = join(import.meta.dirname, script);
-  return [process.execPath, ...flags, ...process.execArgv, file, argument];
+  const script = name === "typed" ? "typed/items-client.ts" : "octopii-client.ts";
+  return startClient(name, getScriptCommand(script, `${name}-client`, options), cluster);
 }
 
 function startClient(name: string, command: readonly string[], cluster?: Cluster): Contender {
-  const [program = "", ...args] = command;
-  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
-  const exited = once(child, "exit");
-  // The next round reports an early exit.
-  child.stdin.on("error", () => undefined);
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const client = startLineProcess<RoundResult>(command);
   return {
     members: cluster?.members ?? [],
     async run(round) {
-      child.stdin.write(`${JSON.stringify(round)}\n`);
-      const line = await lines.next();
-      if (line.done) throw new Error(`The ${name} client exited during a round.`);
-      const result = JSON.parse(line.value) as RoundResult;
+      const result = await client.ask(JSON.stringify(round));
       if (result.failures > 0) process.stderr.write(`${name}: ${result.failures} calls failed\n`);
       return result;
     },
     async close() {
-      child.stdin.end();
-      await exited;
+      await client.close();
       await cluster?.close();
     },
   };

@@ -5,9 +5,10 @@ import { buildGoProgram } from "../peers/go-peer.js";
 import {
   type Cluster,
   type ClusterOptions,
-  findFreePort,
+  findFreeAddress,
   loopback,
   Member,
+  stopAll,
   waitForLeader,
 } from "./cluster.js";
 import { writeSelfSignedCertificate } from "./self-signed-certificate.js";
@@ -78,15 +79,7 @@ export async function startEtcdCluster(etcd: Etcd, options: ClusterOptions): Pro
       return members.find(({ address }) => address === stdout.trim());
     });
   await findLeader();
-  const close = async (): Promise<void> => {
-    await Promise.all(members.map((member) => member.stop("SIGKILL")));
-  };
-  return {
-    members,
-    getClientCommand,
-    findLeader,
-    close,
-  };
+  return { members, getClientCommand, findLeader, close: () => stopAll(members, "SIGKILL") };
 }
 
 async function configureMembers(
@@ -95,10 +88,9 @@ async function configureMembers(
 ): Promise<Member[]> {
   const nodes = [];
   for (let id = 1; id <= size; id++) {
-    const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
-    const peerUrl = `https://${ip}:${await findFreePort()}`;
-    const address = `${ip}:${await findFreePort()}`;
-    nodes.push({ name: `node-${id}`, peerUrl, address, commandPrefix });
+    const host = hosts?.[id - 1] ?? loopback;
+    const peerUrl = `https://${await findFreeAddress(host)}`;
+    nodes.push({ name: `node-${id}`, peerUrl, address: await findFreeAddress(host), ...host });
   }
   const initialCluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [

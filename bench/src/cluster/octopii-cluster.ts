@@ -1,141 +1,140 @@
 import { mkdirSync, writeFileSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
-import {
-  createAuthority,
-  type IssuedCertificate,
-  identifyForCluster,
-  issueClientCertificate,
-  issueNodeCertificate,
-  readCertificateDirectory,
-} from "@octopii/certificates";
+import { join } from "node:path";
+import { identifyForCluster } from "@octopii/certificates";
 import { createClient, type NodeStatus } from "@octopii/core";
-import type { ConnectOptions } from "@octopii/store";
+import type { TlsCredentials } from "@octopii/interfaces";
 import { createTcpTransport } from "@octopii/transport-tcp";
+import { type ClusterPlan, type PlannedNode, planCluster } from "../store/cluster.js";
 import {
   type Cluster,
   type ClusterOptions,
   findFreePort,
   loopback,
-  Member,
+  type Member,
+  stopAll,
   waitForLeader,
 } from "./cluster.js";
+import {
+  getProfileFlags,
+  getProfileName,
+  getScriptCommand,
+  ProbedMember,
+} from "./probed-member.js";
+import type { Probes } from "./serve-probes.js";
 
-export interface OctopiiOptions extends ClusterOptions {
+interface OctopiiOptions extends ClusterOptions {
   /** Default: none, so the nodes have `auto`. */
   readonly transport?: "tcp" | undefined;
-  /** Returns the command of the node whose files are in `home`. Default: `octopii node`. */
-  readonly getCommand?: ((home: string) => string[]) | undefined;
-  /** The port of each node's `--http`. Default: none, so the nodes record no metrics. */
-  readonly httpPorts?: readonly number[] | undefined;
+  /** Runs each node, with the arguments of `createProbedProcess`. Default: `octopii node`. */
+  readonly script?: string | undefined;
+  readonly args?: readonly string[];
 }
 
-export interface OctopiiCluster extends Cluster {
-  /** The `certificates` option of `connect()`. */
-  readonly clientCertificates: string;
+export interface OctopiiCluster<Served extends Probes> extends Cluster {
+  readonly members: readonly ProbedMember<Served>[];
+  findLeader(): Promise<ProbedMember<Served>>;
   /** Returns the options of `connect()`, with the leader as the first address. */
-  getConnectOptions(): Promise<Omit<ConnectOptions, "version">>;
+  getConnectOptions(): Promise<ClusterPlan["client"]>;
+  /** The options of `connect()`, with the addresses in the order of the members. */
+  readonly connectOptions: ClusterPlan["client"];
   /** Returns the status of each of `members`, or null for one that does not respond. */
   readStatuses(members: readonly Member[]): Promise<(NodeStatus | null)[]>;
 }
 
-const cluster = "bench";
 export const cli: string = join(
   import.meta.dirname,
   "../../../packages/extensions/cli/dist/main.js",
 );
 
-/** Starts `octopii node` processes from the built CLI, with default options. Waits for a leader. */
-export async function startOctopiiCluster(options: OctopiiOptions): Promise<OctopiiCluster> {
-  const { directory } = options;
-  const authority = await createAuthority({ cluster });
-  const members = await configureMembers(options, authority);
-  const clientCertificates = join(directory, "client");
-  const issued = await issueClientCertificate(authority, { cluster, name: "client" });
-  writeCertificates(clientCertificates, authority, issued);
+/** Starts a process for each node, with default options. Waits for a leader. */
+export async function startOctopiiCluster<Served extends Probes>(
+  options: OctopiiOptions,
+): Promise<OctopiiCluster<Served>> {
+  const { nodes, client } = await planCluster(options);
+  const members = await Promise.all(nodes.map((node) => createMember<Served>(node, options)));
   for (const member of members) member.start();
-  const readStatuses: OctopiiCluster["readStatuses"] = (chosen) =>
-    queryStatuses(chosen, clientCertificates);
+  const getAddress = (member: Member): string =>
+    client.addresses[(members as Member[]).indexOf(member)] as string;
+  const readStatuses = (chosen: readonly Member[]) =>
+    queryStatuses(chosen.map(getAddress), client.credentials);
   const findLeader = () =>
     waitForLeader(members, async () => {
       const statuses = await readStatuses(members);
       return members.find((_, position) => statuses[position]?.role === "leader");
     });
   await findLeader();
-  const close = async (): Promise<void> => {
-    // A process writes its profile only when it exits normally.
-    const signal = process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM";
-    await Promise.all(members.map((member) => member.stop(signal)));
-  };
-  const getConnectOptions = async (): Promise<Omit<ConnectOptions, "version">> => ({
-    addresses: [...new Set([await findLeader(), ...members])].map(({ address }) => address),
-    certificates: clientCertificates,
-  });
-  return { members, clientCertificates, getConnectOptions, readStatuses, findLeader, close };
-}
-
-/** Returns the Node.js flags that write a CPU profile to `$OCTOPII_BENCH_PROFILES/name`, if set. */
-export function getProfileFlags(name: string): string[] {
-  const { OCTOPII_BENCH_PROFILES: profiles, INIT_CWD: base = "." } = process.env;
-  if (profiles === undefined) return [];
-  return ["--cpu-prof", `--cpu-prof-dir=${resolve(base, profiles, name)}`];
-}
-
-async function configureMembers(
-  { directory, size = 3, hosts, httpPorts, getCommand, transport }: OctopiiOptions,
-  authority: IssuedCertificate,
-): Promise<Member[]> {
-  const nodes = [];
-  for (let id = 1; id <= size; id++) {
-    const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
-    const port = await findFreePort();
-    const address = `${ip}:${port}`;
-    nodes.push({ id, ip, commandPrefix, address });
-  }
-  const members = nodes.map(({ id, address }) => ({ id, address }));
-  return Promise.all(
-    nodes.map(async ({ id, address, commandPrefix }) => {
-      const name = `node-${id}`;
-      const home = join(directory, name);
-      const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
-      writeCertificates(home, authority, issued);
-      const files = { certificate: "tls.crt", privateKey: "tls.key", authorities: "ca.crt" };
-      const network = { listenAddress: address, transport };
-      const config = { cluster, id, members, directory: join(home, "data"), ...network, ...files };
-      const configFile = join(home, "config.json");
-      writeFileSync(configFile, JSON.stringify(config));
-      const flags = getProfileFlags(`${basename(directory)}-${name}`);
-      const cliCommand = [process.execPath, ...flags, cli, "node", "--config", configFile];
-      const command = getCommand?.(home) ?? cliCommand;
-      if (httpPorts !== undefined) command.push("--http", String(httpPorts[id - 1]));
-      return new Member(address, [...commandPrefix, ...command], join(home, "log"));
+  return {
+    members,
+    connectOptions: client,
+    getConnectOptions: async () => ({
+      ...client,
+      addresses: [...new Set([await findLeader(), ...members])].map(getAddress),
     }),
+    readStatuses,
+    findLeader,
+    // A process writes its profile only when it exits normally.
+    close: () =>
+      stopAll(members, process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM"),
+  };
+}
+
+async function createMember<Served extends Probes>(
+  node: PlannedNode,
+  { hosts, transport, script, args = [] }: OctopiiOptions,
+): Promise<ProbedMember<Served>> {
+  const options = { ...node, ...(transport && { transport }) };
+  const profile = getProfileName(node.directory);
+  const port = await findFreePort();
+  const command =
+    script === undefined
+      ? [
+          process.execPath,
+          ...getProfileFlags(profile),
+          cli,
+          "node",
+          "--config",
+          writeConfig(options),
+        ]
+      : getScriptCommand(script, profile, JSON.stringify(options), `${port}`, ...args);
+  const prefix = hosts?.[node.id - 1]?.commandPrefix ?? [];
+  return new ProbedMember(
+    `${loopback.ip}:${port}`,
+    [...prefix, ...command],
+    `${node.directory}.log`,
   );
+}
+
+/** Returns the path of a configuration file. The CLI reads certificates only from files. */
+function writeConfig({ credentials, ...options }: PlannedNode): string {
+  const certificates = `${options.directory}-tls`;
+  writeCertificates(certificates, credentials);
+  writeFileSync(`${options.directory}.json`, JSON.stringify({ ...options, certificates }));
+  return `${options.directory}.json`;
 }
 
 /** Writes the files of a Kubernetes TLS secret to `directory`. */
 export function writeCertificates(
   directory: string,
-  authority: IssuedCertificate,
-  { certificate, privateKey }: IssuedCertificate,
+  { authorities, certificate, privateKey }: TlsCredentials,
 ): void {
   mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, "ca.crt"), authority.certificate);
+  writeFileSync(join(directory, "ca.crt"), authorities);
   writeFileSync(join(directory, "tls.crt"), certificate);
   writeFileSync(join(directory, "tls.key"), privateKey, { mode: 0o600 });
 }
 
 /** Uses new connections and closes them, so that they add no traffic to a measurement. */
 async function queryStatuses(
-  members: readonly Member[],
-  certificates: string,
+  addresses: string[],
+  credentials: TlsCredentials,
 ): Promise<(NodeStatus | null)[]> {
   const transport = createTcpTransport({
-    credentials: await readCertificateDirectory(certificates),
-    identify: identifyForCluster({ cluster }),
+    credentials,
+    identify: identifyForCluster({ cluster: "bench" }),
   });
-  const client = createClient({ addresses: members.map(({ address }) => address) }, { transport });
+  const client = createClient({ addresses }, { transport });
   const statuses = await Promise.all(
-    members.map(({ address }) => client.status(address, { timeoutMs: 1_000 }).catch(() => null)),
+    addresses.map((address) => client.status(address, { timeoutMs: 1_000 }).catch(() => null)),
   );
   await client.close();
   await transport.close();

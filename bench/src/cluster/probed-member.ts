@@ -1,12 +1,9 @@
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createAuthority, issueClientCertificate } from "@octopii/certificates";
-import type { NodeOptions } from "@octopii/core";
 import { waitFor } from "../load/timing.js";
 import { planCluster } from "../store/cluster.js";
 import { findFreePort, loopback, Member, readCpuMs, waitForLeader } from "./cluster.js";
-import { getScriptCommand } from "./contenders.js";
-import { getProfileFlags } from "./octopii-cluster.js";
+
 import type { Probes } from "./serve-probes.js";
 
 /** A member whose process serves probes at its `address`. */
@@ -24,24 +21,37 @@ export class ProbedMember<Served extends Probes> extends Member {
       throw new Error(`${name} failed. The member's log ends with:\n${this.readLog()}`, { cause });
     }
   }
+
+  /** Waits until the process listens for probes. Throws if it exits first. */
+  waitUntilServing(): Promise<void> {
+    return waitFor(() => {
+      if (!this.isRunning)
+        throw new Error(`A process exited. Its log ends with:\n${this.readLog()}`);
+      return fetch(`http://${this.address}`).then(Boolean, () => false);
+    });
+  }
 }
 
-/**
- * Returns a member that runs `script`, whose path is relative to this file. The script's arguments
- * are `options` as JSON, the port for its probes, and `args`.
- */
-export async function createProbedNode<Served extends Probes>(
-  script: string,
-  options: NodeOptions,
-  ...args: string[]
-): Promise<ProbedMember<Served>> {
-  const listenAddress = options.members?.find(({ id }) => id === options.id)?.address;
-  const directory = options.directory as string;
-  return createProbedProcess(script, { ...options, listenAddress }, directory, ...args);
+/** Returns the command that runs `script`, whose path is relative to this file. */
+export function getScriptCommand(script: string, profile: string, ...args: string[]): string[] {
+  const file = join(import.meta.dirname, script);
+  return [process.execPath, ...getProfileFlags(profile), ...process.execArgv, file, ...args];
 }
 
+/** Returns the Node.js flags that write a CPU profile to `$OCTOPII_BENCH_PROFILES/name`, if set. */
+export function getProfileFlags(name: string): string[] {
+  const { OCTOPII_BENCH_PROFILES: profiles, INIT_CWD: base = "." } = process.env;
+  if (profiles === undefined) return [];
+  return ["--cpu-prof", `--cpu-prof-dir=${resolve(base, profiles, name)}`];
+}
+
+/** Names a profile after the last two folders of a process's path. */
+export const getProfileName = (home: string): string =>
+  `${basename(dirname(home))}-${basename(home)}`;
+
 /**
- * Like {@link createProbedNode}, for any process. Its log and its profile are named after `home`.
+ * Returns a process that runs `script` with `options` as JSON, the port for its probes, and `args`.
+ * Its log and its profile are named after `home`.
  */
 export async function createProbedProcess<Served extends Probes>(
   script: string,
@@ -50,8 +60,13 @@ export async function createProbedProcess<Served extends Probes>(
   ...args: string[]
 ): Promise<ProbedMember<Served>> {
   const port = await findFreePort();
-  const flags = getProfileFlags(`${basename(dirname(home))}-${basename(home)}`);
-  const command = [...getScriptCommand(script, JSON.stringify(options), flags), `${port}`, ...args];
+  const command = getScriptCommand(
+    script,
+    getProfileName(home),
+    JSON.stringify(options),
+    `${port}`,
+    ...args,
+  );
   return new ProbedMember(`${loopback.ip}:${port}`, command, `${home}.log`);
 }
 
@@ -61,18 +76,13 @@ export async function createProbedCluster<Served extends Probes>(
   directory: string,
   ...args: string[]
 ): Promise<{ members: ProbedMember<Served>[]; client: ProbedMember<Served> }> {
-  const authority = await createAuthority({ cluster: "bench" });
-  const nodes = await planCluster(directory, 3, authority);
-  const members = await Promise.all(
-    nodes.map((options) => createProbedNode<Served>(script, options, ...args)),
-  );
-  const issued = await issueClientCertificate(authority, { cluster: "bench", name: "client" });
-  const options = {
-    addresses: nodes[0]?.members?.map(({ address }) => address),
-    credentials: { ...issued, authorities: authority.certificate },
+  const { nodes, client } = await planCluster({ directory });
+  const create = (options: object, home: string) =>
+    createProbedProcess<Served>(script, options, home, ...args);
+  return {
+    members: await Promise.all(nodes.map((options) => create(options, options.directory))),
+    client: await create(client, join(directory, "client")),
   };
-  const home = join(directory, "client");
-  return { members, client: await createProbedProcess<Served>(script, options, home, ...args) };
 }
 
 /** Waits until all members serve their probes, and one of them leads. Throws after 30 s. */
@@ -84,7 +94,7 @@ export function findLeader<One extends Member & { call(name: "isLeader"): Promis
       (answers) => members[answers.indexOf(true)],
       () => undefined,
     ),
-  ) as Promise<One>;
+  );
 }
 
 /** Waits until the members hardly use the CPU, so that no snapshot slows the next round. */

@@ -16,13 +16,13 @@ interface Settling {
 }
 
 /** Measures a new and a settled cluster at 20 puts a second, and then their nodes when idle. */
-export async function benchQuiet(progress: (line: string) => void): Promise<Row[]> {
+export async function benchQuiet(): Promise<Row[]> {
   const { rounds, roundMs } = readSettings({ roundMs: 3_000 });
   const settling = { putsMs: 7 * roundMs, idleMs: 5 * roundMs };
   const young: Results = { node: [], etcd: [] };
   const settled: Results = { node: [], etcd: [] };
   for (let round = 1; round <= rounds; round++) {
-    progress(`quiet: round ${round} of ${rounds}`);
+    console.error(`quiet: round ${round} of ${rounds}`);
     // One cluster runs at a time, because even an idle one would delay another.
     for (const name of (["node", "etcd"] as const).filter(isContending))
       await withContenders([name], async (contenders) => {

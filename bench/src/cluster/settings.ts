@@ -1,3 +1,4 @@
+import { createRow, type Figure, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
 import { type ContenderName, contenderNames } from "./contenders.js";
 
@@ -39,4 +40,26 @@ export async function repeat<Result>(
   const results: Result[] = [];
   while (results.length < rounds) results.push(await run(roundMs));
   return results;
+}
+
+/** Measures one round of a system. */
+type Measure = (durationMs: number) => Promise<number>;
+
+/** Measures Octopii and then a peer in each round. A peer that is missing has no `measure`. */
+export async function alternate(
+  figure: Omit<Figure, "samples" | "peer">,
+  measureOurs: Measure,
+  peer: { readonly name: string; readonly measure: Measure | null | undefined },
+  settings: Settings = readSettings(),
+): Promise<Row> {
+  console.error(figure.name);
+  const rounds = await repeat(settings, async (durationMs) => ({
+    ours: await measureOurs(durationMs),
+    theirs: await peer.measure?.(durationMs),
+  }));
+  return createRow({
+    ...figure,
+    samples: rounds.map(({ ours }) => ours),
+    peer: { name: peer.name, samples: rounds.flatMap(({ theirs }) => theirs ?? []) },
+  });
 }

@@ -57,7 +57,7 @@ const pauseMs = 200;
 const getRowName = ({ ours, name, peer }: Workload): string => `cluster/${ours}/${name}-vs-${peer}`;
 
 /** Compares three nodes and a remote client with a peer. */
-export async function benchCluster(progress: (line: string) => void): Promise<Row[]> {
+export async function benchCluster(): Promise<Row[]> {
   const selected = workloads.filter(
     (workload) => isSelected(getRowName(workload)) && isContending(workload.ours),
   );
@@ -69,17 +69,13 @@ export async function benchCluster(progress: (line: string) => void): Promise<Ro
     const group = selected.filter((workload) => getGroup(workload) === key);
     const { ours, peer } = group[0] as Workload;
     await withContenders([ours, peer].filter(isContending), async (contenders) => {
-      for (const workload of group) rows.push(await measure(workload, contenders, progress));
+      for (const workload of group) rows.push(await measure(workload, contenders));
     });
   }
   return rows;
 }
 
-async function measure(
-  workload: Workload,
-  contenders: Contenders,
-  progress: (line: string) => void,
-): Promise<Row> {
+async function measure(workload: Workload, contenders: Contenders): Promise<Row> {
   const { load, ours, peer, goalRatio } = workload;
   const { rounds, roundMs } = readSettings();
   const name = getRowName(workload);
@@ -109,7 +105,7 @@ async function measure(
   const costs = results
     .filter(({ contender }) => contender.members.length > 0)
     .map(({ who, cpuMs }) => `${who} ${median(cpuMs).toFixed(3)} ms`);
-  progress(`${name}: CPU time of all nodes for a call: ${costs.join(", ")}`);
+  console.error(`${name}: CPU time of all nodes for a call: ${costs.join(", ")}`);
   const getSamples = (name: ContenderName) =>
     results.find(({ who }) => who === name)?.samples ?? [];
   return createRow({
@@ -119,6 +115,6 @@ async function measure(
     ...(isContending(peer) && {
       peer: { name: findTitle(peer) ?? peer, samples: getSamples(peer) },
     }),
-    ...(goalRatio !== undefined && { goalRatio }),
+    goalRatio,
   });
 }

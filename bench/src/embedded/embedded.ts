@@ -1,6 +1,6 @@
 import { deepStrictEqual } from "node:assert";
-import { isSelected, readSettings, repeat } from "../cluster/settings.js";
-import { createRow, type Row } from "../row.js";
+import { alternate, isSelected, readSettings } from "../cluster/settings.js";
+import type { Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import type { EngineName } from "../store/rows-store.js";
 import {
@@ -25,11 +25,11 @@ const toId = (step: number): string => `order-${step % orderCount}`;
 const toCustomer = (step: number): string => `customer-${step % customerCount}`;
 
 /** Compares a request handler's reads from a single node in its process with reads from SQLite. */
-export function benchEmbedded(progress: (line: string) => void): Promise<Row[]> {
+export function benchEmbedded(): Promise<Row[]> {
   return withDirectory(async (directory) => {
     const sqlite = openSqlite(directory);
     if (sqlite === null) {
-      progress("embedded: skipped, because node:sqlite needs Node.js 22.13 or later.");
+      console.error("embedded: skipped, because node:sqlite needs Node.js 22.13 or later.");
       return [];
     }
     const rows: Row[] = [];
@@ -40,20 +40,10 @@ export function benchEmbedded(progress: (line: string) => void): Promise<Row[]> 
         for (const { ours, theirs, goals, ...workload } of listWorkloads(node, sqlite)) {
           const name = `embedded/${engine}/${workload.name}`;
           if (!isSelected(name)) continue;
-          progress(name);
-          const rounds = await repeat(readSettings({ roundMs: 400 }), async (durationMs) => ({
-            own: await time(ours, durationMs),
-            other: await time(theirs, durationMs),
-          }));
+          const figure = { name, unit: "µs", better: "less", goalRatio: goals[engine] } as const;
+          const peer = { name: sqlite.name, measure: (ms: number) => time(theirs, ms) };
           rows.push(
-            createRow({
-              name,
-              unit: "µs",
-              better: "less",
-              samples: rounds.map(({ own }) => own),
-              peer: { name: sqlite.name, samples: rounds.map(({ other }) => other) },
-              ...(goals[engine] !== undefined && { goalRatio: goals[engine] }),
-            }),
+            await alternate(figure, (ms) => time(ours, ms), peer, readSettings({ roundMs: 400 })),
           );
         }
       } finally {

@@ -42,9 +42,9 @@ export type OrdersNode = StoreNode<typeof ordersStore>;
 
 /** Starts a single node and fills it. */
 export async function startOrders(directory: string, engine: EngineName): Promise<OrdersNode> {
-  const [options] = await planCluster(join(directory, engine), 1);
+  const { nodes } = await planCluster({ directory: join(directory, engine), size: 1 });
   const node = await startNode(ordersStore, {
-    ...options,
+    ...nodes[0],
     ...(engine === "lmdb" && { engine: lmdbEngine() }),
   });
   for (let from = 0; from < orderCount; from += transactionRows) await node.commands.fill(from);

@@ -1,5 +1,5 @@
 /**
- * The counterpart of `etcd-peer sequential`. Arguments: store|typed CERTIFICATES ADDRESS...
+ * The counterpart of `etcd-peer sequential`. Arguments: store|typed, and the options of `connect()`.
  *
  * Writes one key at a time with default options, until its input is closed. Prints one line per
  * call: the outcome, the Unix time in milliseconds, and the message of an error.
@@ -9,14 +9,15 @@ import { connect as connectCore } from "@octopii/core";
 import { connect } from "@octopii/store";
 import { itemsMachine } from "../cluster/typed/items.js";
 
-const [api, certificates = "", ...addresses] = process.argv.slice(2);
+const [api, json = ""] = process.argv.slice(2);
+const options = JSON.parse(json);
 
 async function connectWriter(): Promise<() => Promise<unknown>> {
   if (api === "typed") {
-    const items = itemsMachine.client(await connectCore({ addresses, certificates }));
+    const items = itemsMachine.client(await connectCore(options));
     return () => items.put({ key: "key", value: "value" });
   }
-  const { kv } = createCoordinator(connect<typeof coordinationStore>({ addresses, certificates }));
+  const { kv } = createCoordinator(connect<typeof coordinationStore>(options));
   return () => kv.put("key", "value");
 }
 

@@ -16,27 +16,27 @@ const goals: Readonly<Record<EventName, Pick<Figure, "goal" | "goalRatio">>> = {
   partitioned: { goalRatio: 1 },
 };
 
-type Progress = (line: string) => void;
-
 /** Measures how long one sequential client cannot write when a member stops or fails. */
-export async function benchFailover(progress: Progress): Promise<Row[]> {
+export async function benchFailover(): Promise<Row[]> {
   const count = readSettings({ rounds: 7 }).rounds;
   const etcd = isContending("etcd") ? findEtcd() : null;
   const rows: Row[] = [];
   for (const event of (Object.keys(goals) as EventName[]).filter(isSelected)) {
     const obstacle = event === "partitioned" ? checkNamespaces() : null;
     if (obstacle !== null) {
-      progress(`failover, ${event}: skipped, because it needs network namespaces: ${obstacle}`);
+      console.error(
+        `failover, ${event}: skipped, because it needs network namespaces: ${obstacle}`,
+      );
       continue;
     }
-    const running = runSeries({ system: "store", event, count }, progress);
+    const running = runSeries({ system: "store", event, count });
     // A planned stop is short, and another cluster's load would dominate it. Other outages are
     // mostly waiting, so the systems run at the same time.
     if (event === "rolling")
       expectNone(countErrors(await running), "calls failed in a rolling restart");
     const [ours, theirs] = await Promise.all([
       running,
-      etcd && runSeries({ system: etcd, event, count }, progress),
+      etcd && runSeries({ system: etcd, event, count }),
     ]);
     // The events are not paired, so the ratio is that of the medians.
     const value = theirs && median(theirs.map(({ ms }) => ms));
@@ -47,13 +47,13 @@ export async function benchFailover(progress: Progress): Promise<Row[]> {
       createRow({ ...figure, samples, ...goals[event], ...(isContending("etcd") && { peer }) }),
     );
   }
-  if (isSelected("sigkill-typed")) rows.push(await measureTypedKill(count, progress));
+  if (isSelected("sigkill-typed")) rows.push(await measureTypedKill(count));
   return rows;
 }
 
 /** A typed client resends its command to the next leader, so one kill must fail no call. */
-async function measureTypedKill(count: number, progress: Progress): Promise<Row> {
-  const outages = await runSeries({ system: "typed", event: "sigkill", count }, progress);
+async function measureTypedKill(count: number): Promise<Row> {
+  const outages = await runSeries({ system: "typed", event: "sigkill", count });
   expectNone(countErrors(outages), "typed calls failed when the leader was killed");
   const samples = outages.map(({ ms }) => ms);
   return createRow({ name: "failover/sigkill-typed", unit: "ms", better: "less", samples });
@@ -63,7 +63,7 @@ function countErrors(outages: readonly Outage[]): number {
   return outages.reduce((sum, { failed, unknown }) => sum + failed + unknown, 0);
 }
 
-async function runSeries(series: Series, progress: Progress): Promise<Outage[]> {
+async function runSeries(series: Series): Promise<Outage[]> {
   const script = [process.execPath, "--import", "tsx", join(import.meta.dirname, "series.ts")];
   const [program = "", ...args] = [...(series.event === "partitioned" ? isolate : []), ...script];
   const child = spawn(program, [...args, JSON.stringify(series)], {
@@ -76,7 +76,9 @@ async function runSeries(series: Series, progress: Progress): Promise<Outage[]> 
     outages.push(outage);
     const { ms, failed, unknown, error } = outage;
     const calls = `${failed} failed, ${unknown} unknown${error === "" ? "" : ` (${error})`}`;
-    progress(`${name}: event ${outages.length} of ${series.count}, ${Math.round(ms)} ms, ${calls}`);
+    console.error(
+      `${name}: event ${outages.length} of ${series.count}, ${Math.round(ms)} ms, ${calls}`,
+    );
   });
   await once(child, "close");
   expectNone(series.count - outages.length, `events did not finish (${name})`);

@@ -18,7 +18,11 @@ const addBridge = "ip link add name hub type bridge";
 /** Returns the reason why {@link createNetwork} cannot work on this machine, or null if it can. */
 export function checkNamespaces(): string | null {
   const probe = `${addBridge} && ip link add name near type veth peer name far && nsenter -V`;
-  const [program = "", ...args] = [...isolate, "sh", "-c", probe];
+  return findProblem([...isolate, "sh", "-c", probe]);
+}
+
+/** Runs a command. Returns why it failed, or null if it succeeded. */
+export function findProblem([program = "", ...args]: readonly string[]): string | null {
   const { status, error, stderr } = spawnSync(program, args, { encoding: "utf8" });
   return status === 0 ? null : (error?.message ?? stderr.trim());
 }

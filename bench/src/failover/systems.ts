@@ -1,9 +1,10 @@
-import { join } from "node:path";
 import type { Cluster, ClusterOptions, Member } from "../cluster/cluster.js";
-import { getScriptCommand } from "../cluster/contenders.js";
+
 import { type Etcd, startEtcdCluster } from "../cluster/etcd-cluster.js";
 import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { Writer, waitUntil } from "./writer.js";
+import { getScriptCommand } from "../cluster/probed-member.js";
+import { waitFor } from "../load/timing.js";
+import { maxWaitMs, Writer } from "./writer.js";
 
 type Api = "store" | "typed";
 
@@ -24,19 +25,24 @@ export function startSystem(choice: SystemChoice, options: ClusterOptions): Prom
 }
 
 async function startOctopii(api: Api, options: ClusterOptions): Promise<System> {
-  const getCommand = (home: string) => getScriptCommand("typed/items-node.ts", home);
-  const cluster = await startOctopiiCluster({ ...options, ...(api === "typed" && { getCommand }) });
-  const client = [process.execPath, "--import", "tsx", join(import.meta.dirname, "client.ts")];
-  const addresses = cluster.members.map(({ address }) => address);
+  const script = api === "typed" ? "typed/items-node.ts" : undefined;
+  const cluster = await startOctopiiCluster({ ...options, script });
+  const connectOptions = JSON.stringify(cluster.connectOptions);
   return {
     cluster,
-    clientCommand: [...client, api, cluster.clientCertificates, ...addresses],
+    clientCommand: getScriptCommand(
+      "../failover/client.ts",
+      `failover-${api}-client`,
+      api,
+      connectOptions,
+    ),
     waitForMember: async (member) => {
       const others = await cluster.readStatuses(cluster.members.filter((one) => one !== member));
       const committed = Math.max(...others.map((status) => status?.commitIndex ?? 0));
-      await waitUntil(
+      await waitFor(
         async () => ((await cluster.readStatuses([member]))[0]?.appliedIndex ?? 0) > committed,
-        () => `${member.address} did not catch up. Its log ends with:\n${member.readLog()}`,
+        maxWaitMs,
+        () => `A member did not catch up. Its log ends with:\n${member.readLog()}`,
       );
     },
   };

@@ -1,7 +1,7 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "../load/timing.js";
 
 /** What a sequential client observed during one event. */
 export interface Outage {
@@ -13,7 +13,7 @@ export interface Outage {
   error: string;
 }
 
-const maxWaitMs = 60_000;
+export const maxWaitMs = 60_000;
 
 /** Runs a sequential client and follows its output. */
 export class Writer {
@@ -40,7 +40,7 @@ export class Writer {
   waitForWrites(count: number): Promise<void> {
     const wanted = this.#successes + count;
     const describe = () => `The client could not write. Its last error: ${this.#outage.error}`;
-    return waitUntil(() => this.#successes >= wanted, describe);
+    return waitFor(() => this.#successes >= wanted, maxWaitMs, describe);
   }
 
   close(): void {
@@ -60,13 +60,4 @@ export class Writer {
     outage[outcome === "failed" ? "failed" : "unknown"]++;
     outage.error = words.join(" ");
   }
-}
-
-/** Polls `isDone`, and throws an error with the text of `describe` after a minute. */
-export async function waitUntil(
-  isDone: () => boolean | Promise<boolean>,
-  describe: () => string,
-): Promise<void> {
-  for (const end = performance.now() + maxWaitMs; !(await isDone()); await sleep(50))
-    if (performance.now() > end) throw new Error(`Timed out after ${maxWaitMs} ms. ${describe()}`);
 }

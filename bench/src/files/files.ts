@@ -17,7 +17,6 @@ import type { NodeProbes } from "./files-process.js";
 import { createNatsCluster, natsTitle } from "./nats-cluster.js";
 
 type Caller = ProbedMember<NodeProbes>;
-type Progress = (line: string) => void;
 
 const fileMebibytes = 128;
 
@@ -35,7 +34,7 @@ const comparisons = [
 ] as const;
 
 /** Compares replicated files with the object store of NATS, and with the bare shipping lane. */
-export function benchFiles(progress: Progress): Promise<Row[]> {
+export function benchFiles(): Promise<Row[]> {
   return withDirectory(async (directory) => {
     const { members, client } = await createProbedCluster<NodeProbes>(
       "../files/files-process.ts",
@@ -56,7 +55,7 @@ export function benchFiles(progress: Progress): Promise<Row[]> {
       const leader = await findLeader([...members, client, ...(peer ? [peer] : [])]);
       const follower = members.find((member) => member !== leader) as Caller;
       const callers = { client, ...(peer && { nats: peer }), leader, follower };
-      const samples = await measure(callers, processes, directory, progress);
+      const samples = await measure(callers, processes, directory);
       return comparisons.flatMap(([name, ours, theirs, goalRatio]) => {
         if (samples[ours] === undefined) return [];
         const peerName = theirs.startsWith("nats") ? natsTitle : "the lane to one member";
@@ -80,7 +79,6 @@ async function measure(
   callers: Readonly<Record<string, Caller>>,
   processes: readonly Member[],
   directory: string,
-  progress: Progress,
 ): Promise<Record<string, number[]>> {
   const path = join(directory, "large");
   for (let left = fileMebibytes; left > 0; left--)
@@ -118,7 +116,7 @@ async function measure(
     const results = rounds.flatMap((round) => round.get(name) ?? []);
     samples[name] = results.map(({ rate }) => rate);
     const cpuMs = Math.round(median(results.map((result) => result.cpuMs)));
-    progress(`files: ${name}, CPU time of all processes per round: ${cpuMs} ms`);
+    console.error(`files: ${name}, CPU time of all processes per round: ${cpuMs} ms`);
   }
   return samples;
 }

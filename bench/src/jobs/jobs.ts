@@ -2,12 +2,13 @@ import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findTitle } from "../cluster/contenders.js";
 import { isContending, isSelected, readSettings, repeat } from "../cluster/settings.js";
+import { sendInBatches } from "../load/timing.js";
 import { createRow, median, type Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
 import { type System, startBullMq, startGraphile, startOctopii } from "./systems.js";
 
 const jobCount = readSize("OCTOPII_BENCH_JOBS", 20_000);
-const batchSize = 1_000;
+
 /** Lets the previous job's completion commit before the next latency is measured. */
 const idleMs = 20;
 
@@ -24,13 +25,13 @@ const workloads = [
 const goalRatios: Readonly<Record<string, number>> = { "jobs/throughput-vs-graphile-worker": 1 };
 
 /** Compares jobs with Graphile Worker and BullMQ. */
-export function benchJobs(progress: (line: string) => void): Promise<Row[]> {
+export function benchJobs(): Promise<Row[]> {
   const chosen = peers.filter(({ server }) => isContending(server));
   const installed = chosen.filter(({ server }) => findTitle(server) !== null);
   return withSystems([startOctopii, ...installed.map(({ start }) => start)], async (systems) => {
     const rows: Row[] = [];
     for (const { measure, ...figure } of workloads.filter(({ name }) => isSelected(name))) {
-      progress(`jobs: ${figure.name}`);
+      console.error(`jobs: ${figure.name}`);
       const rounds = await repeat(readSettings(), async (durationMs) => {
         const figures = [];
         for (const system of systems) figures.push(await measure(system, durationMs));
@@ -46,10 +47,7 @@ export function benchJobs(progress: (line: string) => void): Promise<Row[]> {
           samples: installed.includes(one) ? getSamples(1 + installed.indexOf(one)) : [],
         };
         const name = `${ours.name}-vs-${one.key}`;
-        const goalRatio = goalRatios[name];
-        rows.push(
-          createRow({ ...ours, name, peer, ...(goalRatio !== undefined && { goalRatio }) }),
-        );
+        rows.push(createRow({ ...ours, name, peer, goalRatio: goalRatios[name] }));
       }
     }
     return rows;
@@ -72,24 +70,13 @@ function withSystems(
   });
 }
 
-/** Splits `count` into batches, of which four are in flight. */
-async function inBatches(count: number, send: (size: number) => Promise<unknown>): Promise<void> {
-  let left = count;
-  const sendRest = async (): Promise<void> => {
-    while (left > 0) {
-      const size = Math.min(left, batchSize);
-      left -= size;
-      await send(size);
-    }
-  };
-  await Promise.all(Array.from({ length: 4 }, sendRest));
-}
-
 /** Times from the first enqueue until the servers have recorded the last completion. */
 async function measureThroughput(system: System): Promise<number> {
   await system.callWorker("start");
   const startedAt = performance.now();
-  await inBatches(jobCount, system.enqueue);
+  await sendInBatches({ count: jobCount, size: 1_000, inFlight: 4 }, (from, to) =>
+    system.enqueue(to - from),
+  );
   await system.callWorker(jobCount);
   while (await system.hasUnfinishedJobs()) await sleep(2);
   const perSecond = (jobCount * 1_000) / (performance.now() - startedAt);

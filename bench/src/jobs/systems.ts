@@ -1,13 +1,14 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { connect } from "@octopii/store";
 import { Queue as BullQueue } from "bullmq";
 import { makeWorkerUtils } from "graphile-worker";
-import { getScriptCommand } from "../cluster/contenders.js";
+
 import { startPostgres } from "../cluster/databases/postgres-cluster.js";
 import { startRedis } from "../cluster/databases/redis-cluster.js";
-import { getProfileFlags, startOctopiiCluster } from "../cluster/octopii-cluster.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
+import { getProfileFlags } from "../cluster/probed-member.js";
 import { postgresSettings } from "../tables/users-postgres.js";
 import type { Work } from "./work.js";
 import type { Request, Target } from "./worker.js";
@@ -45,9 +46,7 @@ function forkWorker(target: Target, closeServers: () => Promise<void>) {
 }
 
 export async function startOctopii(directory: string): Promise<System> {
-  const getCommand = (home: string): string[] =>
-    getScriptCommand("../jobs/work-node.ts", home, getProfileFlags(`jobs-${basename(home)}`));
-  const cluster = await startOctopiiCluster({ directory, getCommand });
+  const cluster = await startOctopiiCluster({ directory, script: "../jobs/work-node.ts" });
   const options = await cluster.getConnectOptions();
   const client = connect<Work>(options);
   return {

@@ -1,8 +1,7 @@
-/** A node of {@link defineWork} that runs no jobs. Its argument is the directory with its files. */
+/** A node of {@link defineWork} that runs no jobs. Its argument is its options. */
 import { startNode } from "@octopii/store";
-import { readNodeOptions } from "../cluster/node-options.js";
 import { defineWork } from "./work.js";
 
-const options = readNodeOptions(process.argv[2] ?? "");
+const options = JSON.parse(process.argv[2] ?? "");
 const node = await startNode(defineWork(), { ...options, worker: false });
 process.once("SIGTERM", () => void node.close().finally(() => process.exit()));

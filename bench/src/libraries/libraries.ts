@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { stopAll } from "../cluster/cluster.js";
 import { findLeader, waitUntilIdle } from "../cluster/probed-member.js";
 import { isSelected, readSettings } from "../cluster/settings.js";
-import type { Progress } from "../load/load-cluster.js";
 import { createRow, type Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
 import { createMembers, getTitle, type MapMember, type System } from "./systems.js";
@@ -40,20 +40,16 @@ const groups: readonly (readonly Comparison[])[] = [
 const getPrefix = ({ name, keys }: System): string => `libraries/${name}/${keys}-items`;
 
 /** Compares a leader that writes to its own replicated map with Raft libraries in Go. */
-export async function benchLibraries(progress: Progress): Promise<Row[]> {
+export async function benchLibraries(): Promise<Row[]> {
   const rows: Row[] = [];
   for (const group of groups) {
     const selected = group.filter(({ ours }) => isSelected(getPrefix(ours)));
-    rows.push(...(await withDirectory((directory) => compare(selected, directory, progress))));
+    rows.push(...(await withDirectory((directory) => compare(selected, directory))));
   }
   return rows;
 }
 
-async function compare(
-  comparisons: readonly Comparison[],
-  parent: string,
-  progress: Progress,
-): Promise<Row[]> {
+async function compare(comparisons: readonly Comparison[], parent: string): Promise<Row[]> {
   const contenders: Contender[] = [];
   try {
     for (const system of new Set(comparisons.flatMap(({ ours, peer }) => [ours, peer]))) {
@@ -62,14 +58,14 @@ async function compare(
       const members = await createMembers(system, directory);
       if (members === null) continue;
       contenders.push({ system, members, failures: 0 });
-      progress(`libraries: filling ${getTitle(system)}`);
+      console.error(`libraries: filling ${getTitle(system)}`);
       for (const member of members) member.start();
       await (await findLeader(members)).call("fill", system);
       await waitUntilIdle(members);
     }
     const rows: Row[] = [];
     for (const inFlight of [1_000, 64, 1]) {
-      const samples = await measure(contenders, inFlight, progress);
+      const samples = await measure(contenders, inFlight);
       rows.push(...comparisons.map((one) => createSpeedRow(one, inFlight, samples)));
     }
     for (const { system, failures } of contenders) {
@@ -78,8 +74,10 @@ async function compare(
     }
     return rows;
   } finally {
-    const members = contenders.flatMap((contender) => contender.members);
-    await Promise.all(members.map((member) => member.stop("SIGTERM")));
+    await stopAll(
+      contenders.flatMap(({ members }) => members),
+      "SIGTERM",
+    );
   }
 }
 
@@ -87,7 +85,6 @@ async function compare(
 async function measure(
   contenders: readonly Contender[],
   inFlight: number,
-  progress: Progress,
 ): Promise<Map<System, number[]>> {
   const run = async (contender: Contender, durationMs: number): Promise<number> => {
     const leader = await findLeader(contender.members);
@@ -97,7 +94,7 @@ async function measure(
     return inFlight === 1 ? result.p50Ms : result.perSecond;
   };
   for (const contender of contenders) {
-    progress(`libraries: warming up ${getTitle(contender.system)}, ${inFlight} in flight`);
+    console.error(`libraries: warming up ${getTitle(contender.system)}, ${inFlight} in flight`);
     await run(contender, 2 * roundMs);
   }
   const samples = new Map(contenders.map(({ system }) => [system, [] as number[]]));
@@ -122,6 +119,6 @@ function createSpeedRow(
     ...(isLatency ? { unit: "ms", better: "less" } : { unit: "calls/s", better: "more" }),
     samples: samples.get(ours) ?? [],
     peer: { name: getTitle(peer), samples: samples.get(peer) ?? [] },
-    ...(!isLatency && goalRatio !== undefined && { goalRatio }),
+    goalRatio: isLatency ? undefined : goalRatio,
   });
 }

@@ -1,9 +1,8 @@
 import { join } from "node:path";
-import { findFreePort, loopback } from "../cluster/cluster.js";
-import { createProbedNode, ProbedMember } from "../cluster/probed-member.js";
+import { findFreeAddress, loopback } from "../cluster/cluster.js";
+import { createProbedCluster, ProbedMember } from "../cluster/probed-member.js";
 import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.js";
 import { buildGoProgram, findGoPeer } from "../peers/go-peer.js";
-import { planCluster } from "../store/cluster.js";
 import type { MapProbes } from "./map-node.js";
 
 /** Only the peers in Go have `callAddress`, and only their client reads `server`. */
@@ -26,11 +25,9 @@ export function getTitle({ name, keys }: System): string {
   return `Octopii, ${name}, ${keys.toLocaleString("en")} items`;
 }
 
-const findAddress = async (): Promise<string> => `${loopback.ip}:${await findFreePort()}`;
-
 /** Returns a client of the peer whose members were created in `directory`. It has not started. */
 export async function createPeerClient(directory: string): Promise<MapMember> {
-  const address = await findAddress();
+  const address = await findFreeAddress();
   const command = [buildGoProgram("libraries", "library-peer"), "client", directory, address];
   return new ProbedMember<Probes>(address, command, join(directory, "client.log"));
 }
@@ -40,20 +37,16 @@ export async function createMembers(
   { name }: System,
   directory: string,
 ): Promise<MapMember[] | null> {
-  if (name === "typed" || name === "hand-written") {
-    const nodes = await planCluster(directory, 3);
-    return Promise.all(
-      nodes.map((options) => createProbedNode<Probes>("../libraries/map-node.ts", options, name)),
-    );
-  }
+  if (name === "typed" || name === "hand-written")
+    return (await createProbedCluster<Probes>("../libraries/map-node.ts", directory, name)).members;
   const program = findGoPeer("libraries", "library-peer");
   if (program === null) return null;
   writeSelfSignedCertificate(directory, [loopback.ip]);
   const ids = ["1", "2", "3"];
-  const raftAddresses = await Promise.all(ids.map(findAddress));
+  const raftAddresses = await Promise.all(ids.map(() => findFreeAddress()));
   return Promise.all(
     ids.map(async (id) => {
-      const address = await findAddress();
+      const address = await findFreeAddress();
       const command = [program, name, directory, address, id, ...raftAddresses];
       return new ProbedMember<Probes>(address, command, join(directory, `node-${id}.log`));
     }),

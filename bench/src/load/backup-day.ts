@@ -11,7 +11,6 @@ import { prepareWalrus } from "@octopii/walrus";
 import { cli } from "../cluster/octopii-cluster.js";
 import { createRow, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
-import type { Progress } from "./load-cluster.js";
 import { time } from "./timing.js";
 
 /** With the default `maxLagMs`, a node uploads every 2.5 s. */
@@ -82,8 +81,8 @@ function serveBucket({ objects }: MemoryDestination): Server {
 }
 
 /** Measures the commands that restore, and undo the last write of, a day of a small store. */
-export async function measureDayOfWrites(progress: Progress): Promise<Row[]> {
-  progress(`backup: uploading ${objectsPerDay / scale} log objects`);
+export async function measureDayOfWrites(): Promise<Row[]> {
+  console.error(`backup: uploading ${objectsPerDay / scale} log objects`);
   const destination = new MemoryDestination();
   const revision = await writeBackup(destination);
   const history = (await listBackups({ destination }))[0]?.history;
@@ -95,7 +94,7 @@ export async function measureDayOfWrites(progress: Progress): Promise<Row[]> {
     const account = { AWS_ACCESS_KEY_ID: "bench", AWS_SECRET_ACCESS_KEY: "bench" };
     const env = { ...process.env, ...account, OCTOPII_DIRECTORY: directory };
     const measure = async (name: string, line: string): Promise<Row> => {
-      progress(`backup: octopii ${line}`);
+      console.error(`backup: octopii ${line}`);
       const args = [cli, ...line.split(" "), bucket];
       const ms = await time(() => promisify(execFile)(process.execPath, args, { env }));
       const samples = [(factor * ms) / 1_000];

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isSelected, readSettings } from "../cluster/settings.js";
 import { createRow, type Row } from "../row.js";
-import { type LoadCluster, type Progress, withLoadCluster } from "./load-cluster.js";
+import { type LoadCluster, withLoadCluster } from "./load-cluster.js";
 import { time, waitFor } from "./timing.js";
 
 /** Rounds differ by more than a backup costs, so the ratio needs many. Each outlasts an upload. */
@@ -26,15 +26,11 @@ async function measureWrites({ client }: LoadCluster): Promise<number> {
   return (1_000 * count) / ms;
 }
 
-async function compare(
-  backedUp: LoadCluster,
-  plain: LoadCluster,
-  progress: Progress,
-): Promise<Row> {
+async function compare(backedUp: LoadCluster, plain: LoadCluster): Promise<Row> {
   const samples = { backedUp: [] as number[], plain: [] as number[] };
   // The first round warms both clusters up.
   for (let round = 0; round <= rounds; round++) {
-    progress(`backup: round ${round} of ${rounds}`);
+    console.error(`backup: round ${round} of ${rounds}`);
     samples.backedUp.push(await measureWrites(backedUp));
     const pauseMs = await time(() => waitForBackup(backedUp));
     samples.plain.push(await measureWrites(plain));
@@ -52,18 +48,18 @@ async function compare(
 }
 
 /** Measures what a continuous backup to a directory costs, and how long a restore takes. */
-export async function benchBackup(progress: Progress): Promise<Row[]> {
+export async function benchBackup(): Promise<Row[]> {
   const rows: Row[] = [];
   if (isSelected("throughput"))
     rows.push(
       await withLoadCluster({ hasBackup: true }, (backedUp) =>
-        withLoadCluster({}, (plain) => compare(backedUp, plain, progress)),
+        withLoadCluster({}, (plain) => compare(backedUp, plain)),
       ),
     );
   if (isSelected("day")) {
     // It loads the simulator, which must not be in the heap of the clients above.
     const { measureDayOfWrites } = await import("./backup-day.js");
-    rows.push(...(await measureDayOfWrites(progress)));
+    rows.push(...(await measureDayOfWrites()));
   }
   return rows;
 }

@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { readSettings } from "../cluster/settings.js";
 import { createRow, expectNone, type Row } from "../row.js";
-import { type LoadSettings, type Progress, withLoadCluster } from "./load-cluster.js";
+import { type LoadSettings, withLoadCluster } from "./load-cluster.js";
 
 const turnMs = 40;
 /** Node.js reads 32 datagrams in a turn. Loopback's large datagrams would hide that limit. */
 const udpPayloadBytes = 1_200;
 
 /** Returns the median latency of the slower follower. */
-function measureWrites(settings: LoadSettings, progress: Progress): Promise<number> {
+function measureWrites(settings: LoadSettings): Promise<number> {
   // A backlog needs longer than a call's timeout to cause failures.
   const { roundMs } = readSettings({ roundMs: 20_000 });
   const transport = settings.transport ?? "auto";
-  progress(`busy: followers on ${transport}`);
+  console.error(`busy: followers on ${transport}`);
   return withLoadCluster(settings, async ({ nodes }) => {
     await Promise.all(nodes.map((node) => node.call("catchUp")));
     // A new cluster first records which code its members run.
@@ -27,10 +27,10 @@ function measureWrites(settings: LoadSettings, progress: Progress): Promise<numb
 }
 
 /** Measures writes from both followers, while every node's process is busy with other work. */
-export async function measureBusyFollowers(progress: Progress): Promise<Row[]> {
-  const tcp = await measureWrites({ transport: "tcp" }, progress);
-  const auto = await measureWrites({ udpPayloadBytes }, progress);
-  const quic = await measureWrites({ transport: "quic", udpPayloadBytes }, progress);
+export async function measureBusyFollowers(): Promise<Row[]> {
+  const tcp = await measureWrites({ transport: "tcp" });
+  const auto = await measureWrites({ udpPayloadBytes });
+  const quic = await measureWrites({ transport: "quic", udpPayloadBytes });
   return Object.entries({ auto, quic }).map(([transport, ms]) =>
     createRow({
       name: `busy/follower-writes-${transport}`,

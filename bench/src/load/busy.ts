@@ -9,7 +9,6 @@ import {
   callRepeatedly,
   countFailures,
   type LoadCluster,
-  type Progress,
   withLoadCluster,
 } from "./load-cluster.js";
 import { listOutages } from "./outages.js";
@@ -31,15 +30,15 @@ async function busyLeader({ nodes: [leader, other], client }: LoadCluster): Prom
 }
 
 /** Measures a cluster whose nodes are busy or get too many calls, and one behind firewalls. */
-export async function benchBusy(progress: Progress): Promise<Row[]> {
+export async function benchBusy(): Promise<Row[]> {
   const rows: Row[] = [];
-  if (isSelected("application")) rows.push(...(await measureBusyApplication(progress)));
+  if (isSelected("application")) rows.push(...(await measureBusyApplication()));
   if (isSelected("leader")) rows.push(...(await withLoadCluster({}, busyLeader)));
-  if (isSelected("followers")) rows.push(...(await measureBusyFollowers(progress)));
+  if (isSelected("followers")) rows.push(...(await measureBusyFollowers()));
   if (isSelected("burst")) rows.push(...(await withLoadCluster({}, measureFailoverBurst)));
   if (isSelected("overload"))
-    rows.push(...(await withLoadCluster({}, (cluster) => overload(cluster, progress))));
-  if (isSelected("firewall")) rows.push(...(await runIsolated("recovery", progress)));
-  if (listOutages().length > 0) rows.push(...(await runIsolated("tcp-outage", progress)));
+    rows.push(...(await withLoadCluster({}, (cluster) => overload(cluster))));
+  if (isSelected("firewall")) rows.push(...(await runIsolated("recovery")));
+  if (listOutages().length > 0) rows.push(...(await runIsolated("tcp-outage")));
   return rows;
 }

@@ -29,7 +29,7 @@ export async function measureFailoverBurst(cluster: LoadCluster): Promise<Row[]>
     const burst = sendBurst(cluster, "across a failover");
     // A paused process acknowledges nothing, so no event shows that the commands have arrived.
     await sleep(250);
-    samples.push(await time(() => Promise.all([leader.kill(), burst])));
+    samples.push(await time(() => Promise.all([leader.stop("SIGKILL"), burst])));
   }
   const name = "busy/failover-under-a-burst";
   return [createRow({ name, unit: "ms", better: "less", samples, peer, goalRatio: 6 })];

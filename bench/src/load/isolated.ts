@@ -4,13 +4,12 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { checkNamespaces, isolate } from "../failover/network.js";
 import type { Row } from "../row.js";
-import type { Progress } from "./load-cluster.js";
 
 /** @param script - Prints its rows as JSON. */
-export async function runIsolated(script: string, progress: Progress): Promise<Row[]> {
+export async function runIsolated(script: string): Promise<Row[]> {
   const obstacle = checkNamespaces();
   if (obstacle !== null) {
-    progress(`${script}: skipped, because it needs network namespaces: ${obstacle}`);
+    console.error(`${script}: skipped, because it needs network namespaces: ${obstacle}`);
     return [];
   }
   const path = `${import.meta.dirname}/${script}.ts`;

@@ -12,7 +12,6 @@ import {
   type LoadNode,
   measureBytes,
   mebibyte,
-  type Progress,
   withLoadCluster,
 } from "./load-cluster.js";
 import { time } from "./timing.js";
@@ -59,7 +58,7 @@ async function measure(cluster: LoadCluster): Promise<Row[]> {
   const pickKeys = () =>
     Array.from({ length: updatesPerSecond / 20 }, () => Math.floor(Math.random() * rowCount));
   await nodes[2].call("catchUp");
-  await nodes[2].kill();
+  await nodes[2].stop("SIGKILL");
   rmSync(nodes[2].directory, { recursive: true });
   const peaks = new Peaks(nodes);
   await nodes[0].call("fill", rowCount);
@@ -99,7 +98,7 @@ async function measure(cluster: LoadCluster): Promise<Row[]> {
 }
 
 /** Measures the memory and disk of three nodes under random updates, and a new node's catch-up. */
-export function benchLarge(progress: Progress): Promise<Row[]> {
-  progress(`large: ${rowCount} rows`);
+export function benchLarge(): Promise<Row[]> {
+  console.error(`large: ${rowCount} rows`);
   return withLoadCluster({}, measure);
 }

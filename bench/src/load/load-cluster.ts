@@ -1,54 +1,41 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, openSync, readdirSync, readFileSync, statSync } from "node:fs";
+import type { ChildProcess } from "node:child_process";
+import { readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
-import {
-  createAuthority,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from "@octopii/certificates";
 import { connect, type Store } from "@octopii/store";
-import { findFreePort, type Host, loopback } from "../cluster/cluster.js";
-import { getProfileFlags } from "../cluster/octopii-cluster.js";
-import { withDirectory } from "../store/cluster.js";
+import { type Host, loopback, Member, stopAll } from "../cluster/cluster.js";
+import { getScriptCommand } from "../cluster/probed-member.js";
+import { planCluster, withDirectory } from "../store/cluster.js";
 import type { Probes } from "./load-node.js";
 import type { loadStore } from "./load-store.js";
 
-export type Progress = (line: string) => void;
 export const mebibyte: number = 2 ** 20;
 
 /** One process of {@link loadStore}, with default options. */
-export class LoadNode {
+export class LoadNode extends Member {
   readonly directory: string;
-  readonly #options: object;
-  readonly #command: readonly string[];
   readonly #calls = new Map<number, (reply: { result?: unknown; error?: string }) => void>();
   #child!: ChildProcess;
   #nextId = 0;
 
-  constructor(options: { readonly directory: string }, { commandPrefix }: Host) {
-    this.directory = options.directory;
-    const flags = ["--import", "tsx", ...getProfileFlags(basename(this.directory))];
-    const script = join(import.meta.dirname, "load-node.ts");
-    this.#options = options;
-    this.#command = [...commandPrefix, process.execPath, ...flags, script];
+  constructor(options: { readonly directory: string }, { ip, commandPrefix }: Host = loopback) {
+    const { directory } = options;
+    const command = getScriptCommand(
+      "../load/load-node.ts",
+      basename(directory),
+      JSON.stringify(options),
+    );
+    super(ip, [...commandPrefix, ...command], `${directory}.log`);
+    this.directory = directory;
   }
 
-  get pid(): number {
-    return this.#child.pid as number;
-  }
-
-  start(): void {
-    const [program = "", ...args] = [...this.#command, JSON.stringify(this.#options)];
-    const logFile = `${this.directory}.log`;
-    const log = openSync(logFile, "a");
-    this.#child = spawn(program, args, { stdio: ["ignore", log, log, "ipc"] });
-    closeSync(log);
+  /** The calls use an IPC channel, because a firewall of the benchmark would block HTTP. */
+  override start(): ChildProcess {
+    this.#child = super.start("ipc");
     this.#child.on("message", (reply: { id: number }) =>
       this.#calls.get(reply.id)?.(reply as object),
     );
-    this.#child.once("exit", () => {
-      const error = `The node has exited. Its log ends with:\n${readFileSync(logFile, "utf8").slice(-1_000)}`;
+    return this.#child.once("exit", () => {
+      const error = `The node has exited. Its log ends with:\n${this.readLog()}`;
       for (const settle of this.#calls.values()) settle({ error });
     });
   }
@@ -66,10 +53,6 @@ export class LoadNode {
       });
       this.#child.send({ id, name, input });
     }) as ReturnType<Probes[Name]>;
-  }
-
-  async kill(): Promise<void> {
-    if (this.#child.kill("SIGKILL")) await once(this.#child, "exit");
   }
 }
 
@@ -95,40 +78,20 @@ export interface LoadCluster {
 
 /** Starts three nodes, calls `run`, and stops it. */
 export function withLoadCluster<Result>(
-  { transport, udpPayloadBytes, hosts = [loopback, loopback, loopback], hasBackup }: LoadSettings,
+  { transport, udpPayloadBytes, hosts, hasBackup }: LoadSettings,
   run: (cluster: LoadCluster) => Promise<Result>,
 ): Promise<Result> {
   return withDirectory(async (directory) => {
-    const cluster = "bench";
-    const authority = await createAuthority({ cluster });
-    const authorities = authority.certificate;
-    const ports = await Promise.all(hosts.map(findFreePort));
-    const members = hosts.map(({ ip }, at) => ({ id: at + 1, address: `${ip}:${ports[at]}` }));
-    const create = async (host: Host, at: number): Promise<LoadNode> => {
-      const [id, name] = [at + 1, `node-${at + 1}`];
-      const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
-      const credentials = { ...issued, authorities };
-      const network = {
-        transport,
-        transportOptions: udpPayloadBytes === undefined ? {} : { udpPayloadBytes },
-        credentials,
-        listenAddress: `${host.ip}:${ports[at]}`,
-      };
-      const options = {
-        cluster,
-        id,
-        members,
-        backup: hasBackup ? join(directory, "backup") : undefined,
-        ...network,
-        directory: join(directory, name),
-      };
-      return new LoadNode(options, host);
+    const plan = await planCluster({ directory, hosts });
+    const settings = {
+      transport,
+      transportOptions: { udpPayloadBytes },
+      backup: hasBackup ? join(directory, "backup") : undefined,
     };
-    const nodes = (await Promise.all(hosts.map(create))) as [LoadNode, LoadNode, LoadNode];
-    const issued = await issueClientCertificate(authority, { cluster, name: "client" });
-    const addresses = members.map(({ address }) => address);
-    const connectClient = () =>
-      connect<typeof loadStore>({ addresses, credentials: { ...issued, authorities } });
+    const nodes = plan.nodes.map(
+      (options, at) => new LoadNode({ ...options, ...settings }, hosts?.[at]),
+    ) as [LoadNode, LoadNode, LoadNode];
+    const connectClient = () => connect<typeof loadStore>(plan.client);
     const client = connectClient();
     try {
       for (const node of nodes) node.start();
@@ -136,7 +99,7 @@ export function withLoadCluster<Result>(
       return await run({ directory, nodes, client, connectClient });
     } finally {
       await client.close();
-      await Promise.all(nodes.map((node) => node.kill()));
+      await stopAll(nodes, "SIGKILL");
     }
   });
 }

@@ -4,23 +4,21 @@ import { startNode } from "@octopii/store";
 import { type RoundResult, runRound } from "../cluster/load.js";
 import { type ExcessLoad, sendExcess } from "./excess-load.js";
 import { block, loadStore } from "./load-store.js";
+import { sendInBatches } from "./timing.js";
 
 const options = JSON.parse(process.argv[2] as string);
 const starting = startNode(loadStore, options);
 const slow = { timeoutMs: 900_000 };
-const pageRows = 200;
 
 /** Writes the keys below `count`, a few pages at a time. */
 async function fill(count: number): Promise<void> {
   const { commands } = await starting;
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < count) {
-      const keys = Array.from({ length: Math.min(pageRows, count - next) }, () => next++);
-      await commands.put(keys, slow);
-    }
-  };
-  await Promise.all(Array.from({ length: 4 }, write));
+  await sendInBatches({ count, size: 200, inFlight: 4 }, (from, to) =>
+    commands.put(
+      Array.from({ length: to - from }, (_, at) => from + at),
+      slow,
+    ),
+  );
 }
 
 /** Writes 100 documents of 4 KiB a second, without waiting for the earlier ones. */

@@ -9,7 +9,7 @@ import {
   measureRecovery,
   sendExcess,
 } from "./excess-load.js";
-import { callRepeatedly, countFailures, type LoadCluster, type Progress } from "./load-cluster.js";
+import { callRepeatedly, countFailures, type LoadCluster } from "./load-cluster.js";
 import { loadStore } from "./load-store.js";
 
 const durationMs = readSize("OCTOPII_BENCH_ROUND_MS", 10_000);
@@ -63,7 +63,7 @@ type Run = Awaited<ReturnType<typeof measure>>;
 type Count = Exclude<keyof Run, "shares">;
 
 /** Sends more commands than the leader can run, beside jobs and another client's cheap calls. */
-export async function overload(cluster: LoadCluster, progress: Progress): Promise<Row[]> {
+export async function overload(cluster: LoadCluster): Promise<Row[]> {
   const { nodes, client } = cluster;
   // A new cluster first records which code its members run.
   await sleep(1_500);
@@ -76,7 +76,7 @@ export async function overload(cluster: LoadCluster, progress: Progress): Promis
     for (const sender of ["client", "node"] as const)
       for (const loop of ["open", "closed"] as const) {
         const run = await measure(cluster, other, sender, { loop, capacity, durationMs });
-        progress(`busy: ${loop} loop from a ${sender}: ${JSON.stringify(run)}`);
+        console.error(`busy: ${loop} loop from a ${sender}: ${JSON.stringify(run)}`);
         runs.push(run);
       }
   } finally {

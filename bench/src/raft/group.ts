@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { Clock, Random } from "@octopii/interfaces";
-import { openRaftNode, type RaftNode, type RaftNodeOptions } from "@octopii/raft";
+import { openRaftNode, type RaftNode } from "@octopii/raft";
 import { emptyStateMachine, MemoryHub, MemoryLog, NoSnapshots } from "./memory-dependencies.js";
 import { createTurnLoop } from "./turn-loop.js";
 
@@ -24,7 +24,7 @@ export interface Group {
 }
 
 /** Opens a group and waits until its first node is the leader. */
-export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
+export async function openGroup(): Promise<Group> {
   const ids = [1, 2, 3];
   const hub = new MemoryHub();
   const initialConfiguration = {
@@ -45,7 +45,7 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
       scheduler,
       random,
     };
-    nodes.push(await openRaftNode({ id, initialConfiguration }, dependencies, options));
+    nodes.push(await openRaftNode({ id, initialConfiguration }, dependencies));
   }
   const [leader] = nodes;
   if (leader === undefined) throw new Error("no node");

@@ -1,6 +1,6 @@
-import { readSettings, repeat } from "../cluster/settings.js";
+import { alternate } from "../cluster/settings.js";
 import { buildRustPeer } from "../peers/rust-peer.js";
-import { createRow, type Row } from "../row.js";
+import type { Row } from "../row.js";
 import { openGroup, proposalsPerSecond } from "./group.js";
 
 /** openraft is fastest with many clients on one thread, and with a single client on two. */
@@ -13,21 +13,23 @@ const workloads = [
  * Benchmarks Raft alone: three nodes on one thread, with in-memory storage and network and an empty
  * state machine.
  */
-export async function benchRaft(progress: (line: string) => void): Promise<Row[]> {
-  const openraft = buildRustPeer("openraft", progress)?.();
+export async function benchRaft(): Promise<Row[]> {
+  const openraft = buildRustPeer("openraft")?.();
   const group = await openGroup();
   const rows: Row[] = [];
   try {
     for (const { inFlight, proposals, peerThreads, goalRatio } of workloads) {
       const name = `raft/proposals-${inFlight}-in-flight`;
-      progress(name);
-      const rounds = await repeat(readSettings(), async () => ({
-        ours: await proposalsPerSecond(group, inFlight, proposals),
-        theirs: await openraft?.round(`${peerThreads} ${inFlight} ${proposals}`),
-      }));
-      const samples = rounds.map(({ ours }) => ours);
-      const peer = { name: "openraft 0.10", samples: rounds.flatMap(({ theirs }) => theirs ?? []) };
-      rows.push(createRow({ name, unit: "1/s", better: "more", samples, peer, goalRatio }));
+      const measure =
+        openraft &&
+        (async () => (await openraft.ask(`${peerThreads} ${inFlight} ${proposals}`)).perSecond);
+      rows.push(
+        await alternate(
+          { name, unit: "1/s", better: "more", goalRatio },
+          () => proposalsPerSecond(group, inFlight, proposals),
+          { name: "openraft 0.10", measure },
+        ),
+      );
     }
     return rows;
   } finally {

@@ -1,9 +1,8 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { readSettings, repeat } from "../cluster/settings.js";
-import { createRow, median, type Row } from "../row.js";
+import { nextMessage } from "../cluster/cluster.js";
+import { alternate, readSettings } from "../cluster/settings.js";
+import { median, type Row } from "../row.js";
+import { withDirectory } from "../store/cluster.js";
 import type { BenchClient } from "./contender.js";
 import { grpc } from "./grpc.js";
 import { octopii } from "./octopii.js";
@@ -47,47 +46,34 @@ const workloads: readonly Workload[] = [
 ];
 
 /** Compares the typed API with @grpc/grpc-js. Each server has its own process. */
-export async function benchRpc(progress: (line: string) => void): Promise<Row[]> {
-  const certificates = mkdtempSync(join(tmpdir(), "octopii-bench-"));
+export const benchRpc = (): Promise<Row[]> => withDirectory(compare);
+
+async function compare(certificates: string): Promise<Row[]> {
   const servers: ChildProcess[] = [];
   const clients = [] as BenchClient[];
   try {
     for (const [name, contender] of Object.entries({ octopii, grpc })) {
       const server = fork(new URL("./server.ts", import.meta.url), [name, certificates]);
       servers.push(server);
-      const address = await new Promise<string>((resolve, reject) => {
-        server.once("message", resolve);
-        server.once("exit", (code) => reject(new Error(`The ${name} server exited with ${code}.`)));
-      });
+      const address = await nextMessage<string>(server);
       clients.push(await contender.connect(address, certificates));
     }
     const rows: Row[] = [];
-    for (const workload of workloads) {
-      progress(`rpc: ${workload.name}`);
-      rows.push(await runWorkload(workload, clients as [BenchClient, BenchClient]));
-    }
+    const [ours, theirs] = clients as [BenchClient, BenchClient];
+    for (const { measure, name, ...figure } of workloads)
+      rows.push(
+        await alternate(
+          { ...figure, name: `rpc/${name}` },
+          (ms) => measure(ours, ms),
+          { name: "@grpc/grpc-js", measure: (ms) => measure(theirs, ms) },
+          readSettings({ roundMs: 600 }),
+        ),
+      );
     return rows;
   } finally {
     for (const client of clients) await client.close();
     for (const server of servers) server.kill();
-    rmSync(certificates, { recursive: true });
   }
-}
-
-async function runWorkload(
-  { measure, ...figure }: Workload,
-  [client, peerClient]: readonly [BenchClient, BenchClient],
-): Promise<Row> {
-  const rounds = await repeat(readSettings({ roundMs: 600 }), async (durationMs) => ({
-    ours: await measure(client, durationMs),
-    theirs: await measure(peerClient, durationMs),
-  }));
-  return createRow({
-    ...figure,
-    name: `rpc/${figure.name}`,
-    samples: rounds.map(({ ours }) => ours),
-    peer: { name: "@grpc/grpc-js", samples: rounds.map(({ theirs }) => theirs) },
-  });
 }
 
 async function measureCalls(

@@ -1,10 +1,11 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
+import { findFreePort } from "../cluster/cluster.js";
+import { time } from "../load/timing.js";
 
 const run = promisify(execFile);
 
@@ -26,18 +27,15 @@ export async function startRsync(directory: string): Promise<Rsync> {
   writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${key}.pub`, "utf8")}`);
   const close = await startSshd(port, key);
   const shell = `ssh -F none -p ${port} -i '${key}' -o BatchMode=yes -o IdentitiesOnly=yes -o 'UserKnownHostsFile=${knownHosts}'`;
-  const time = async (from: string, to: string, flags: string[] = []): Promise<number> => {
-    const start = performance.now();
-    await run("rsync", ["--fsync", ...flags, "-e", shell, from, `127.0.0.1:${to}`]);
-    return performance.now() - start;
-  };
+  const timeCopy = (from: string, to: string, flags: string[] = []): Promise<number> =>
+    time(() => run("rsync", ["--fsync", ...flags, "-e", shell, from, `127.0.0.1:${to}`]));
   const timeLogin = (): Promise<number> =>
-    time(knownHosts, `${knownHosts}.copy`).finally(() =>
+    timeCopy(knownHosts, `${knownHosts}.copy`).finally(() =>
       rmSync(`${knownHosts}.copy`, { force: true }),
     );
   try {
     const loginMs = Math.min(await timeLogin(), await timeLogin());
-    return { copy: async (from, to, flags) => (await time(from, to, flags)) - loginMs, close };
+    return { copy: async (from, to, flags) => (await timeCopy(from, to, flags)) - loginMs, close };
   } catch (error) {
     close();
     throw error;
@@ -68,12 +66,4 @@ async function startSshd(port: number, key: string): Promise<() => void> {
     return () => void sshd.kill();
   }
   throw new Error(`sshd exited: ${output}`);
-}
-
-async function findFreePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
 }

@@ -2,6 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { nextMessage } from "../cluster/cluster.js";
 import { isSelected, readSettings } from "../cluster/settings.js";
 import { createRow, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
@@ -15,16 +16,16 @@ const { rounds } = readSettings();
 const rsyncName = "rsync --fsync over SSH";
 
 /** Sends files between two processes over TCP, alternating with rsync over SSH. */
-export function benchShippingLane(progress: (line: string) => void): Promise<Row[]> {
+export function benchShippingLane(): Promise<Row[]> {
   return withDirectory(async (directory) => {
     const rsync = await startRsync(directory).catch((error: unknown) => {
-      progress(`shipping-lane: cannot run rsync over SSH: ${String(error)}`);
+      console.error(`shipping-lane: cannot run rsync over SSH: ${String(error)}`);
       return null;
     });
     const rows: Row[] = [];
     try {
       for (const [name, measure] of Object.entries(workloads).filter(([it]) => isSelected(it))) {
-        progress(`shipping-lane: ${name}`);
+        console.error(`shipping-lane: ${name}`);
         rows.push(...(await measure(join(directory, name), rsync, await createIdentities())));
       }
       return rows;
@@ -108,11 +109,4 @@ async function transfer({ client, server }: Identities, from: string, to: string
   } finally {
     for (const child of [sender, receiver]) if (child.connected) child.disconnect();
   }
-}
-
-function nextMessage<Message>(child: ChildProcess): Promise<Message> {
-  return new Promise((resolve, reject) => {
-    child.once("message", (message) => resolve(message as Message));
-    child.once("exit", (code) => reject(new Error(`A transfer process exited with ${code}.`)));
-  });
 }

@@ -1,8 +1,7 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { NodeOptions } from "@octopii/core";
 import { createRow, type Row } from "../row.js";
-import { planCluster, readSize, withDirectory } from "./cluster.js";
+import { type PlannedNode, planCluster, readSize, withDirectory } from "./cluster.js";
 import { type EngineName, fill, type RowsNode, startRowsNode, toKey } from "./rows-store.js";
 
 const timeoutMs = 120_000;
@@ -14,14 +13,14 @@ interface Block {
 }
 
 /** Measures the longest event-loop block during a snapshot and a restore. */
-export async function benchStoreBlocking(progress: (line: string) => void): Promise<Row[]> {
+export async function benchStoreBlocking(): Promise<Row[]> {
   const count = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
   const rows: Row[] = [];
   for (const engine of ["lmdb", "memory"] as const) {
-    progress(`store: ${count} rows in ${engine}`);
+    console.error(`store: ${count} rows in ${engine}`);
     const blocks = await withDirectory((directory) => measureEngine(directory, engine, count));
     for (const [operation, { ms, faults }] of Object.entries(blocks)) {
-      progress(`store: ${operation} ${Math.round(ms)} ms, ${faults} major page faults`);
+      console.error(`store: ${operation} ${Math.round(ms)} ms, ${faults} major page faults`);
       const name = `store/longest-block-${operation}-${engine}`;
       rows.push(createRow({ name, unit: "ms", better: "less", samples: [ms], goal: 50 }));
     }
@@ -29,14 +28,15 @@ export async function benchStoreBlocking(progress: (line: string) => void): Prom
   return rows;
 }
 
-type Planned = NodeOptions & Required<Pick<NodeOptions, "members">>;
-
 async function measureEngine(
   directory: string,
   engine: EngineName,
   count: number,
 ): Promise<Record<string, Block>> {
-  const [first, second] = (await planCluster(directory, 2)) as [Planned, Planned];
+  const [first, second] = (await planCluster({ directory, size: 2 })).nodes as [
+    PlannedNode,
+    PlannedNode,
+  ];
   // A node that lists only itself creates a cluster, but must restart with a longer list to grow.
   const alone = await startRowsNode({ ...first, members: first.members.slice(0, 1) }, engine);
   await alone.queries.has(toKey(0), { timeoutMs });

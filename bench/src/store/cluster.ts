@@ -1,12 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import {
-  createAuthority,
-  type IssuedCertificate,
-  issueNodeCertificate,
-} from "@octopii/certificates";
-import type { NodeOptions } from "@octopii/core";
+import type { Member, NodeOptions } from "@octopii/core";
+import type { TlsCredentials } from "@octopii/interfaces";
+import { type ClusterOptions, findFreeAddress } from "../cluster/cluster.js";
+import { createIssuer } from "../cluster/create-issuer.js";
 
 /** Calls `run` with a new directory on the benchmarked disk, and removes it afterwards. */
 export async function withDirectory<Result>(
@@ -22,37 +19,42 @@ export async function withDirectory<Result>(
   }
 }
 
-/** Returns the options of each member of a new cluster on loopback, with mutual TLS. */
+/** The options of a new cluster with mutual TLS. */
+export interface ClusterPlan {
+  readonly nodes: readonly PlannedNode[];
+  /** The options of `connect()`. */
+  readonly client: { readonly addresses: string[]; readonly credentials: TlsCredentials };
+}
+
+export type PlannedNode = NodeOptions & {
+  readonly id: number;
+  readonly members: readonly Member[];
+  readonly directory: string;
+  readonly credentials: TlsCredentials;
+};
+
 export async function planCluster(
-  directory: string,
-  size: number,
-  issuer?: IssuedCertificate,
-): Promise<NodeOptions[]> {
+  { directory, size = 3, hosts }: ClusterOptions,
+  clientRole?: "admin",
+): Promise<ClusterPlan> {
   const cluster = "bench";
-  const authority = issuer ?? (await createAuthority({ cluster }));
-  const ports = await findFreePorts(size);
-  const members = ports.map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
-  return Promise.all(
-    members.map(async ({ id }) => ({
+  const { issueNode, issueClient } = await createIssuer(cluster);
+  const addresses = await Promise.all(
+    Array.from({ length: size }, (_, at) => findFreeAddress(hosts?.[at])),
+  );
+  const members = addresses.map((address, at) => ({ id: at + 1, address }));
+  const nodes = await Promise.all(
+    members.map(async ({ id, address }) => ({
       cluster,
       id,
       members,
+      listenAddress: address,
       directory: join(directory, `node-${id}`),
-      credentials: {
-        ...(await issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` })),
-        authorities: authority.certificate,
-      },
+      credentials: await issueNode(id),
     })),
   );
-}
-
-async function findFreePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  for (const server of servers)
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  for (const server of servers) await new Promise((resolve) => server.close(resolve));
-  return ports;
+  const client = { addresses, credentials: await issueClient(clientRole) };
+  return { nodes, client };
 }
 
 /** Reads a size from an environment variable. */

@@ -1,8 +1,7 @@
 import type { NodeOptions } from "@octopii/core";
 import { defineStore, type StoreNode, startNode, table } from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
-
-const batchRows = 1_000;
+import { sendInBatches } from "../load/timing.js";
 
 /** Pads row numbers, so that key order is numeric order. */
 export const toKey = (row: number): string => `row-${String(row).padStart(9, "0")}`;
@@ -30,13 +29,7 @@ export function startRowsNode(options: NodeOptions, engine: EngineName): Promise
 /** Writes the rows from 0 to `count`, exclusive, with values of 64 random bytes. */
 export async function fill(node: RowsNode, count: number): Promise<void> {
   const value = crypto.getRandomValues(new Uint8Array(64));
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < count) {
-      const from = next;
-      next = Math.min(count, from + batchRows);
-      await node.commands.fill({ from, to: next, value }, { timeoutMs: 120_000 });
-    }
-  };
-  await Promise.all(Array.from({ length: 8 }, write));
+  await sendInBatches({ count, size: 1_000, inFlight: 8 }, (from, to) =>
+    node.commands.fill({ from, to, value }, { timeoutMs: 120_000 }),
+  );
 }

@@ -1,4 +1,3 @@
-import { findFreePort } from "../cluster/cluster.js";
 import { findTitle } from "../cluster/contenders.js";
 import { startPostgres } from "../cluster/databases/postgres-cluster.js";
 import { runRound } from "../cluster/load.js";
@@ -11,11 +10,11 @@ import { fill, rowCount, teams, type Users, withUsersCluster } from "./users-clu
 import { fillPostgres, postgresSettings } from "./users-postgres.js";
 
 /** Measures pages and inserts on a table with three indexes, and the size of its rows. */
-export async function benchTables(progress: (line: string) => void): Promise<Row[]> {
+export async function benchTables(): Promise<Row[]> {
   const rows: Row[] = [];
-  progress(`tables: ${rowCount} rows`);
+  console.error(`tables: ${rowCount} rows`);
   if (isSelected("page-and-insert"))
-    rows.push(...(await withUsersCluster("memory", { size: 3 }, compareWithPostgres)));
+    rows.push(...(await withUsersCluster("memory", 3, compareWithPostgres)));
   // The two run at the same time, because nothing is timed.
   if (isSelected("size"))
     rows.push(...(await Promise.all([measureSize("memory"), measureSize("lmdb")])));
@@ -66,10 +65,9 @@ async function compareWithPostgres(client: Users): Promise<Row[]> {
   });
 }
 
-async function measureSize(engine: EngineName): Promise<Row> {
-  const port = await findFreePort();
-  const readBytes = async () => Number(await (await fetch(`http://127.0.0.1:${port}`)).text());
-  return withUsersCluster(engine, { size: 1, httpPorts: [port] }, async (client) => {
+function measureSize(engine: EngineName): Promise<Row> {
+  return withUsersCluster(engine, 1, async (client, [node]) => {
+    const readBytes = async () => Number(await node?.call("measureBytes"));
     const before = await readBytes();
     await fill(client);
     const samples = [((await readBytes()) - before) / rowCount];

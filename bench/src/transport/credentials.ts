@@ -1,5 +1,6 @@
-import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
+import { identifyForCluster } from "@octopii/certificates";
 import type { Identify, TlsCredentials } from "@octopii/interfaces";
+import { createIssuer } from "../cluster/create-issuer.js";
 
 /** The TLS credentials for both ends of every benchmarked connection. */
 export interface Identities {
@@ -10,11 +11,7 @@ export interface Identities {
 
 export async function createIdentities(): Promise<Identities> {
   const cluster = "bench";
-  const authority = await createAuthority({ cluster });
-  const issue = async (nodeId: number): Promise<TlsCredentials> => ({
-    ...(await issueNodeCertificate(authority, { cluster, nodeId, name: `node-${nodeId}` })),
-    authorities: authority.certificate,
-  });
-  const [server, client] = await Promise.all([issue(1), issue(2)]);
+  const { issueNode } = await createIssuer(cluster);
+  const [server, client] = await Promise.all([issueNode(1), issueNode(2)]);
   return { server, client, identify: identifyForCluster({ cluster }) };
 }

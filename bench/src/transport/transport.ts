@@ -1,6 +1,6 @@
-import { readSettings, repeat } from "../cluster/settings.js";
+import { alternate } from "../cluster/settings.js";
 import { runIsolated } from "../load/isolated.js";
-import { createRow, median, type Row } from "../row.js";
+import { median, type Row } from "../row.js";
 import { createIdentities } from "./credentials.js";
 import { openNodeTls } from "./wires/node-tls.js";
 import { openOctopii } from "./wires/octopii.js";
@@ -19,7 +19,7 @@ const workloads = [
 ] as const;
 
 /** Compares QUIC and TCP with node:tls. Both ends run in this process. */
-export async function benchTransport(progress: (line: string) => void): Promise<Row[]> {
+export async function benchTransport(): Promise<Row[]> {
   const identities = await createIdentities();
   const rows: Row[] = [];
   // Code that has seen both transports is optimized for neither, so they do not alternate.
@@ -27,20 +27,13 @@ export async function benchTransport(progress: (line: string) => void): Promise<
     const [wire, tls] = [await openOctopii(kind, identities), await openNodeTls(identities)];
     for (const { measure, ...figure } of workloads) {
       const name = `transport/${kind}-${figure.name}`;
-      progress(name);
-      const rounds = await repeat(readSettings(), async () => ({
-        ours: await measure(wire),
-        theirs: await measure(tls),
-      }));
-      const peer = { name: "node:tls", samples: rounds.map(({ theirs }) => theirs) };
-      const goal = name === "transport/quic-bulk" ? { goalRatio: 0.4 } : {};
-      rows.push(
-        createRow({ ...figure, ...goal, name, samples: rounds.map(({ ours }) => ours), peer }),
-      );
+      const goalRatio = name === "transport/quic-bulk" ? 0.4 : undefined;
+      const peer = { name: "node:tls", measure: () => measure(tls) };
+      rows.push(await alternate({ ...figure, name, goalRatio }, () => measure(wire), peer));
     }
     await Promise.all([wire.close(), tls.close()]);
   }
-  return [...rows, ...(await runIsolated("../transport/mtu", progress))];
+  return [...rows, ...(await runIsolated("../transport/mtu"))];
 }
 
 export async function measureBulk(wire: Wire): Promise<number> {

@@ -1,14 +1,12 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createAuthority, issueClientCertificate } from "@octopii/certificates";
-import { type Client, connect, type NodeOptions } from "@octopii/core";
-import { findFreePort, loopback } from "../cluster/cluster.js";
-import { getScriptCommand } from "../cluster/contenders.js";
-import { createProbedNode, findLeader, ProbedMember } from "../cluster/probed-member.js";
+import { type Client, connect } from "@octopii/core";
+import { stopAll } from "../cluster/cluster.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
+import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.js";
 import { readSettings } from "../cluster/settings.js";
 import { time, waitFor } from "../load/timing.js";
 import { createRow, median, type Row } from "../row.js";
-import { planCluster } from "../store/cluster.js";
 import type { LiveProbes } from "./live-clients.js";
 import { shopMachine } from "./shop.js";
 import type { ShopProbes } from "./shop-node.js";
@@ -33,34 +31,30 @@ const settleMs = 1_000;
 
 /** Measures what different live queries from clients cost the single node that serves them all. */
 export async function measureLiveQueries(directory: string): Promise<Row[]> {
-  const cluster = "bench";
-  const authority = await createAuthority({ cluster });
-  const [options] = (await planCluster(directory, 1, authority)) as [NodeOptions];
-  const issued = await issueClientCertificate(authority, { cluster, name: "client" });
-  const connectOptions = {
-    addresses: (options.members ?? []).map(({ address }) => address),
-    credentials: { ...issued, authorities: authority.certificate },
-  };
-  const node = await createProbedNode<ShopProbes>("../typed/shop-node.ts", options);
-  const port = await findFreePort();
-  const readers = new ProbedMember<LiveProbes>(
-    `${loopback.ip}:${port}`,
-    [...getScriptCommand("../typed/live-clients.ts", JSON.stringify(connectOptions)), String(port)],
-    join(directory, "readers.log"),
+  const cluster = await startOctopiiCluster<ShopProbes>({
+    directory,
+    size: 1,
+    script: "../typed/shop-node.ts",
+  });
+  const node = await cluster.findLeader();
+  const { connectOptions } = cluster;
+  const readers = await createProbedProcess<LiveProbes>(
+    "../typed/live-clients.ts",
+    connectOptions,
+    join(directory, "readers"),
   );
   let writer: Client | undefined;
   try {
-    node.start();
     readers.start();
-    await findLeader([node]);
+    await node.waitUntilServing();
     await node.call("fill", { command: "addUsers", count: Math.max(...queryCounts) });
-    await waitFor(() => readers.call("getArrivals").then(Boolean, () => false), 30_000);
+    await readers.waitUntilServing();
     writer = await connect(connectOptions);
     const processes = { node, readers, writer };
     return [...(await measureWrites(processes)), ...(await measureIdleCpu(processes))];
   } finally {
     await writer?.close();
-    await Promise.all([readers.stop("SIGTERM"), node.stop("SIGTERM")]);
+    await stopAll([readers, node], "SIGTERM");
   }
 }
 

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createAuthority, issueClientCertificate } from "@octopii/certificates";
-import { type Client, connect, type Member } from "@octopii/core";
-import { createProbedNode, findLeader, type ProbedMember } from "../cluster/probed-member.js";
-import { callRepeatedly, countFailures, type Progress } from "../load/load-cluster.js";
+import { type Client, connect } from "@octopii/core";
+import { stopAll } from "../cluster/cluster.js";
+import { createProbedProcess, findLeader, type ProbedMember } from "../cluster/probed-member.js";
+import { callRepeatedly, countFailures } from "../load/load-cluster.js";
 import { time, waitFor } from "../load/timing.js";
 import { createRow, type Row } from "../row.js";
 import { planCluster } from "../store/cluster.js";
@@ -29,19 +29,17 @@ const createLimitRow = (name: string, value: number, unit: string, goal: number)
   createRow({ name: `typed/${name}`, unit, better: "less", samples: [value], goal });
 
 /** Measures the heap of `count` rows, and whether routine operations disturb their cluster. */
-export async function measureOperations(
-  directory: string,
-  count: number,
-  progress: Progress,
-): Promise<Row[]> {
-  const cluster = "bench";
-  const authority = await createAuthority({ cluster });
-  const planned = await planCluster(directory, 4, authority);
-  const members = planned[0]?.members?.slice(0, 3) as Member[];
+export async function measureOperations(directory: string, count: number): Promise<Row[]> {
+  const plan = await planCluster({ directory, size: 4 }, "admin");
+  const members = plan.nodes[0]?.members.slice(0, 3);
   const nodes = await Promise.all(
-    planned.map((options) => {
+    plan.nodes.map((options) => {
       const membership = options.id === 4 ? { join: true } : { members };
-      return createProbedNode<ShopProbes>("../typed/shop-node.ts", { ...options, ...membership });
+      return createProbedProcess<ShopProbes>(
+        "../typed/shop-node.ts",
+        { ...options, ...membership },
+        options.directory,
+      );
     }),
   );
   const voters = nodes.slice(0, 3);
@@ -49,20 +47,12 @@ export async function measureOperations(
   try {
     for (const voter of voters) voter.start();
     const heap = await fill(voters, count);
-    const issued = await issueClientCertificate(authority, {
-      cluster,
-      name: "client",
-      role: "admin",
-    });
-    client = await connect({
-      addresses: members.map(({ address }) => address),
-      credentials: { ...issued, authorities: authority.certificate },
-    });
+    client = await connect({ ...plan.client, addresses: plan.client.addresses.slice(0, 3) });
     const joining = nodes[3] as ShopNode;
-    return [heap, ...(await runUnderLoad({ directory, voters, joining, client }, count, progress))];
+    return [heap, ...(await runUnderLoad({ directory, voters, joining, client }, count))];
   } finally {
     await client?.close();
-    await Promise.all(nodes.map((node) => node.stop("SIGTERM")));
+    await stopAll(nodes, "SIGTERM");
   }
 }
 
@@ -84,15 +74,6 @@ async function waitForCatchUp(node: ShopNode, leader: ShopNode, count: number): 
   if (found !== count) throw new Error(`A node has ${found} rows; expected ${count}.`);
 }
 
-/** Starts a node's process, and waits until it serves its probes. */
-async function start(node: ShopNode): Promise<void> {
-  node.start();
-  await waitFor(async () => {
-    if (!node.isRunning) throw new Error(`A node exited. Its log ends with:\n${node.readLog()}`);
-    return (await node.call("status").catch(() => null)) !== null;
-  });
-}
-
 function listOperations(
   { directory, voters, joining, client }: ShopCluster,
   leader: ShopNode,
@@ -104,14 +85,16 @@ function listOperations(
     backup: () => leader.call("backup", join(directory, "backup")),
     async "follower-restart"() {
       await follower.stop("SIGKILL");
-      await start(follower);
+      follower.start();
+      await follower.waitUntilServing();
       await waitForCatchUp(follower, leader, count);
     },
     async "new-member"() {
       const slow = { timeoutMs: 120_000 };
       // The leader's short log is still complete, so it would otherwise send no snapshot.
       await client.purgeLogAt((await leader.call("status")).address, slow);
-      await start(joining);
+      joining.start();
+      await joining.waitUntilServing();
       const { id, address } = await joining.call("status");
       await client.addVoter(id, address, slow);
       await waitForCatchUp(joining, leader, count);
@@ -119,11 +102,7 @@ function listOperations(
   };
 }
 
-async function runUnderLoad(
-  cluster: ShopCluster,
-  count: number,
-  progress: Progress,
-): Promise<Row[]> {
+async function runUnderLoad(cluster: ShopCluster, count: number): Promise<Row[]> {
   const findMax = async (read: (node: ShopNode) => Promise<number>): Promise<number> => {
     const running = [...cluster.voters, cluster.joining].filter((node) => node.isRunning);
     return Math.max(...(await Promise.all(running.map(read))));
@@ -140,7 +119,7 @@ async function runUnderLoad(
   const rows: Row[] = [];
   for (const [name, operate] of Object.entries(operations)) {
     const ms = await time(operate);
-    progress(`typed: ${name} took ${Math.round(ms)} ms`);
+    console.error(`typed: ${name} took ${Math.round(ms)} ms`);
     // An election that the operation caused can start up to two election timeouts later.
     await sleep(2_000);
     const blockMs = await takeLongestBlockMs();
@@ -148,9 +127,9 @@ async function runUnderLoad(
   }
   const calls = await stop();
   if (countFailures(calls) > 0 || (await readTerm()) > firstTerm)
-    for (const voter of cluster.voters) progress(voter.readLog());
+    for (const voter of cluster.voters) console.error(voter.readLog());
   const slowestMs = calls.reduce((max, { ms }) => Math.max(max, ms), 0);
-  progress(`typed: the slowest of ${calls.length} calls took ${Math.round(slowestMs)} ms`);
+  console.error(`typed: the slowest of ${calls.length} calls took ${Math.round(slowestMs)} ms`);
   return [
     ...rows,
     createLimitRow("elections", (await readTerm()) - firstTerm, "elections", 0),

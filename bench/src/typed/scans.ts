@@ -1,8 +1,6 @@
-import type { NodeOptions } from "@octopii/core";
-import { createProbedNode, findLeader } from "../cluster/probed-member.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
 import { readSettings, repeat } from "../cluster/settings.js";
 import { createRow, type Row } from "../row.js";
-import { planCluster } from "../store/cluster.js";
 import { commands, createShop, queries, type Scan, timeScan } from "./shop.js";
 import type { ShopProbes } from "./shop-node.js";
 
@@ -28,15 +26,19 @@ const workloads: readonly { name: string; scan: Scan; goalRatio: number }[] = [
  * so that V8 optimizes each side for its own kind of collection.
  */
 export async function measureScans(directory: string, count: number): Promise<Row[]> {
-  const [options] = (await planCluster(directory, 1)) as [NodeOptions];
-  const node = await createProbedNode<ShopProbes>("../typed/shop-node.ts", options);
+  const cluster = await startOctopiiCluster<ShopProbes>({
+    directory,
+    size: 1,
+    script: "../typed/shop-node.ts",
+  });
+  const node = await cluster.findLeader();
   const handlers = { ...commands, ...queries };
   const state = createShop();
   commands.addOrders(state, { from: 0, to: count });
   commands.addEvents(state, { from: 0, to: count });
-  node.start();
+
   try {
-    await findLeader([node]);
+    await node.waitUntilServing();
     await node.call("fill", { command: "addOrders", count });
     await node.call("fill", { command: "addEvents", count });
     const rows: Row[] = [];
@@ -61,6 +63,6 @@ export async function measureScans(directory: string, count: number): Promise<Ro
     }
     return rows;
   } finally {
-    await node.stop("SIGTERM");
+    await cluster.close();
   }
 }

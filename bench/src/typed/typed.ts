@@ -1,5 +1,4 @@
 import { isSelected } from "../cluster/settings.js";
-import type { Progress } from "../load/load-cluster.js";
 import type { Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
 import { measureLiveQueries } from "./live-queries.js";
@@ -7,20 +6,20 @@ import { measureOperations } from "./operations.js";
 import { measureScans } from "./scans.js";
 
 /** Measures a state machine of `defineStateMachine()` with a large state. */
-export async function benchTyped(progress: Progress): Promise<Row[]> {
+export async function benchTyped(): Promise<Row[]> {
   const count = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
   const rows: Row[] = [];
   if (isSelected("operations")) {
-    progress(`typed: operations with ${count} rows`);
-    rows.push(...(await withDirectory((path) => measureOperations(path, count, progress))));
+    console.error(`typed: operations with ${count} rows`);
+    rows.push(...(await withDirectory((path) => measureOperations(path, count))));
   }
   if (isSelected("scans")) {
     const scanned = Math.ceil(count / 10);
-    progress(`typed: scans of ${scanned} rows`);
+    console.error(`typed: scans of ${scanned} rows`);
     rows.push(...(await withDirectory((path) => measureScans(path, scanned))));
   }
   if (isSelected("live")) {
-    progress("typed: live queries");
+    console.error("typed: live queries");
     rows.push(...(await withDirectory(measureLiveQueries)));
   }
   return rows;

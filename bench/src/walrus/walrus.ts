@@ -1,8 +1,8 @@
 import { openWalrus, type Walrus } from "@octopii/walrus";
-import { readSettings, repeat } from "../cluster/settings.js";
+import { alternate } from "../cluster/settings.js";
 import { time } from "../load/timing.js";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
-import { createRow, type Row } from "../row.js";
+import type { Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 
 /** One writer appends `entries` of 256 bytes, `batch` at a time. Each call waits for the disk. */
@@ -19,7 +19,6 @@ interface Workload {
 const readCount = 190 * 1_024;
 
 const idleTopics = 9_000;
-const idleReadersName = `walrus/append-beside-${idleTopics}-idle-readers`;
 
 const readers = {
   async batches(log: Walrus): Promise<void> {
@@ -40,39 +39,29 @@ const workloads: readonly Workload[] = [
 ];
 
 /** Compares the log with Walrus in Rust. */
-export async function benchWalrus(progress: (line: string) => void): Promise<Row[]> {
-  const startRust = buildRustPeer("walrus", progress);
+export async function benchWalrus(): Promise<Row[]> {
+  const startRust = buildRustPeer("walrus");
   const rows: Row[] = [];
   for (const workload of workloads) {
-    const { name } = workload;
-    progress(name);
-    const rounds = await repeat(readSettings(), async () => ({
-      ours: await measureOurs(workload),
-      theirs: startRust && (await measureRust(startRust, workload)),
-    }));
-    const samples = rounds.map(({ ours }) => ours);
-    const peer = { name: "Walrus in Rust", samples: rounds.flatMap(({ theirs }) => theirs ?? []) };
-    rows.push(createRow({ name, unit: "1/s", better: "more", samples, peer }));
+    const figure = { name: workload.name, unit: "1/s", better: "more" } as const;
+    const measure = startRust && (() => measureRust(startRust, workload));
+    rows.push(
+      await alternate(figure, () => measureOurs(workload), { name: "Walrus in Rust", measure }),
+    );
   }
-  progress(idleReadersName);
+
   rows.push(await benchIdleReaders());
   return rows;
 }
 
 /** Compares an append beside waiting readers of other topics with one in a log without readers. */
-async function benchIdleReaders(): Promise<Row> {
-  const rounds = await repeat(readSettings(), async () => ({
-    beside: await measureAppendMicros(idleTopics),
-    alone: await measureAppendMicros(0),
-  }));
-  return createRow({
-    name: idleReadersName,
-    unit: "µs",
-    better: "less",
-    samples: rounds.map(({ beside }) => beside),
-    goalRatio: 1.5,
-    peer: { name: "no readers", samples: rounds.map(({ alone }) => alone) },
-  });
+function benchIdleReaders(): Promise<Row> {
+  const name = `walrus/append-beside-${idleTopics}-idle-readers`;
+  return alternate(
+    { name, unit: "µs", better: "less", goalRatio: 1.5 },
+    () => measureAppendMicros(idleTopics),
+    { name: "no readers", measure: () => measureAppendMicros(0) },
+  );
 }
 
 /** The log does not fsync, because the wait for the disk would hide the cost of the readers. */
@@ -120,8 +109,8 @@ function measureRust(start: StartRustPeer, { batch, entries, read }: Workload): 
   return withDirectory(async (directory) => {
     const peer = start(directory, "always");
     try {
-      const writeRate = await peer.round(`1 ${batch} ${entries}`);
-      return read === undefined ? writeRate : await peer.round(`read ${read} ${readCount}`);
+      const written = await peer.ask(`1 ${batch} ${entries}`);
+      return (read === undefined ? written : await peer.ask(`read ${read} ${readCount}`)).perSecond;
     } finally {
       await peer.close();
     }

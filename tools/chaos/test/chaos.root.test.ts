@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
 import { checkBuild } from "../../../packages/extensions/cli/test/support/program.js";
+import { readText } from "../../shared/files.js";
 import { type ChaosOptions, createChaosCommand } from "../command.js";
 import { faults } from "../faults.js";
 
@@ -59,7 +60,7 @@ it.for([
     expect(code, message).toBe(0);
     expect(output).toMatch(/^PASSED after .* with seed 1: /m);
     for (const line of output.match(/^Skipped .*/gm) ?? []) process.stderr.write(`${line}\n`);
-    const events = readFileSync(join(directory, "history.jsonl"), "utf8")
+    const events = readText(directory, "history.jsonl")
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line) as { kind: string; fault?: string });

@@ -1,8 +1,7 @@
-/** A node of {@link accountsStore}. Its argument is the directory with its files. */
+/** A node of {@link accountsStore}. Its argument is its options. */
 import { startNode } from "@octopii/store";
-import { readNodeOptions } from "../node-options.js";
 import { accountsStore } from "./accounts.js";
 
-await startNode(accountsStore, readNodeOptions(process.argv[2] ?? ""));
+await startNode(accountsStore, JSON.parse(process.argv[2] ?? ""));
 // Node.js writes no CPU profile if a signal ends the process.
 process.on("SIGTERM", () => process.exit());

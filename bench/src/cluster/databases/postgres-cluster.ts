@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync } from "node:fs";
 import { dirname, join } from "node:path";
 import pg from "pg";
-import { findFreePort, Member } from "../cluster.js";
+import { findFreePort, Member, stopAll } from "../cluster.js";
 import { findPostgresProgram, waitUntilReady } from "./programs.js";
 
 const unprivilegedId = 65_534;
@@ -61,7 +61,7 @@ export async function startPostgres(
     // The pool reports an error if the shutdown overtakes a connection that is closing.
     pool.on("error", () => undefined);
     // An immediate shutdown also ends each server's child processes.
-    await Promise.all(servers.map((server) => server.stop("SIGQUIT")));
+    await stopAll(servers, "SIGQUIT");
   };
   return { pool, close };
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "../../load/timing.js";
 import type { Member } from "../cluster.js";
 
 /** Debian keeps PostgreSQL's server programs off the PATH. */
@@ -9,14 +9,13 @@ export function findPostgresProgram(name = "postgres"): string {
 }
 
 /** Polls `isReady`, which may throw while the servers start. Throws after 30 s. */
-export async function waitUntilReady(
+export function waitUntilReady(
   servers: readonly Member[],
   isReady: () => Promise<boolean>,
 ): Promise<void> {
-  for (const end = performance.now() + 30_000; performance.now() < end; await sleep(100))
-    if (await isReady().catch(() => false)) return;
-  const logs = servers.map((server) => server.readLog()).join("\n");
-  throw new Error(`The servers were not ready within 30 s. Their logs end with:\n${logs}`);
+  const describe = () =>
+    `The servers' logs end with:\n${servers.map((one) => one.readLog()).join("\n")}`;
+  return waitFor(() => isReady().catch(() => false), 30_000, describe);
 }
 
 /** Returns null if the program is not installed. */

@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { findFreePort, Member } from "../cluster.js";
+import { findFreePort, Member, stopAll } from "../cluster.js";
 import { waitUntilReady } from "./programs.js";
 
 /** Starts a primary and two replicas. A write is durable when two of them have fsynced it. */
@@ -52,7 +52,7 @@ export async function startRedis(parent: string) {
 
   const close = async (): Promise<void> => {
     redis.disconnect();
-    await Promise.all(servers.map((server) => server.stop("SIGKILL")));
+    await stopAll(servers, "SIGKILL");
   };
   return { redis, port: ports[0], waitUntilDurable, close };
 }

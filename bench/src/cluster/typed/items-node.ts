@@ -1,9 +1,8 @@
-/** A node of {@link itemsMachine}. Its argument is the directory with its files. */
-import { createNode, type NodeOptions } from "@octopii/core";
-import { readNodeOptions } from "../node-options.js";
+/** A node of {@link itemsMachine}. Its argument is its options. */
+import { createNode } from "@octopii/core";
 import { itemsMachine } from "./items.js";
 
-const options = readNodeOptions(process.argv[2] ?? "") as NodeOptions;
+const options = JSON.parse(process.argv[2] ?? "");
 await createNode(options, { stateMachine: itemsMachine.create() }).start();
 // Node.js writes no CPU profile if a signal ends the process.
 process.on("SIGTERM", () => process.exit());

@@ -1,5 +1,6 @@
-import type { AddressInfo, createServer } from "node:net";
-import { connect, createServer as createTlsServer, type Server, type TLSSocket } from "node:tls";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import { connect, createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { Identities } from "../credentials.js";
 import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
@@ -29,7 +30,8 @@ export async function openNodeTls({ server, client }: Identities): Promise<Wire>
     },
     accepted,
   );
-  const port = await listen(listening);
+  await once(listening.listen(0, "127.0.0.1"), "listening");
+  const { port } = listening.address() as AddressInfo;
   const socket = connect({
     port,
     host: "127.0.0.1",
@@ -40,10 +42,7 @@ export async function openNodeTls({ server, client }: Identities): Promise<Wire>
     minVersion: "TLSv1.3",
   });
   socket.setNoDelay(true);
-  await new Promise<void>((resolve, reject) => {
-    socket.once("secureConnect", resolve);
-    socket.once("error", reject);
-  });
+  await once(socket, "secureConnect");
   return {
     bulk: (bytes) =>
       new Promise((resolve) => {
@@ -71,13 +70,7 @@ export async function openNodeTls({ server, client }: Identities): Promise<Wire>
     },
     close: async () => {
       socket.destroy();
-      await new Promise<void>((resolve) => void listening.close(() => resolve()));
+      await once(listening.close(), "close");
     },
   };
-}
-
-function listen(server: Server | ReturnType<typeof createServer>): Promise<number> {
-  return new Promise((resolve) =>
-    server.listen(0, "127.0.0.1", () => resolve((server.address() as AddressInfo).port)),
-  );
 }

@@ -1,55 +1,8 @@
-import type { Connection, Stream, Transport } from "@octopii/interfaces";
+import type { Stream } from "@octopii/interfaces";
 import { createQuicTransport, type QuicTransportOptions } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import type { Identities } from "../credentials.js";
 import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
-
-type Kind = "quic" | "tcp";
-type QuicOptions = Pick<QuicTransportOptions, "udpPayloadBytes">;
-
-function createTransport(
-  kind: Kind,
-  credentials: Identities["server"],
-  identify: Identities["identify"],
-  quic: QuicOptions,
-): Transport {
-  const options = { credentials, identify };
-  return kind === "quic"
-    ? createQuicTransport({ ...options, ...quic })
-    : createTcpTransport(options);
-}
-
-/** A pair of Octopii transports. */
-interface OctopiiPair {
-  readonly dialer: Connection;
-  readonly acceptor: Connection;
-  close(): Promise<void>;
-}
-
-async function openPair(
-  kind: Kind,
-  { server, client, identify }: Identities,
-  quic: QuicOptions,
-): Promise<OctopiiPair> {
-  const [listening, dialing] = [
-    createTransport(kind, server, identify, quic),
-    createTransport(kind, client, identify, quic),
-  ];
-  const accepted: Connection[] = [];
-  const listener = await listening.listen({
-    address: "127.0.0.1:0",
-    onConnection: (connection) => accepted.push(connection),
-  });
-  const dialer = await dialing.connect(listener.address);
-  while (accepted.length === 0) await new Promise((resolve) => setImmediate(resolve));
-  const [acceptor] = accepted;
-  if (acceptor === undefined) throw new Error("The listener accepted no connection.");
-  return {
-    dialer,
-    acceptor,
-    close: async () => void (await Promise.all([dialing.close(), listening.close()])),
-  };
-}
 
 function echo(stream: Stream): void {
   stream.onReadable = () => {
@@ -59,19 +12,28 @@ function echo(stream: Stream): void {
 }
 
 export async function openOctopii(
-  kind: Kind,
-  identities: Identities,
-  quic: QuicOptions = {},
+  kind: "quic" | "tcp",
+  { server, client, identify }: Identities,
+  quic: Pick<QuicTransportOptions, "udpPayloadBytes"> = {},
 ): Promise<Wire> {
-  const { dialer, acceptor, close } = await openPair(kind, identities, quic);
+  const create = kind === "quic" ? createQuicTransport : createTcpTransport;
+  const listening = create({ credentials: server, identify, ...quic });
+  const dialing = create({ credentials: client, identify, ...quic });
   let onBulkEnd = (): void => undefined;
-  acceptor.onStream = (stream) => {
+  const onStream = (stream: Stream): void => {
     if (stream.protocol === "echo") return echo(stream);
     stream.onReadable = () => {
       while (stream.read() !== null);
       if (stream.ended) onBulkEnd();
     };
   };
+  const { address } = await listening.listen({
+    address: "127.0.0.1:0",
+    onConnection(connection) {
+      connection.onStream = onStream;
+    },
+  });
+  const dialer = await dialing.connect(address);
   return {
     bulk: (bytes) =>
       new Promise((resolve) => {
@@ -101,6 +63,6 @@ export async function openOctopii(
         return () => void stream.write(new Uint8Array(messageBytes));
       }).finally(() => stream.end());
     },
-    close,
+    close: async () => void (await Promise.all([dialing.close(), listening.close()])),
   };
 }
