@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Row } from "../../bench/src/row.js";
 import type { Run } from "../../bench/src/run.js";
+import { readText } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { readJson } from "../shared/workspace.js";
 import { type PageRow, pageRows, readmeRows } from "./page-rows.js";
@@ -62,7 +63,7 @@ export function renderFiles(runs: Runs): Record<string, string> {
 
 /** Returns the text of a document, with a new table under each heading of `selection`. */
 function replaceTables(path: string, selection: readonly PageRow[], rows: readonly Row[]): string {
-  let text = readFileSync(join(repositoryRoot, path), "utf8");
+  let text = readText(path);
   for (const heading of new Set(selection.map((row) => row.heading))) {
     const section = new RegExp(String.raw`(# ${heading}\n(?:(?![#|]).*\n)*)(?:\|.*\n)+`);
     if (!section.test(text)) throw new Error(`${path} has no table under "${heading}".`);

@@ -1,8 +1,8 @@
 /** Reads and writes the recorded fixtures, which are in `fixtures/COMMIT/FORMAT`. */
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { listFiles } from "../shared/files.js";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { listFiles, writeFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 
 /** The contents of files, by relative path. */
@@ -29,13 +29,6 @@ export function readFiles(directory: string): Files {
 }
 
 export const readFixture = (path: string): Files => readFiles(join(fixturesDirectory, path));
-
-export function writeFiles(directory: string, files: Files): void {
-  for (const [path, bytes] of files) {
-    mkdirSync(dirname(join(directory, path)), { recursive: true });
-    writeFileSync(join(directory, path), bytes);
-  }
-}
 
 /** Returns a SHA-256 of the names and contents of all files in a directory. */
 export function hashFiles(directory: string): string {

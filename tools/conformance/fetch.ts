@@ -1,10 +1,10 @@
 /** `pnpm conformance:fetch`: downloads the test data of etcd and Porcupine from pinned releases. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
+import { createScratch } from "../shared/files.js";
 import { conformanceDirectory as directory } from "../suite/parts.js";
 
 /** A pinned release of another project. */
@@ -93,7 +93,6 @@ $OCTOPII_CONFORMANCE_DIR (default: .cache/conformance), where "pnpm test" looks 
   {},
 );
 
-const checkouts = mkdtempSync(join(tmpdir(), "octopii-upstream-"));
-process.once("exit", () => rmSync(checkouts, { recursive: true, force: true }));
+const checkouts = createScratch("upstream");
 for (const upstream of upstreams)
   fetchSuite(upstream, join(checkouts, upstream.suite), join(directory, upstream.suite));

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
+import { findProgram } from "../shared/find-program.js";
 
 interface ApiResponse {
   readonly status: number | undefined;
@@ -18,8 +19,7 @@ interface ApiResponse {
 export interface ApiServer {
   /** The path of an administrator's kubeconfig file. */
   readonly kubeconfig: string;
-  /** The options with which kubectl reaches this server, and reads no settings of the user. */
-  readonly kubectlArguments: readonly string[];
+
   /** Resolves once the server is ready. Rejects with its log if it exits or takes 150 s. */
   waitUntilReady(): Promise<void>;
   post(path: string, resource: unknown): Promise<ApiResponse>;
@@ -27,12 +27,8 @@ export interface ApiServer {
   close(): Promise<void>;
 }
 
-/** Without `programs.etcd`, `flags` must have `--etcd-servers`. */
-export async function startApiServer(
-  programs: { readonly etcd?: string; readonly apiServer: string },
-  directory: string,
-  flags: readonly string[] = [`--etcd-servers=${etcdUrl}`, "--watch-cache=false"],
-): Promise<ApiServer> {
+/** Starts the server and its etcd, with their files in `directory`. */
+export async function startApiServer(directory: string): Promise<ApiServer> {
   const token = randomUUID();
   const port = await reservePort();
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
@@ -42,10 +38,13 @@ export async function startApiServer(
   writeFileSync(kubeconfig, formatKubeconfig(port, token));
   let log = "";
   const children = [
-    ...(programs.etcd === undefined ? [] : [[programs.etcd, ...etcdArguments]]),
-    [programs.apiServer, `--secure-port=${port}`, ...apiServerArguments, ...flags],
+    ["etcd", ...etcdArguments],
+    ["kube-apiserver", `--secure-port=${port}`, ...apiServerArguments],
   ].map(([program = "", ...args]) => {
-    const child = spawn(program, args, { cwd: directory, stdio: ["ignore", "ignore", "pipe"] });
+    const child = spawn(findProgram(program) ?? program, args, {
+      cwd: directory,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
     child.stderr.on("data", (chunk) => {
       log = `${log}${chunk}`.slice(-4_000);
     });
@@ -65,7 +64,6 @@ export async function startApiServer(
   };
   return {
     kubeconfig,
-    kubectlArguments: [`--kubeconfig=${kubeconfig}`, `--cache-dir=${join(directory, "kubectl")}`],
     async waitUntilReady() {
       const end = performance.now() + 150_000;
       while ((await send("GET", "/readyz").catch(() => null))?.status !== 200) {
@@ -102,6 +100,8 @@ const etcdArguments = [
   "--listen-peer-urls=unix://peer:0",
 ];
 const apiServerArguments = [
+  `--etcd-servers=${etcdUrl}`,
+  "--watch-cache=false",
   "--bind-address=127.0.0.1",
   "--advertise-address=127.0.0.1",
   "--endpoint-reconciler-type=none",

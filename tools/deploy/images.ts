@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
-import { describeFailure, run } from "../shared/run.js";
+import { runChecked } from "../shared/run.js";
 
 const baseImage = "docker.io/library/node:24-bookworm-slim";
 
@@ -98,10 +98,7 @@ runroot = "${this.#directory}/run"
 
   /** Runs a program in a new mount namespace, so that its mounts end with it. Returns stdout. */
   async #run(program: string, ...args: string[]): Promise<string> {
-    const options = { output: "capture", timeoutMs: 1_200_000, env: this.env } as const;
-    const result = await run("unshare", ["--mount", program, ...args], options);
-    const failure = describeFailure(result);
-    if (failure !== null) throw new Error(`${program} ${args[0]}: ${failure}\n${result.output}`);
-    return result.stdout;
+    const context = { timeoutMs: 1_200_000, env: this.env };
+    return (await runChecked(context, "unshare", ["--mount", program, ...args])).stdout;
   }
 }

@@ -16,7 +16,6 @@ export interface Container {
   readonly env: readonly {
     readonly name: string;
     readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
   }[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
   readonly startupProbe: Probe;
@@ -24,35 +23,23 @@ export interface Container {
   readonly readinessProbe: Probe;
 }
 
-export interface SecretVolume {
-  readonly secretName: string;
-  readonly defaultMode: number;
-}
-
 export interface PodSpec {
   readonly terminationGracePeriodSeconds: number;
   readonly securityContext: Readonly<Record<"runAsUser" | "runAsGroup" | "fsGroup", number>>;
   readonly containers: readonly [Container];
-  readonly volumes: readonly {
-    readonly name: string;
-    readonly emptyDir?: object;
-    readonly secret?: SecretVolume;
-  }[];
+  readonly volumes: readonly unknown[];
 }
 
 export interface Resource<Spec = unknown> {
   readonly apiVersion: string;
   readonly kind: string;
-  readonly metadata: { readonly name: string };
+
   readonly spec: Spec;
 }
 
 /** The resources of a release. The types list only the fields that the tests read. */
 export interface Manifest {
-  /** The headless service. */
-  readonly Service: Resource<{ readonly publishNotReadyAddresses?: boolean }>;
   readonly StatefulSet: Resource<{
-    readonly replicas: number;
     readonly template: { readonly metadata: { readonly labels: unknown }; readonly spec: PodSpec };
   }>;
   readonly [kind: string]: Resource;

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
-import { describeFailure, run } from "../shared/run.js";
+import { runChecked } from "../shared/run.js";
 import type { ImageStore } from "./images.js";
 
 export const podmanPrograms = ["podman", "crun", "catatonit", "iptables", "ip", "docker-compose"];
@@ -59,15 +59,7 @@ export async function startPodman(images: ImageStore, directory: string): Promis
   return {
     async runScript(script, cwd) {
       const args = [`--target=${engine.pid}`, "--net", "bash", "-c", `${prelude}\n${script}`];
-      const result = await run("nsenter", args, {
-        cwd,
-        env,
-        output: "capture",
-        timeoutMs: 300_000,
-      });
-      const failure = describeFailure(result);
-      if (failure !== null) throw new Error(`${script}: ${failure}\n${result.output}`);
-      return result.stdout;
+      return (await runChecked({ cwd, env }, "nsenter", args)).stdout;
     },
     async close() {
       engine.stdin.end();

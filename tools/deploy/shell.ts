@@ -1,7 +1,7 @@
 import { symlinkSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
-import { describeFailure, run } from "../shared/run.js";
+import { runChecked } from "../shared/run.js";
 import type { ApiServer } from "./api-server.js";
 
 /** Runs a script, and returns its stdout. Rejects with its output once a command fails. */
@@ -24,9 +24,6 @@ export function createShell({ kubeconfig }: ApiServer): Shell {
   const variables = [`PATH=${toolPath}`, `HOME=${cwd}`, `KUBECONFIG=${kubeconfig}`];
   return async (script) => {
     const args = ["-i", ...variables, "bash", "-eo", "pipefail", "-c", script];
-    const result = await run("env", args, { cwd, output: "capture", timeoutMs: 300_000 });
-    const failure = describeFailure(result);
-    if (failure !== null) throw new Error(`${script}: ${failure}\n${result.output}`);
-    return result.stdout;
+    return (await runChecked({ cwd }, "env", args)).stdout;
   };
 }

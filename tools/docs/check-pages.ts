@@ -1,7 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { dirname, join, posix, resolve } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
+import { dirname, join, posix } from "node:path";
 import { checkQuic } from "../suite/check-quic.js";
 import { syntaxCheckers } from "./check-syntax.js";
 import { checkTypes } from "./check-types.js";
@@ -63,7 +62,7 @@ function readContinuedPage(page: string, texts: Readonly<Record<string, string>>
   const target = /^<!-- continues (\S+) -->$/m.exec(texts[page] ?? "")?.[1];
   if (target === undefined) return [];
   const path = posix.join(dirname(page), target);
-  return parseCodeBlocks(path, texts[path] ?? readFileSync(resolve(repositoryRoot, path), "utf8"));
+  return parseCodeBlocks(path, texts[path]);
 }
 
 /** Checks the flags of each block, and the syntax of languages other than TypeScript. */

@@ -1,3 +1,5 @@
+import { readText } from "../shared/files.js";
+
 /** A fenced code block of a Markdown file. tools/README.md describes the conventions. */
 export interface CodeBlock {
   /** The path of the Markdown file. */
@@ -34,8 +36,8 @@ const fileName = /^\/\/ ((?:[\w-]+\/)*[\w.-]+\.m?[jt]s)\n/;
 
 const countLines = (text: string): number => text.split("\n").length - 1;
 
-/** Returns the fenced code blocks of a Markdown text, in order. */
-export function parseCodeBlocks(page: string, text: string): CodeBlock[] {
+/** Returns the fenced code blocks of a Markdown file, or of another text for it, in order. */
+export function parseCodeBlocks(page: string, text = readText(page)): CodeBlock[] {
   return [...text.matchAll(fence)].map((match) => {
     const { prelude, gap = "", indent = "", info = "", body = "" } = match.groups ?? {};
     const [language = "", ...flags] = info.trim().split(/\s+/);

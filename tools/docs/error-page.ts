@@ -1,11 +1,5 @@
-/**
- * Renders the page of error codes and alarms from the docstrings of their declarations. An entry is
- * a list item of the form "- `NAME`: Meaning. Remedy: What to do."
- */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { formatMarkdown } from "../lint/markdown.js";
-import { isTypeScript, listFiles } from "../shared/files.js";
+import { isTypeScript, listFiles, readText } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 
 export const errorPagePath = "docs/reference/errors.md";
@@ -66,7 +60,7 @@ interface Entry {
 export function readSources(): Map<string, string> {
   const isSource = (path: string) => path.includes("/src/") && isTypeScript(path);
   const paths = listFiles(repositoryRoot, "packages", isSource);
-  return new Map(paths.map((path) => [path, readFileSync(join(repositoryRoot, path), "utf8")]));
+  return new Map(paths.map((path) => [path, readText(path)]));
 }
 
 /** Returns the list items that have both a meaning and a remedy. */

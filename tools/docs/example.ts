@@ -1,6 +1,7 @@
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import ts from "typescript";
+import { writeFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import type { CodeBlock } from "./code-blocks.js";
 
@@ -37,10 +38,7 @@ export function writeExamples(
       const directory = join(root, String(examples.length));
       const file = block.name ?? "unnamed-block.ts";
       const files = new Map(named).set(file, block.source);
-      for (const [name, source] of files) {
-        mkdirSync(dirname(join(directory, name)), { recursive: true });
-        writeFileSync(join(directory, name), source);
-      }
+      writeFiles(directory, files);
       const next = blocks[index + 1];
       const expectedOutput = next?.flags.includes("output") ? next.code : undefined;
       examples.push({ block, directory, file, files, expectedOutput });

@@ -8,7 +8,6 @@ export async function runExample(example: Example, timeoutMs: number): Promise<s
   const { directory, expectedOutput } = example;
   const [command, args] = prepareCommand(example, timeoutMs);
   const result = await run(command, args, {
-    output: "capture",
     timeoutMs,
     cwd: directory,
     // Loading extra CA certificates adds 100 ms to each start of Node.js.

@@ -2,11 +2,11 @@
  * `pnpm check:packages`: packs every public package and checks the tarball: its contents, its
  * manifest (publint) and its types (attw). `pnpm release:check` installs and imports it.
  */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
+import { createScratch } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { describeFailure, run } from "../shared/run.js";
 import { listPublicPackages, type Manifest, type WorkspacePackage } from "../shared/workspace.js";
@@ -26,7 +26,7 @@ async function runCheck(
   args: readonly string[],
   cwd: string,
 ): Promise<string[]> {
-  const result = await run(command, args, { output: "capture", timeoutMs, cwd });
+  const result = await run(command, args, { timeoutMs, cwd });
   const reason = describeFailure(result);
   return reason === null ? [] : [`${label}: ${reason}\n${result.output.trim()}`];
 }
@@ -55,8 +55,7 @@ async function checkPackage(pkg: WorkspacePackage, scratch: string): Promise<str
   ];
 }
 
-const scratch = mkdtempSync(join(tmpdir(), "octopii-packages-"));
-process.once("exit", () => rmSync(scratch, { recursive: true, force: true }));
+const scratch = createScratch("packages");
 
 const packages = listPublicPackages(repositoryRoot);
 const queue = [...packages];

@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { createScratch } from "../shared/files.js";
 import { buildSimulator } from "../sim/build-simulator.js";
 import { getTestFolder, type Mutant } from "./mutant.js";
 import { createSandbox, withMutant } from "./sandbox.js";
@@ -37,8 +37,7 @@ export async function runMutants(
   range: SeedRange,
   onResult: (result: MutantResult) => void,
 ): Promise<MutantResult[]> {
-  const root = mkdtempSync(join(tmpdir(), "octopii-mutation-"));
-  process.once("exit", () => rmSync(root, { recursive: true, force: true }));
+  const root = createScratch("mutation");
   const needsSimulator = mutants.some(({ profile }) => profile !== undefined);
   const sandboxes: Sandbox[] = [];
   while (sandboxes.length < Math.min(availableParallelism(), mutants.length)) {

@@ -54,7 +54,6 @@ async function simulate(
   const options = { ...range, profile, json, workers: 1, shrink: 0, repeat: 0, watchdog: 30 };
   const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const { output } = await run(process.execPath, [program, "--until-failure", ...args], {
-    output: "capture",
     timeoutMs,
   });
   if (!existsSync(json)) throw new Error(`The simulator wrote no result:\n${output}`);

@@ -86,7 +86,7 @@ async function runTests(
   const { output, timedOut, elapsedMs } = await run(
     "vitest",
     ["run", ...args, "--maxWorkers=1", "--reporter=json", `--outputFile=${reportFile}`],
-    { output: "capture", timeoutMs, cwd: sandbox },
+    { timeoutMs, cwd: sandbox },
   );
   const files: readonly FileReport[] = existsSync(reportFile)
     ? JSON.parse(readFileSync(reportFile, "utf8")).testResults

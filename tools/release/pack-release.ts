@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
+import { runStep } from "../shared/run.js";
 import {
   listPublicPackages,
   type Manifest,
@@ -8,7 +9,6 @@ import {
   type WorkspacePackage,
 } from "../shared/workspace.js";
 import { repositoryUrlVariable } from "./repository-url.js";
-import { runStep } from "./run-step.js";
 import { readGitHead, stagingFolder } from "./stage-package.js";
 import type { Tarball } from "./upload.js";
 

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { parseCodeBlocks } from "../docs/code-blocks.js";
 
 /** The first example of a package's README. */
@@ -11,7 +10,7 @@ export interface Example {
 
 /** Reads the install line, and the first `ts` or `sh` block after it. */
 export function readExample(path: string): Example {
-  const [install, example] = parseCodeBlocks(path, readFileSync(path, "utf8")).filter(
+  const [install, example] = parseCodeBlocks(path).filter(
     ({ language }) => language === "ts" || language === "sh",
   );
   const names = /^npm install (.+)/.exec(install?.code ?? "")?.[1];

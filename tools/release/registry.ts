@@ -5,9 +5,9 @@ import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { delimiter, join } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
+import { runStep } from "../shared/run.js";
 import { readJson } from "../shared/workspace.js";
 import { placeholderUrl } from "./inspect-published.js";
-import { runStep } from "./run-step.js";
 import { locateTool } from "./tools.js";
 
 /** A Verdaccio on a loopback port. It runs until this process exits. */

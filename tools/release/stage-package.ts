@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { findReachableFiles } from "../lint/tarball-contents.js";
+import { readText } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import type { Manifest, WorkspacePackage } from "../shared/workspace.js";
 
@@ -39,7 +40,7 @@ export function stagePackage(
     for (const [source, path] of pages) write(path, rewriteLinks(source, path, pages));
   } else {
     const tag = `v${manifest.version}`;
-    write("README.md", linkToRepository(readPage(readme), packagePath, repositoryUrl, tag));
+    write("README.md", linkToRepository(readText(readme), packagePath, repositoryUrl, tag));
   }
   const fields = {
     files: ["dist", "docs"],
@@ -84,14 +85,10 @@ export function linkToRepository(page: string, folder: string, url: string, tag:
   });
 }
 
-function readPage(source: string): string {
-  return readFileSync(join(repositoryRoot, source), "utf8");
-}
-
 /** Maps the repository paths of a README and its linked pages to their paths in the package. */
 function selectPages(readme: string): Map<string, string> {
   const pages = new Map<string, string>();
-  for (const [, , , file] of readPage(readme).matchAll(codeOrLink)) {
+  for (const [, , , file] of readText(readme).matchAll(codeOrLink)) {
     if (!file?.endsWith(".md")) continue;
     const source = posix.join(posix.dirname(readme), file);
     pages.set(source, source.startsWith("docs/") ? source : `docs/${source}`);
@@ -101,7 +98,7 @@ function selectPages(readme: string): Map<string, string> {
 
 /** Points a page's links at the packaged pages. A link to any other file becomes plain text. */
 function rewriteLinks(source: string, path: string, pages: ReadonlyMap<string, string>): string {
-  return readPage(source).replace(codeOrLink, (match, code, label, file, anchor = "") => {
+  return readText(source).replace(codeOrLink, (match, code, label, file, anchor = "") => {
     if (code !== undefined) return match;
     const linked = posix.join(posix.dirname(source), file);
     const packaged = pages.get(linked);

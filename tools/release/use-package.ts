@@ -11,10 +11,10 @@ import { delimiter, dirname, join } from "node:path";
 import { excludeMissingBinaries } from "../install/run-yarn.js";
 import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
+import { runStep } from "../shared/run.js";
 import { listEntries, readJson, type WorkspacePackage } from "../shared/workspace.js";
 import { inspectPublished } from "./inspect-published.js";
 import { type Example, readExample } from "./read-example.js";
-import { runStep } from "./run-step.js";
 import { locateTool, type NodeVersion, nodeVersions } from "./tools.js";
 
 /** What npm installs for one package, including its dependencies. */

@@ -1,13 +1,12 @@
 /** `pnpm release:version`: turns the changesets into a version and changelogs. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
-import { isDocument, listFiles } from "../shared/files.js";
+import { isDocument, listFiles, readText } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
-import { scriptCommand } from "../shared/run.js";
+import { runStep, scriptCommand } from "../shared/run.js";
 import { type Manifest, readJson } from "../shared/workspace.js";
 import { removeUnpublishedNote } from "./remove-unpublished-note.js";
-import { runStep } from "./run-step.js";
 
 parseCommandLine(
   `Usage: pnpm release:version
@@ -18,7 +17,7 @@ unpublished. Commits nothing.`,
 );
 
 for (const path of listFiles(repositoryRoot, ".", isDocument)) {
-  const page = readFileSync(join(repositoryRoot, path), "utf8");
+  const page = readText(path);
   const updated = removeUnpublishedNote(path, page);
   if (updated !== page) writeFileSync(join(repositoryRoot, path), updated);
 }

@@ -1,5 +1,15 @@
-import { readdirSync, statSync } from "node:fs";
-import { join, relative, sep } from "node:path";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, relative, resolve, sep } from "node:path";
+import { repositoryRoot } from "./root.js";
 
 const ignoredFolders = new Set([
   "node_modules",
@@ -38,6 +48,29 @@ export function listFiles(
   };
   if (statSync(start, { throwIfNoEntry: false })?.isDirectory()) visit(start);
   return found.sort();
+}
+
+/** Returns the text of a file. A relative path starts at the repository's root. */
+export function readText(...path: string[]): string {
+  return readFileSync(resolve(repositoryRoot, ...path), "utf8");
+}
+
+/** Writes files by their relative paths, and creates their folders. */
+export function writeFiles(
+  directory: string,
+  files: Iterable<readonly [string, string | Uint8Array]>,
+): void {
+  for (const [path, content] of files) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), content);
+  }
+}
+
+/** Creates a temporary directory, which is removed when this process exits. */
+export function createScratch(name: string): string {
+  const directory = mkdtempSync(join(tmpdir(), `octopii-${name}-`));
+  process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 /** Whether a path is a TypeScript source file rather than a declaration file. */

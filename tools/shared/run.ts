@@ -17,8 +17,8 @@ export interface RunResult {
 
 /** Options for {@link run}. */
 export interface RunOptions {
-  /** `capture` collects the output. `stderr` forwards both streams to this process's stderr. */
-  readonly output: "capture" | "stderr";
+  /** `capture`, the default, collects the output. `stderr` forwards both streams to this process's stderr. */
+  readonly output?: "capture" | "stderr";
   /** After this time the command's process group receives SIGTERM, and later SIGKILL. */
   readonly timeoutMs: number;
   readonly cwd?: string;
@@ -102,7 +102,7 @@ export function run(
   if (stopping) return new Promise(() => undefined);
   const started = performance.now();
   const stdio: StdioOptions =
-    options.output === "capture" ? ["ignore", "pipe", "pipe"] : ["ignore", 2, 2];
+    options.output === "stderr" ? ["ignore", 2, 2] : ["ignore", "pipe", "pipe"];
   const child = spawn(command, args, {
     cwd: options.cwd ?? repositoryRoot,
     env: { ...createToolEnvironment(), ...options.env },
@@ -151,4 +151,28 @@ export function describeFailure(result: RunResult): string | null {
   if (result.signal !== null) return `was killed by ${result.signal}`;
   if (result.code === null) return "could not be started";
   return result.code === 0 ? null : `exit code ${result.code}`;
+}
+
+/** Where a command runs, and for how long at most. Default: five minutes. */
+export type Context = Partial<Pick<RunOptions, "cwd" | "env" | "timeoutMs">>;
+
+/** Runs a command that must succeed. Rejects with its output if it fails. */
+export async function runChecked(
+  context: Context,
+  command: string,
+  args: readonly string[],
+): Promise<RunResult> {
+  const result = await run(command, args, { timeoutMs: 300_000, ...context });
+  const reason = describeFailure(result);
+  if (reason === null) return result;
+  throw new Error(`${[command, ...args].join(" ")}: ${reason}\n${result.output.trim()}`);
+}
+
+/** Like {@link runChecked}, but returns only the output. */
+export async function runStep(
+  context: Context,
+  command: string,
+  ...args: string[]
+): Promise<string> {
+  return (await runChecked(context, command, args)).output;
 }

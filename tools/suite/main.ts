@@ -1,14 +1,10 @@
-/** `pnpm test` and the other tiers: runs the parts of one in order, and adds up their counts. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
+import { createScratch } from "../shared/files.js";
 import { formatSeconds, formatTally, reportTally } from "../shared/tally.js";
 import { tiers } from "./parts.js";
 import { runPart } from "./run-part.js";
 
-const directory = mkdtempSync(join(tmpdir(), "octopii-test-"));
-process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
+const directory = createScratch("test");
 // The scripts in package.json pass the tier first. The help text below depends on it.
 const tier = process.argv[2] === "--tier" ? (process.argv[3] ?? "") : "fast";
 const parts = tiers[tier]?.(directory) ?? exitWithUsageError(`Unknown tier "${tier}".`);

@@ -1,13 +1,15 @@
 /** Runs Windows' Node.js under Wine, in a copy of the built packages. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { parse } from "yaml";
+import { readText } from "../shared/files.js";
 import { findProgram } from "../shared/find-program.js";
+import { registryEnv } from "../shared/registry.js";
 import { repositoryRoot } from "../shared/root.js";
-import { describeFailure, run } from "../shared/run.js";
+import { run, runStep } from "../shared/run.js";
 import { listPackages } from "../shared/workspace.js";
 
 const nodeVersion = "22.24.0";
@@ -22,7 +24,7 @@ const overrides = { vite: "7.3.8", esbuild: "0.21.5", rollup: "npm:@rollup/wasm-
 
 /** Lists the npm packages to install, in the versions that the repository uses. */
 function listDependencies(): Record<string, string> {
-  const { catalog } = parse(readFileSync(join(repositoryRoot, "pnpm-workspace.yaml"), "utf8"));
+  const { catalog } = parse(readText("pnpm-workspace.yaml"));
   const names = listPackages(repositoryRoot)
     .flatMap(({ manifest }) => Object.keys(manifest.dependencies ?? {}))
     .filter((name) => name in catalog);
@@ -59,14 +61,13 @@ export class Wine {
     const manifest = { type: "module", dependencies: listDependencies(), overrides };
     writeFileSync(join(this.directory, "package.json"), JSON.stringify(manifest));
     const flags = ["--os=win32", "--cpu=x64", "--force", "--ignore-scripts", "--no-audit"];
-    const result = await run("npm", ["install", "--prefer-offline", ...flags], {
-      cwd: this.directory,
-      env: { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS },
-      output: "capture",
-      timeoutMs,
-    });
-    if (result.code !== 0)
-      throw new Error(`npm install failed (${describeFailure(result)}):\n${result.output}`);
+    await runStep(
+      { cwd: this.directory, env: registryEnv, timeoutMs },
+      "npm",
+      "install",
+      "--prefer-offline",
+      ...flags,
+    );
     this.#copyRepository();
     // Node.js refuses to start on the version that Wine 8 reports by default.
     await this.#run(["winecfg", "-v", "win10"]);
@@ -81,7 +82,7 @@ export class Wine {
   async stop(): Promise<void> {
     const program = findProgram("wineserver") ?? "wineserver";
     for (const flag of ["--kill", "--wait"])
-      await run(program, [flag], { env: this.#env, output: "capture", timeoutMs });
+      await run(program, [flag], { env: this.#env, timeoutMs });
   }
 
   /** Wine hides symbolic links, so Node.js cannot resolve modules in pnpm's layout. */

@@ -1,12 +1,10 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, it } from "vitest";
 import { createRow } from "../../../bench/src/row.js";
-import { repositoryRoot } from "../../shared/root.js";
+import { readText } from "../../shared/files.js";
 import { readRuns, renderFiles } from "../render-results.js";
 
 it.each(Object.entries(renderFiles(readRuns())))("%s has the committed results", (path, text) => {
-  const committed = readFileSync(join(repositoryRoot, path), "utf8");
+  const committed = readText(path);
   expect(committed, "It is stale. Run pnpm bench:page").toBe(text);
 });
 

@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listEntries, listPublicPackages, type WorkspacePackage } from "../../shared/workspace.js";
 
@@ -11,7 +11,7 @@ function readChunks({ directory, manifest }: WorkspacePackage): string[] {
   const paths = new Set(listEntries(manifest).map(({ file }) => join(directory, file)));
   const chunks: string[] = [];
   for (const path of paths) {
-    const chunk = readFileSync(path, "utf8");
+    const chunk = readText(path);
     chunks.push(chunk);
     for (const match of chunk.matchAll(/(?<=(?:from |import[ (])")\.[^"]+\.js(?=")/g))
       paths.add(join(path, "..", match[0]));

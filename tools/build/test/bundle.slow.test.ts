@@ -1,12 +1,11 @@
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { build } from "tsup";
-import { expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { locatePackage } from "../../shared/workspace.js";
+import { bundleProgram } from "./bundle-program.js";
 
 const locate = (name: string): string =>
   JSON.stringify(join(locatePackage(repositoryRoot, name), "dist/index.js"));
@@ -28,24 +27,9 @@ await Promise.all([client.close(), server.close()]);
 `;
 
 it("falls back to TCP in a bundle, which lacks the native QUIC binary", async () => {
-  const outDir = mkdtempSync(join(tmpdir(), "octopii-bundle-"));
-  onTestFinished(() => rmSync(outDir, { recursive: true }));
-  const source = join(outDir, "source.mjs");
-  writeFileSync(source, program);
-  await build({
-    config: false,
-    silent: true,
-    entry: { bundle: source },
-    outDir,
-    outExtension: () => ({ js: ".mjs" }),
-    format: "esm",
-    target: "node20",
-    splitting: false,
-    noExternal: [/./],
-  });
+  const outDir = createTestDirectory({ "source.mjs": program });
+  const bundle = await bundleProgram(join(outDir, "source.mjs"), outDir, { noExternal: [/./] });
   // pnpm sets NODE_PATH, through which the bundle would find the binary.
-  const { stdout } = await promisify(execFile)(process.execPath, [join(outDir, "bundle.mjs")], {
-    env: {},
-  });
+  const { stdout } = await promisify(execFile)(process.execPath, [bundle], { env: {} });
   expect(stdout).toBe(`${"QUIC is unavailable; using TCP\n".repeat(2)}n1\n`);
 });

@@ -1,22 +1,22 @@
 /** Other tests load one copy of each private package. These load several, as in production. */
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { Writable } from "node:stream";
 import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
-import { build } from "tsup";
-import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { readText } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPackages, locatePackage } from "../../shared/workspace.js";
+import { bundleProgram } from "./bundle-program.js";
 
 type Copy = typeof import("../../../packages/internal/common/src/index.js") &
   typeof import("../../../packages/internal/system/src/index.js");
 
-const scratch = mkdtempSync(join(tmpdir(), "octopii-copies-"));
-afterAll(() => rmSync(scratch, { recursive: true }));
+const scratch = createSuiteDirectory();
 
 const locate = (name: string): string => join(locatePackage(repositoryRoot, name), "dist/index.js");
 
@@ -26,16 +26,7 @@ async function loadCopy(): Promise<Copy> {
   const source = join(outDir, "source.mjs");
   const files = ["common", "system"].map((name) => JSON.stringify(locate(name)));
   writeFileSync(source, files.map((file) => `export * from ${file};`).join("\n"));
-  await build({
-    config: false,
-    silent: true,
-    entry: { copy: source },
-    outDir,
-    outExtension: () => ({ js: ".mjs" }),
-    format: "esm",
-    target: "node20",
-  });
-  return import(pathToFileURL(join(outDir, "copy.mjs")).href);
+  return import(pathToFileURL(await bundleProgram(source, outDir)).href);
 }
 
 const [first, second] = await Promise.all([loadCopy(), loadCopy()]);
@@ -141,7 +132,7 @@ it("finds no module state in a private package that is neither shared nor listed
     if (!manifest.private || folder === "typed-state") continue;
     const files = readdirSync(join(directory, "src"), { recursive: true, encoding: "utf8" });
     for (const file of files.filter((name) => name.endsWith(".ts"))) {
-      const source = readFileSync(join(directory, "src", file), "utf8");
+      const source = readText(directory, "src", file);
       for (const [, variable, constant] of source.matchAll(moduleState))
         found.push(`${folder}: ${variable ?? constant}`);
     }

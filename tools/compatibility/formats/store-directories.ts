@@ -16,14 +16,8 @@ import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js
 import { noopLogger } from "../../../packages/internal/common/src/index.js";
 import { systemClock } from "../../../packages/internal/system/src/index.js";
 import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
-import {
-  type Files,
-  type Format,
-  packMessages,
-  readFiles,
-  unpackMessages,
-  writeFiles,
-} from "../fixture.js";
+import { writeFiles } from "../../shared/files.js";
+import { type Files, type Format, packMessages, readFiles, unpackMessages } from "../fixture.js";
 import { defineLedger, richValue, rowKeys } from "../ledger.js";
 import {
   copyDisk,

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeEach, expect, it } from "vitest";
 import { findBaseline } from "../upgrade/find-baseline.js";
 
 let root: string;
@@ -23,11 +23,9 @@ function release(tag: string) {
 }
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), "octopii-baseline-"));
+  root = createTestDirectory();
   git("init");
 });
-
-afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 it("selects the highest release before HEAD, or that of HEAD once a file has changed", () => {
   const tags = ["v0.9.0", "v0.10.0", "v0.11.0-rc.1", "v0.11.0", "v0.12.0"].map(release);

@@ -1,7 +1,7 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { describe, expect, it } from "vitest";
 import {
   checksumsFile,
   fixturesDirectory,
@@ -41,9 +41,7 @@ it("has a checksum for each folder, and keeps the folders of earlier releases", 
 });
 
 it("records a commit once, with its checksum", async () => {
-  const root = mkdtempSync(join(tmpdir(), "octopii-fixtures-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  writeFileSync(join(root, checksumsFile), "{}");
+  const root = createTestDirectory({ [checksumsFile]: "{}" });
   const record = (byte: number) => {
     const files = new Map([["file", Uint8Array.of(byte)]]);
     return recordRelease(

@@ -1,14 +1,12 @@
-// Data that is too old to open. Each folder is named after the commit that wrote it.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
 import { keyValueStore, recoverCluster, restoreBackup } from "../../../packages/core/src/index.js";
 import { createStoreNode } from "../../../packages/extensions/store/src/index.js";
 import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
 import { startRaftServer } from "../../../packages/raft-server/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { encodeText, type Files, hashFiles, readFixture, writeFiles } from "../fixture.js";
+import { writeFiles } from "../../shared/files.js";
+import { encodeText, type Files, hashFiles, readFixture } from "../fixture.js";
 import { startTable, typedTable } from "../formats/nodes.js";
 import { defineLedger } from "../ledger.js";
 import {
@@ -74,8 +72,7 @@ it.each([
   ["b629e5de", "log", "b5d97591"],
   ["b5d97591", "log", "b5d97591"],
 ])("refuses an LMDB store of %s by its %s, and names %s", async (commit, part, named) => {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-refused-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = createTestDirectory();
   const files = readFixture(`refused/${commit}/lmdb-directory`);
   writeFiles(
     directory,

@@ -1,10 +1,10 @@
 // Runs the packed packages of the last release and of the working tree in one cluster.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeAll, expect, it } from "vitest";
 import type { BackupHistory } from "../../../packages/extensions/backup/src/index.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { findBaseline } from "../upgrade/find-baseline.js";
@@ -14,7 +14,7 @@ import { MixedCluster } from "../upgrade/mixed-cluster.js";
 import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.js";
 
 const baseline = findBaseline(repositoryRoot);
-const projects = mkdtempSync(join(tmpdir(), "octopii-upgrade-"));
+const projects = createSuiteDirectory();
 const oldRelease = join(projects, "old");
 const newRelease = join(projects, "new");
 
@@ -22,8 +22,6 @@ beforeAll(async () => {
   await installRelease(oldRelease, baseline.commit);
   await installRelease(newRelease);
 }, 1_200_000);
-
-afterAll(() => rmSync(projects, { recursive: true, force: true }));
 
 it.for(["typed", "store", "lmdb"])(
   `upgrades the %s ledger from ${baseline.name} under load`,

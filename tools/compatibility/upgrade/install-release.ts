@@ -3,8 +3,9 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { extract } from "tar";
+import { registryEnv } from "../../shared/registry.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { describeFailure, run } from "../../shared/run.js";
+import { runStep } from "../../shared/run.js";
 
 const packages = ["core", "store", "store-lmdb", "cli"];
 
@@ -15,12 +16,12 @@ const packages = ["core", "store", "store-lmdb", "cli"];
  */
 export async function installRelease(project: string, commit?: string): Promise<void> {
   if (commit === undefined) {
-    await runStep(repositoryRoot, "pnpm", "install-into", project, ...packages);
+    await runIn(repositoryRoot, "pnpm", "install-into", project, ...packages);
   } else {
     const cache = join(repositoryRoot, ".cache/releases", [commit, ...packages].join("+"));
     if (!existsSync(cache)) await packCommit(commit, cache);
     cpSync(cache, project, { recursive: true });
-    await runStep(project, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund");
+    await runIn(project, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund");
   }
   cpSync(join(import.meta.dirname, "application"), project, { recursive: true });
 }
@@ -32,11 +33,11 @@ async function packCommit(commit: string, cache: string): Promise<void> {
     const file = join(root, "source.tar");
     const source = join(root, "source");
     const project = join(root, "project");
-    await runStep(repositoryRoot, "git", "archive", "--output", file, commit);
+    await runIn(repositoryRoot, "git", "archive", "--output", file, commit);
     mkdirSync(source);
     await extract({ file, cwd: source });
-    await runStep(source, "pnpm", "install", "--frozen-lockfile", "--prefer-offline");
-    await runStep(source, "pnpm", "install-into", project, ...packages);
+    await runIn(source, "pnpm", "install", "--frozen-lockfile", "--prefer-offline");
+    await runIn(source, "pnpm", "install-into", project, ...packages);
     // The rename keeps an interrupted copy out of the cache.
     const partial = `${cache}.${basename(root)}`;
     rmSync(join(project, "node_modules"), { recursive: true });
@@ -47,10 +48,5 @@ async function packCommit(commit: string, cache: string): Promise<void> {
   }
 }
 
-async function runStep(cwd: string, command: string, ...args: string[]): Promise<void> {
-  const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
-  const result = await run(command, args, { cwd, env, output: "capture", timeoutMs: 600_000 });
-  const failure = describeFailure(result);
-  if (failure !== null)
-    throw new Error(`"${command} ${args.join(" ")}" in ${cwd}: ${failure}\n${result.output}`);
-}
+const runIn = (cwd: string, command: string, ...args: string[]): Promise<string> =>
+  runStep({ cwd, env: registryEnv, timeoutMs: 600_000 }, command, ...args);

@@ -98,6 +98,6 @@ export async function startLedger(
 /** Runs the project's `octopii` command. */
 export function runCli(project: string, ...args: string[]): Promise<RunResult> {
   const main = join(project, "node_modules/@octopii/cli/dist/main.js");
-  const options = { cwd: project, output: "capture", timeoutMs: 120_000 } as const;
+  const options = { cwd: project, timeoutMs: 120_000 } as const;
   return run(process.execPath, [main, ...args], options);
 }

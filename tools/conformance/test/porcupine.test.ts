@@ -1,23 +1,12 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { describe, expect, it } from "vitest";
 import { run } from "../porcupine.js";
 import { parseEdn } from "../porcupine-edn.js";
 import { parseEtcdLog, parseKeyValueLog } from "../porcupine-histories.js";
 import { CountingReport } from "../report.js";
 
-let dir = "";
-beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), "octopii-porcupine-"));
-});
-afterEach(() => rm(dir, { recursive: true, force: true }));
-
 async function runCases(files: Readonly<Record<string, string>>) {
-  for (const [path, text] of Object.entries(files)) {
-    await mkdir(dirname(join(dir, path)), { recursive: true });
-    await writeFile(join(dir, path), text);
-  }
+  const dir = createTestDirectory(files);
   const report = new CountingReport(() => undefined);
   await run(dir, report);
   return report.summary();

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeEach, describe, expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { parseDirectives } from "../data-driven.js";
 import { ApplyWindow } from "../etcd-raft/interaction/apply-window.js";
@@ -221,10 +221,9 @@ describe("scenario replay", () => {
 
 describe("the runners", () => {
   let dir = "";
-  beforeEach(async () => {
-    dir = await mkdtemp(join(tmpdir(), "octopii-scenarios-"));
+  beforeEach(() => {
+    dir = createTestDirectory();
   });
-  afterEach(() => rm(dir, { recursive: true, force: true }));
 
   it("fail on a folder without scenarios", async () => {
     const report = new CountingReport(() => undefined);

@@ -4,10 +4,9 @@
  * ARCHIVE...`.
  */
 import { ok, strictEqual } from "node:assert";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { waitFor } from "../wait-for.js";
 import { startKubernetes } from "./start-kubernetes.js";
@@ -18,7 +17,7 @@ if (process.env.OCTOPII_TEST_ISOLATED === undefined)
 process.chdir(directory);
 const shell = await startKubernetes(archives);
 
-const runbook = readFileSync(join(repositoryRoot, "docs/operate/recover.md"), "utf8");
+const runbook = readText("docs/operate/recover.md");
 const blocks = [...runbook.matchAll(/migrations-kubernetes.*?```sh\n(.*?)```/gs)].map(
   ([, code]) => code,
 );

@@ -15,7 +15,7 @@ const gateway = "10.0.0.1";
  * @param archives - The OCI archives to import. One must hold `localhost/pause`.
  */
 export async function startKubernetes(archives: readonly string[]): Promise<Shell> {
-  const server = await startApiServer({ etcd: "etcd", apiServer: "kube-apiserver" }, resolve());
+  const server = await startApiServer(resolve());
   const shell = createShell(server);
   startContainerd();
   await server.waitUntilReady();

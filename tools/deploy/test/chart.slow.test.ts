@@ -1,8 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { parse } from "yaml";
+import { readText } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
 import { type ApiServer, startApiServer } from "../api-server.js";
 import { deployDirectory, renderChart } from "../manifest.js";
@@ -24,7 +23,7 @@ describe("the rendered chart", () => {
   requirePrograms("helm");
 
   it("selects only the pods of its release, and has no Secret", () => {
-    const rules = readFileSync(join(deployDirectory, "prometheus/alerts.yml"), "utf8");
+    const rules = readText(deployDirectory, "prometheus/alerts.yml");
     const manifest = render({ monitoring: { enabled: true, rules } });
     const matchLabels = manifest.StatefulSet.spec.template.metadata.labels;
     expect(matchLabels).toMatchObject({ "app.kubernetes.io/instance": "shop" });
@@ -143,16 +142,13 @@ describe("the rendered chart", () => {
 describe("the chart on an API server", { timeout: 300_000 }, () => {
   const canRun = requirePrograms("helm", "kubectl", "etcd", "kube-apiserver");
   const chart = "deploy/chart --set image=octopii,secretName=shop";
-  let directory: string;
+  const directory = createSuiteDirectory();
   let server: ApiServer;
   let shell: Shell;
 
   beforeAll(async () => {
     if (!canRun) return;
-    directory = mkdtempSync(join(tmpdir(), "octopii-chart-"));
-    const etcd = findProgram("etcd") as string;
-    const apiServer = findProgram("kube-apiserver") as string;
-    server = await startApiServer({ etcd, apiServer }, directory);
+    server = await startApiServer(directory);
     await server.waitUntilReady();
     const labels = Object.fromEntries(
       ["enforce", "warn"].map((mode) => [`pod-security.kubernetes.io/${mode}`, "restricted"]),
@@ -162,11 +158,7 @@ describe("the chart on an API server", { timeout: 300_000 }, () => {
     await shell("kubectl config set-context --current --namespace=shop");
   }, 180_000);
 
-  afterAll(async () => {
-    if (!canRun) return;
-    await server.close();
-    rmSync(directory, { recursive: true });
-  });
+  afterAll(() => server?.close());
 
   function dryRun(resource: { apiVersion: string; kind: string; spec: unknown }) {
     const { apiVersion, kind } = resource;

@@ -1,12 +1,13 @@
 // Builds the three shipped images, and runs their Compose files and the runbooks under Podman. The
 // tests of one image share a cluster, and run in order.
 
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { runCreateApp } from "../../install/test/template-project.js";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { describeFailure, run, scriptCommand } from "../../shared/run.js";
 import { findSkipReason, ImageStore } from "../images.js";
 import { type Podman, podmanPrograms, startPodman } from "../podman.js";
 
@@ -14,7 +15,7 @@ const timeoutMs = 1_200_000;
 vi.setConfig({ testTimeout: timeoutMs, hookTimeout: timeoutMs });
 const skipReason = findSkipReason(...podmanPrograms, "curl", "git");
 const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
-const root = mkdtempSync(join(tmpdir(), "octopii-podman-"));
+const root = createSuiteDirectory();
 let images: ImageStore;
 let podman: Podman;
 let project = root;
@@ -27,7 +28,7 @@ const waitUntilHealthy = (node: string) =>
 
 /** The parts of docs/operate that follow a comment with this test's name. */
 const guide = ["run", "members", "recover"]
-  .map((page) => readFileSync(join(repositoryRoot, `docs/operate/${page}.md`), "utf8"))
+  .map((page) => readText(`docs/operate/${page}.md`))
   .flatMap((page) => page.match(/containers\.long\.test\.ts -->.*?\n## /gs) ?? [])
   .join("\n");
 
@@ -47,11 +48,7 @@ async function createApp(template: string, ...flags: string[]): Promise<void> {
   // Compose names the image after the folder, and builds it only if it is missing. A new name keeps
   // it from running an image that an earlier run left in OCTOPII_TEST_IMAGES.
   project = join(root, `${template}-${process.pid}`);
-  const args = [project, `--template=${template}`, ...flags];
-  const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
-  const command = scriptCommand("tools/install/create-app.ts", ...args);
-  const result = await run(...command, { env, timeoutMs, output: "capture" });
-  expect(describeFailure(result), result.output).toBeNull();
+  await runCreateApp(project, `--template=${template}`, ...flags);
   await followGuide("certs secret --cluster app");
   await protectTemporaryDirectory();
   // The project belongs to another user than the containers', and is private.
@@ -90,7 +87,6 @@ afterEach(async ({ task }) => {
 afterAll(async () => {
   await podman?.close();
   images?.close();
-  rmSync(root, { recursive: true });
 });
 
 describe("deploy/compose.yaml", () => {

@@ -1,15 +1,16 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { describe, expect, it, type TestContext } from "vitest";
 import { getMigrationLimits } from "../../../packages/core/src/cluster/leadership/leader-pause.js";
 import { resolveNodeOptions } from "../../../packages/core/src/options/resolve-options.js";
+import { readText } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { deployDirectory, type PodSpec, renderChart } from "../manifest.js";
 
-const read = (file: string): string => readFileSync(join(deployDirectory, file), "utf8");
+const read = (file: string): string => readText(deployDirectory, file);
 
 function requireProgram(name: string, { skip }: TestContext): string {
   return findProgram(name) ?? skip(`${name} is not installed. Run .ci/install-tools.`);
@@ -21,18 +22,10 @@ function renderPod(context: TestContext): PodSpec {
   return StatefulSet.spec.template.spec;
 }
 
-function createDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-deploy-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
-
 describe("the files in deploy/", () => {
   it("wait longer than the default closeTimeoutMs before they kill a node", (context) => {
     const path = join(repositoryRoot, "packages/core/src/types/node-options.ts");
-    const documented = /deadline of `close\(\)`. Default: ([\d,]+)/.exec(
-      readFileSync(path, "utf8"),
-    );
+    const documented = /deadline of `close\(\)`. Default: ([\d,]+)/.exec(readText(path));
     const seconds = [
       renderPod(context).terminationGracePeriodSeconds,
       Number(/stop_grace_period: (\d+)s/.exec(read("compose.yaml"))?.[1]),
@@ -71,7 +64,7 @@ describe("the files in deploy/", () => {
     ["examples/starter", "app"],
     ["examples/nextjs", "app"],
   ] as const)("pass docker compose config in %s", ([folder, prefix], context) => {
-    const directory = createDirectory();
+    const directory = createTestDirectory();
     const file = join(directory, "compose.yaml");
     writeFileSync(file, readFileSync(join(repositoryRoot, folder, "compose.yaml")));
     writeFileSync(join(directory, "secret.env"), "OCTOPII_SECRET=text\n");
@@ -92,7 +85,7 @@ describe("the files in deploy/", () => {
 
   it("pass systemd-analyze verify, which reports a misspelled setting", (context) => {
     const program = requireProgram("systemd-analyze", context);
-    const path = join(createDirectory(), "octopii@1.service");
+    const path = join(createTestDirectory(), "octopii@1.service");
     const verify = (unit: string) => {
       writeFileSync(path, unit);
       const { status, stderr } = spawnSync(program, ["verify", path], { encoding: "utf8" });

@@ -1,16 +1,13 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { describeFailure, run, scriptCommand } from "../../shared/run.js";
+import { runCreateApp } from "../../install/test/template-project.js";
 import type { ImageStore } from "../images.js";
 import { runUnderKubelet } from "./run-under-kubelet.js";
 
 async function buildImages(images: ImageStore, directory: string): Promise<string[]> {
   await images.buildOctopii();
   const starter = join(directory, "starter");
-  const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
-  const createApp = scriptCommand("tools/install/create-app.ts", starter, "--template=starter");
-  const created = await run(...createApp, { output: "capture", timeoutMs: 1_200_000, env });
-  expect(describeFailure(created), created.output).toBeNull();
+  await runCreateApp(starter, "--template=starter");
   await images.build("starter", starter);
   return ["octopii", "starter"];
 }

@@ -1,21 +1,14 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { describeFailure, run } from "../../shared/run.js";
+import { runStep } from "../../shared/run.js";
 import type { ImageStore } from "../images.js";
 import { runUnderKubelet } from "./run-under-kubelet.js";
 
 /** Builds the counter's image from the built packages. The CLI depends on all that it imports. */
 async function buildImage(images: ImageStore, directory: string): Promise<string[]> {
   const context = join(directory, "counter");
-  const args = ["--filter=@octopii/cli", "deploy", "--prod", context];
-  const deployed = await run("pnpm", args, {
-    cwd: repositoryRoot,
-    output: "capture",
-    timeoutMs: 300_000,
-  });
-  expect(describeFailure(deployed), deployed.output).toBeNull();
+  await runStep({}, "pnpm", "--filter=@octopii/cli", "deploy", "--prod", context);
   cpSync(join(import.meta.dirname, "../kubernetes/counter"), context, { recursive: true });
   await images.build("counter", context);
   return ["counter"];

@@ -1,19 +1,12 @@
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { build } from "tsup";
+import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import {
-  createAuthority,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from "../../../packages/certificates/src/index.js";
 import { connect } from "../../../packages/extensions/store/src/index.js";
 import type { ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.js";
+import { bundleProgram } from "../../build/test/bundle-program.js";
 import type { ShopReport } from "./shop-node.js";
 
 const ids = [1, 2, 3];
@@ -27,19 +20,9 @@ async function receive(child: ChildProcess): Promise<unknown> {
   return message;
 }
 
-async function kill(child: ChildProcess | undefined): Promise<void> {
-  if (child?.kill("SIGKILL")) await once(child, "exit");
-}
-
 /** Compiles the node against the built packages, which start several times faster than sources. */
-async function buildNode(outDir: string): Promise<string> {
-  await build({
-    config: false,
-    silent: true,
-    entry: { node: join(import.meta.dirname, "shop-node.ts") },
-    outDir,
-    format: "esm",
-    outExtension: () => ({ js: ".mjs" }),
+function buildNode(outDir: string): Promise<string> {
+  return bundleProgram(join(import.meta.dirname, "shop-node.ts"), outDir, {
     esbuildPlugins: [
       {
         name: "built-packages",
@@ -51,46 +34,31 @@ async function buildNode(outDir: string): Promise<string> {
       },
     ],
   });
-  return join(outDir, "node.mjs");
 }
 
 async function startShop() {
-  const root = await mkdtemp(join(tmpdir(), "octopii-deploy-"));
-  const program = await buildNode(root);
-  const addresses = (await reservePorts(ids.length)).map((port) => `127.0.0.1:${port}`);
-  const members = addresses.map((address, i) => ({ id: i + 1, address }));
-  const cluster = "shop";
-  const authority = await createAuthority({ cluster });
-  const trust = ({ certificate, privateKey }: { certificate: string; privateKey: string }) => ({
-    certificate,
-    privateKey,
-    authorities: authority.certificate,
-  });
+  const cluster = await createRealCluster({ cluster: "shop" });
+  const program = pathToFileURL(await buildNode(cluster.root));
   const children = new Map<number, ChildProcess>();
   const start = async (id: number, shop: ShopName) => {
-    const credentials = trust(
-      await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` }),
-    );
+    // The nodes have the default transport.
     const options = {
       shop,
       requestTimeoutMs: waitOptions.timeout,
-      id,
-      cluster,
-      members,
-      credentials,
-      directory: join(root, `${id}`),
       tickMs: 50,
+      transport: undefined,
     };
-    const child = fork(program, [JSON.stringify(options)], { execArgv: [] });
+    const child = await cluster.fork(program, id, options, { execArgv: [], stdio: "inherit" });
     children.set(id, child);
     await receive(child);
   };
-  const credentials = trust(await issueClientCertificate(authority, { cluster, name: "reader" }));
-  const client = connect<typeof shops.cents>({ addresses, credentials, version: 2 });
-  onTestFinished(async () => {
-    await Promise.all([client.close(), ...[...children.values()].map(kill)]);
-    await rm(root, { recursive: true, force: true });
+  const credentials = await cluster.issueClient();
+  const client = connect<typeof shops.cents>({
+    addresses: cluster.addresses,
+    credentials,
+    version: 2,
   });
+  onTestFinished(() => client.close());
   const ask = (id: number, message = "report"): Promise<ShopReport> => {
     const child = children.get(id) as ChildProcess;
     child.send(message);

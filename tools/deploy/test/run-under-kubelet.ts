@@ -1,6 +1,6 @@
-import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { onTestFinished, type TestContext } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
 import { run, scriptCommand } from "../../shared/run.js";
@@ -11,7 +11,7 @@ const programs = [
   ...["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kubectl"],
   ...["helm", "containerd", "ctr", "crun", "catatonit", "dnsmasq", "ip"],
 ];
-const options = { output: "capture", timeoutMs: 1_200_000 } as const;
+const options = { timeoutMs: 1_200_000 } as const;
 
 /** Builds the images of a test's pods, and returns their names. */
 type Build = (images: ImageStore, directory: string) => Promise<string[]>;
@@ -54,8 +54,7 @@ export async function runUnderKubelet(
   const probe = await run(isolate, ["true"], { ...options, env });
   skip(probe.code !== 0, `Cannot create the namespaces: ${probe.output}`);
 
-  const directory = mkdtempSync(join(tmpdir(), "octopii-kubelet-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, maxRetries: 5 }), 300_000);
+  const directory = createTestDirectory();
   const archives = await buildImages(directory, build);
   const script = scriptCommand(`tools/deploy/kubernetes/${file}`, directory, ...archives);
   const { stdout, output } = await run(isolate, script.flat(), { ...options, env });

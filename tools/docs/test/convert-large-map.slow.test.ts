@@ -2,7 +2,7 @@
 // With OCTOPII_TEST_LONG, it has a million rows and default timeouts, and needs an idle machine.
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
@@ -22,7 +22,7 @@ const isLong = Boolean(process.env.OCTOPII_TEST_LONG);
 const rows = isLong ? 1_000_000 : 10_000;
 const patient = { timeoutMs: 120_000 };
 const page = "docs/build/change-your-code.md";
-const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
+const blocks = parseCodeBlocks(page);
 
 const nodeSource = `
 import { createNode } from "@octopii/core";

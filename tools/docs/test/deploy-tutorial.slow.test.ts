@@ -2,18 +2,18 @@
 // A host is a folder. The programs below replace those that need root, systemd or a network.
 // Real nodes take a minute of CPU time, so they start only if `OCTOPII_TEST_LONG` is set.
 
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
 import { program } from "../../../packages/extensions/cli/test/support/program.js";
 import type { Template } from "../../install/copy-starter.js";
+import { readText } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 import { controlService, createHosts } from "./hosts.js";
 
 const page = "docs/tutorial/deploy.md";
-const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
+const blocks = parseCodeBlocks(page);
 const rsync = findProgram("rsync");
 const curl = findProgram("curl");
 const ids = [1, 2, 3];
@@ -75,7 +75,7 @@ async function followPage(template: Template, { skip }: TestContext): Promise<vo
       .filter((code) => hasToken || !code.includes("ADMIN_TOKEN"))
       .join("")
       .replace(/10\.0\.0\.(\d):7001/g, (_, id) => `127.0.0.1:${ports[id - 1]}`);
-  const read = (path: string): string => readFileSync(join(root, path), "utf8");
+  const read = (path: string): string => readText(root, path);
 
   const { stdout } = await run(getCode("sh") + checks);
 

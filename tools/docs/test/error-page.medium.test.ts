@@ -1,7 +1,5 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
+import { readText } from "../../shared/files.js";
 import {
   alarmsPath,
   errorPagePath,
@@ -44,6 +42,6 @@ it("reads a wrapped item, and does not count one without a remedy", () => {
 });
 
 it("matches the committed page", async () => {
-  const page = readFileSync(join(repositoryRoot, errorPagePath), "utf8");
+  const page = readText(errorPagePath);
   expect(page, 'Run "pnpm docs:errors"').toBe(await renderErrorPage(entries));
 });

@@ -1,12 +1,12 @@
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { onTestFinished } from "vitest";
 import { checkBuild } from "../../../packages/extensions/cli/test/support/program.js";
-import { copyStarter, type Template } from "../../install/copy-starter.js";
-import { repositoryRoot } from "../../shared/root.js";
+import type { Template } from "../../install/copy-starter.js";
+import { copyTemplate } from "../../install/test/template-project.js";
 
 /** Replaces `systemctl` for the service `myapp` of `$HOST`, and logs each call in `events`. */
 export const controlService = `echo "$1 \${HOST##*/}" >>"$ROOT/events"
@@ -42,12 +42,7 @@ export async function createHosts(
   // This path is inserted before the unquoted /opt and /etc of the commands. It must have no
   // spaces, which TMPDIR may have.
   const root = mkdtempSync("/tmp/octopii-hosts-");
-  const cwd = join(root, "project");
-  copyStarter({ directory: cwd, manager: "npm" }, template);
-  symlinkSync(
-    join(repositoryRoot, "examples", template, "node_modules"),
-    join(cwd, "node_modules"),
-  );
+  const cwd = copyTemplate(template, join(root, "project"));
   mkdirSync(join(root, "bin"));
   for (const [name, code] of Object.entries({ ...programs, "control-service": controlService }))
     writeFileSync(join(root, "bin", name), `#!/bin/bash -e\n${code}\n`, { mode: 0o755 });

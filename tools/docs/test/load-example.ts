@@ -1,8 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect } from "vitest";
+import { readText } from "../../shared/files.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 import { type Example, writeExamples } from "../example.js";
 
@@ -12,13 +10,12 @@ export function loadExample(
   marker: string,
   edits: Record<string, string> = {},
 ): Example {
-  let text = readFileSync(join(repositoryRoot, page), "utf8");
+  let text = readText(page);
   for (const [from, to] of Object.entries(edits)) {
     expect(text).toContain(from);
     text = text.replaceAll(from, to);
   }
-  const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = createTestDirectory();
   const examples = writeExamples(root, [parseCodeBlocks(page, text)]);
   const example = examples.find(({ block }) => block.code.includes(marker));
   if (example === undefined) throw new Error(`No TypeScript block in ${page} contains ${marker}.`);

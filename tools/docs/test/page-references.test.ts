@@ -1,17 +1,14 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, it } from "vitest";
 import { inspectLinks } from "../../lint/documents.js";
-import { listFiles } from "../../shared/files.js";
+import { listFiles, readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { alarmsPath, parseEntries, readSources } from "../error-page.js";
 
-const read = (path: string) => readFileSync(join(repositoryRoot, path), "utf8");
 const sources = readSources();
 
 it("has a runbook for every alarm", () => {
   const alarms = parseEntries(sources).filter(({ path }) => path === alarmsPath);
-  const page = read("docs/operate/alerts.md");
+  const page = readText("docs/operate/alerts.md");
   const runbooks = page.slice(page.indexOf("### Octopii"));
   expect(alarms).not.toEqual([]);
   for (const { name } of alarms) expect(runbooks, name).toContain(`\`${name}\``);
@@ -21,7 +18,7 @@ it("leads from each path in a message, an alert, the chart or a template to a he
   const files = ["deploy", "examples"].flatMap((folder) =>
     listFiles(repositoryRoot, folder, (path) => !path.includes("/.next/")),
   );
-  const text = [...sources.values(), ...files.map(read)].join("\n");
+  const text = [...sources.values(), ...files.map((path) => readText(path))].join("\n");
   const paths: string[] = text.match(/(?<![\w/])docs\/[\w/-]+(\.md)?(#[\w-]+)?(?!\w*\.\w)/g) ?? [];
   expect(paths).toContain("docs/operate/alerts.md#octopiinoleader");
   const links = paths.map((path) => `[page](${path})`).join("\n");
@@ -33,7 +30,7 @@ it("ships each runbook that a message names with the CLI", () => {
   const titles = code.match(/(?<=")[\w ]+(?=" in the operations guide)/g) ?? [];
   expect(titles).toContain("Start over");
   // A package contains the pages that its README links to.
-  const readme = read("packages/extensions/cli/README.md");
+  const readme = readText("packages/extensions/cli/README.md");
   for (const title of titles) {
     const anchor = title.toLowerCase().replaceAll(" ", "-");
     expect(readme).toMatch(new RegExp(`\\[${title}\\]\\(\\S+#${anchor}\\)`));

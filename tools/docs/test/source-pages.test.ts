@@ -1,22 +1,16 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
-import { listFiles } from "../../shared/files.js";
+import { join } from "node:path";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
+import { listFiles, readText } from "../../shared/files.js";
 import { writeSourcePages } from "../source-pages.js";
 
 /** Returns the source pages of a repository that has `files`, by path. */
 async function build(files: Record<string, string>): Promise<Record<string, string>> {
-  const root = mkdtempSync(join(tmpdir(), "octopii-source-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-  }
+  const root = createTestDirectory(files);
   const output = join(root, "output");
   await writeSourcePages(root, output);
   const paths = listFiles(output, ".", () => true);
-  return Object.fromEntries(paths.map((path) => [path, readFileSync(join(output, path), "utf8")]));
+  return Object.fromEntries(paths.map((path) => [path, readText(output, path)]));
 }
 
 it("writes a page for each file that links lead to, and for no other", async () => {

@@ -3,18 +3,17 @@
 
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { copyStarter } from "../../install/copy-starter.js";
+import { copyTemplate, editFile } from "../../install/test/template-project.js";
+import { readText } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 
 const page = "docs/tutorial/first-state-machine.md";
-const text = readFileSync(join(repositoryRoot, page), "utf8");
+const text = readText(page);
 const blocks = parseCodeBlocks(page, text);
 
 const serverSource = `
@@ -26,17 +25,13 @@ serve({ fetch, hostname: "127.0.0.1", port: 0 }, ({ port }) => process.send(port
 `;
 
 function createEditedProject(): string {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-tutorial-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  copyStarter({ directory, manager: "npm" }, "core");
-  symlinkSync(join(repositoryRoot, "examples/core/node_modules"), join(directory, "node_modules"));
+  const directory = copyTemplate("core");
   writeFileSync(join(directory, "main.ts"), serverSource);
 
   const line = "licence.seats = input.seats;";
   expect(text).toContain(line);
   const insertion = blocks.find(({ language, name }) => language === "ts" && name === undefined);
-  const file = join(directory, "src/licences.ts");
-  writeFileSync(file, readFileSync(file, "utf8").replace(line, `${insertion?.code}${line}`));
+  editFile(join(directory, "src/licences.ts"), line, `${insertion?.code}${line}`);
   return directory;
 }
 
@@ -76,7 +71,6 @@ it("fails the release test after the edit, until it is confirmed or the release 
   await runVitest(confirmation);
   await runVitest("run release");
 
-  const file = join(cwd, "src/licences.ts");
-  writeFileSync(file, readFileSync(file, "utf8").replace("release: 1", "release: 2"));
+  editFile(join(cwd, "src/licences.ts"), "release: 1", "release: 2");
   await runVitest("run release");
 }, 120_000);

@@ -1,20 +1,19 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect } from "vitest";
 import { toAnchor } from "../../lint/documents.js";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { parseCodeBlocks } from "../code-blocks.js";
 
 const listCodeSpans = (text: string): string[] =>
   [...text.matchAll(/`([^`\n]+)`/g)].map(([, code = ""]) => code);
 
-const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
-
 /** Returns the sections of docs/operate, by names such as `backup#restore`. */
 export function readSections(): Map<string, string> {
   const sections = new Map<string, string>();
   for (const file of readdirSync(join(repositoryRoot, "docs/operate"))) {
-    const [, ...texts] = read(`docs/operate/${file}`).split(/^(?=## )/m);
+    const [, ...texts] = readText(`docs/operate/${file}`).split(/^(?=## )/m);
     for (const text of texts) {
       const anchor = toAnchor(text.slice("## ".length, text.indexOf("\n")));
       sections.set(`${basename(file, ".md")}#${anchor}`, text);

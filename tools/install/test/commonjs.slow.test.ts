@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { compileFunction } from "node:vm";
 import { expect, it } from "vitest";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listEntries, listPublicPackages } from "../../shared/workspace.js";
 
@@ -17,7 +17,7 @@ it("loads no file that Jest cannot convert to CommonJS, except in the CLI", () =
   }
   const entryCount = files.size;
   for (const file of files) {
-    const source = readFileSync(file, "utf8");
+    const source = readText(file);
     expect(() => compileFunction(source.replace(declaration, "")), file).not.toThrow();
     for (const statement of source.match(declaration) ?? []) {
       const relative = /"(\.[^"]+)";$/.exec(statement)?.[1];

@@ -1,17 +1,15 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { copyStarter } from "../copy-starter.js";
+import { readText } from "../../shared/files.js";
+import { copyTemplate, DevProcess, editFile, readScript, runCli } from "./template-project.js";
 
-const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
 const ids = [1, 2, 3];
 const patiently = { timeout: 120_000 };
 
@@ -35,9 +33,7 @@ const edits = [
 
 async function createProject() {
   const { root, members } = await createRealCluster();
-  const cwd = join(root, "project");
-  copyStarter({ directory: cwd, manager: "npm" }, "core");
-  symlinkSync(join(repositoryRoot, "examples/core/node_modules"), join(cwd, "node_modules"));
+  const cwd = copyTemplate("core", join(root, "project"));
   const ports = await reservePorts(4);
   const send = (id: number, method: string, path: string, headers = {}, body?: string) =>
     fetch(`http://127.0.0.1:${ports[id]}${path}`, { method, headers, body: body ?? null }).then(
@@ -60,12 +56,13 @@ async function createProject() {
 
 it("runs under octopii dev, and has the starter's deployment files", async () => {
   const { cwd, ports, send, issue } = await createProject();
-  const read = (...path: string[]) => readFileSync(join(...path), "utf8");
   for (const file of ["Dockerfile", "compose.yaml", "create-service.sh"])
-    expect(read(cwd, file)).toBe(read(repositoryRoot, "examples/starter", file));
-  expect(read(cwd, ".gitignore").split("\n")).toEqual(expect.arrayContaining([".env*", "*.env"]));
+    expect(readText(cwd, file)).toBe(readText("examples/starter", file));
+  expect(readText(cwd, ".gitignore").split("\n")).toEqual(
+    expect.arrayContaining([".env*", "*.env"]),
+  );
 
-  const args = JSON.parse(read(cwd, "package.json")).scripts.dev.split(" ").slice(1);
+  const args = readScript(cwd, "dev");
   const env = { ...process.env, NODE_ENV: undefined };
   // The type stripping of Node.js cannot run an enum, so this needs the project's tsx.
   const interceptor = `enum Status { teapot = 418 }
@@ -73,36 +70,24 @@ it("runs under octopii dev, and has the starter's deployment files", async () =>
       request.url === "/tea" && Boolean(response.writeHead(Status.teapot).end());`;
   writeFileSync(join(cwd, "intercept.ts"), interceptor);
   args.push("--intercept=intercept.ts", `--port=${ports[0]}`, "--http=0");
-  const dev = spawn(process.execPath, [cli, ...args], { cwd, env });
-  const closed = once(dev, "close");
-  let output = "";
-  dev.stdout.on("data", (chunk) => {
-    output += chunk;
-  });
-  try {
-    const headers = { "Licence-Key": JSON.parse((await issue("dev")).text).key };
-    for (const id of [0, ...ids])
-      await expect
-        .poll(() => send(id, "GET", "/licence", headers), patiently)
-        .toMatchObject({ status: 200 });
-    expect((await send(0, "GET", "/tea")).status).toBe(418);
+  const dev = new DevProcess(cwd, args, env);
+  const headers = { "Licence-Key": JSON.parse((await issue("dev")).text).key };
+  for (const id of [0, ...ids])
+    await expect
+      .poll(() => send(id, "GET", "/licence", headers), patiently)
+      .toMatchObject({ status: 200 });
+  expect((await send(0, "GET", "/tea")).status).toBe(418);
 
-    const hint = /run: .*octopii (.+)/;
-    await expect.poll(() => output, patiently).toMatch(hint);
-    const suggested = hint.exec(output)?.[1]?.split(" ") ?? [];
-    const { stdout } = await promisify(execFile)(process.execPath, [cli, ...suggested], { cwd });
-    expect(stdout).toMatch(/command +activate/);
-  } finally {
-    dev.kill();
-    await closed;
-  }
+  const hint = /run: .*octopii (.+)/;
+  await dev.waitFor(hint);
+  const suggested = hint.exec(dev.output)?.[1]?.split(" ") ?? [];
+  expect(await runCli(cwd, suggested)).toMatch(/command +activate/);
 }, 240_000);
 
 it("keeps every acknowledged write through a deploy, a migration and a restore", async () => {
   const { cwd, members, ports, send, call, issue } = await createProject();
-  const runCli = (command: string, env = process.env) =>
-    promisify(execFile)(process.execPath, [cli, ...command.split(" ")], { cwd, env });
-  await runCli("certs secret --cluster app --out app.secret");
+  const octopii = (command: string, env = process.env) => runCli(cwd, command.split(" "), env);
+  await octopii("certs secret --cluster app --out app.secret");
   const getEnvironment = (id: number) => ({
     ...process.env,
     NODE_ENV: "production",
@@ -164,12 +149,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
   };
   for (const id of ids) await activate(id, `old-${id}`);
 
-  const path = join(cwd, "src/licences.ts");
-  for (const [before, after] of edits) {
-    const source = readFileSync(path, "utf8");
-    expect(source).toContain(before);
-    writeFileSync(path, source.replace(before, after));
-  }
+  for (const [before, after] of edits) editFile(join(cwd, "src/licences.ts"), before, after);
   for (const id of ids) {
     let isRestarting = true;
     // The pauses grow, so that a slow restart stays under load and does not use up the seats.
@@ -192,11 +172,11 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
   }
   await expectAllWrites();
 
-  await runCli("backup today.backup", getEnvironment(1));
+  await octopii("backup today.backup", getEnvironment(1));
   await Promise.all([...children.values()].map(kill));
   rmSync(join(cwd, "data"), { recursive: true });
-  await runCli("backup verify today.backup");
-  await Promise.all(ids.map((id) => runCli("restore today.backup", getEnvironment(id))));
+  await octopii("backup verify today.backup");
+  await Promise.all(ids.map((id) => octopii("restore today.backup", getEnvironment(id))));
   await Promise.all(ids.map((id) => start(id)));
   await activate(1, "restored");
   await expectAllWrites();

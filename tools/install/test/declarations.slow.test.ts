@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeAll, expect, test } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPublicPackages } from "../../shared/workspace.js";
 import { typedPrograms } from "./typed-programs.js";
@@ -29,10 +29,9 @@ export const storage = createMemoryLogStorage();
 export const snapshots = createMemorySnapshotStorage();
 `;
 
-let project: string;
+const project = createSuiteDirectory();
 
 beforeAll(() => {
-  project = mkdtempSync(join(tmpdir(), "octopii-declarations-"));
   // Copies, because TypeScript can name any type of a linked package by a relative path.
   for (const { directory, manifest } of listPublicPackages(repositoryRoot).filter(({ path }) =>
     /^packages\/[^/]+$/.test(path),
@@ -49,8 +48,6 @@ beforeAll(() => {
       "junction",
     );
 });
-
-afterAll(() => rmSync(project, { recursive: true, force: true }));
 
 function expectToCompile(compiler: string, programs: Record<string, string>, ...flags: string[]) {
   for (const [name, text] of Object.entries(programs))

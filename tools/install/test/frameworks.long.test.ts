@@ -3,70 +3,49 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { type CodeBlock, parseCodeBlocks } from "../../docs/code-blocks.js";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { parseCodeBlocks } from "../../docs/code-blocks.js";
+import { readText, writeFiles } from "../../shared/files.js";
+import { isRegistryReachable, registryEnv } from "../../shared/registry.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { createToolEnvironment, describeFailure, run } from "../../shared/run.js";
+import { createToolEnvironment, run, runStep } from "../../shared/run.js";
 import { readJson } from "../../shared/workspace.js";
 import { selectPackages, vendorPackages } from "../vendor-packages.js";
 import { nestFiles } from "./nestjs-project.js";
-import { editFile } from "./nextjs-probe.js";
+import { editFile } from "./template-project.js";
 
 const timeout = 600_000;
-const env = { NODE_ENV: undefined, NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
-const root = mkdtempSync(join(tmpdir(), "octopii-frameworks-"));
-const registry = await runIn(root, "npm view fastify version --fetch-retries=0");
-const isOffline = registry.code !== 0;
+const env = { NODE_ENV: undefined, ...registryEnv };
+const root = createSuiteDirectory();
+const isOffline = !(await isRegistryReachable());
 
 beforeEach(({ skip }) => skip(isOffline, "The npm registry is unreachable."));
-afterAll(() => rmSync(root, { recursive: true, force: true }), timeout);
 
-function runIn(cwd: string, line: string, added = {}) {
+function runToEnd(cwd: string, line: string, added = {}): Promise<string> {
   const [command = "", ...args] = line.split(" ");
-  return run(command, args, {
-    cwd,
-    env: { ...env, ...added },
-    timeoutMs: timeout,
-    output: "capture",
-  });
-}
-
-async function runToEnd(cwd: string, line: string, added = {}): Promise<string> {
-  const result = await runIn(cwd, line, added);
-  expect(describeFailure(result), result.output).toBeNull();
-  return result.output;
-}
-
-function readGuide(name: string): CodeBlock[] {
-  return parseCodeBlocks(name, readFileSync(join(repositoryRoot, "docs/store", name), "utf8"));
+  return runStep({ cwd, env: { ...env, ...added }, timeoutMs: timeout }, command, ...args);
 }
 
 /** Returns the code block of the install page that contains `text`. */
 function findInstallBlock(text: string): string {
-  const block = readGuide("../install.md").find(({ code }) => code.includes(text));
+  const block = parseCodeBlocks("docs/install.md").find(({ code }) => code.includes(text));
   return block?.code ?? expect.fail(`docs/install.md has no code block with ${text}.`);
 }
 
-function writeFiles(project: string, files: Record<string, string | object>): void {
-  mkdirSync(project, { recursive: true });
+/** Writes each object as JSON. */
+function writeProject(project: string, files: Record<string, string | object>): void {
   for (const [name, content] of Object.entries(files))
-    writeFileSync(
-      join(project, name),
-      typeof content === "string" ? content : JSON.stringify(content),
-    );
+    writeFiles(project, [[name, typeof content === "string" ? content : JSON.stringify(content)]]);
 }
 
 /** Writes the guide's files that match `files`, and installs our packages and the `others`. */
 async function install(project: string, files: RegExp, dependencies: string[], others: string) {
-  for (const { name, code } of readGuide("frameworks.md")) {
-    if (name === undefined || !files.test(name)) continue;
-    mkdirSync(dirname(join(project, name)), { recursive: true });
-    writeFileSync(join(project, name), code);
-  }
+  for (const { name, code } of parseCodeBlocks("docs/store/frameworks.md"))
+    if (name !== undefined && files.test(name)) writeFiles(project, [[name, code]]);
   vendorPackages(project, selectPackages(project, { dependencies }));
   await runToEnd(project, `pnpm add --ignore-scripts --prefer-offline ${others}`);
 }
@@ -126,7 +105,7 @@ describe("NestJS", { timeout }, () => {
       (name) => `it("loads ${name}", () => void require("@octopii/${name}"));`,
     );
     writeFileSync(join(project, "src/load.spec.ts"), loads.join("\n"));
-    writeFiles(project, nestFiles);
+    writeProject(project, nestFiles);
     await install(project, /^src\//, [...names, "cli"], "class-validator class-transformer");
   }, timeout);
 
@@ -208,7 +187,7 @@ it("keeps the state of createNode() across pm2 reload", { timeout }, async () =>
     });
     server.listen(${port}, "127.0.0.1");
     closeOnSignal(node, { server });`;
-  writeFiles(project, { "package.json": {}, "app.mjs": source });
+  writeProject(project, { "package.json": {}, "app.mjs": source });
   vendorPackages(project, selectPackages(project, { dependencies: ["core"] }));
   await runToEnd(project, "pnpm add --ignore-scripts --prefer-offline pm2@6");
   const variables = {
@@ -261,7 +240,11 @@ describe("the install page", { timeout }, () => {
 
   async function createProject(name: string, tools: string): Promise<string> {
     const project = join(root, name);
-    writeFiles(project, { "package.json": {}, "counter.ts": counterSource, "main.ts": mainSource });
+    writeProject(project, {
+      "package.json": {},
+      "counter.ts": counterSource,
+      "main.ts": mainSource,
+    });
     vendorPackages(project, selectPackages(project, { dependencies: ["store", "testing"] }));
     await runToEnd(project, `pnpm add --ignore-scripts --prefer-offline @types/node@20 ${tools}`);
     return project;
@@ -269,7 +252,8 @@ describe("the install page", { timeout }, () => {
 
   /** Expects a command to print the whole line of the page that contains each keyword. */
   async function expectErrors(project: string, command: string, ...keywords: string[]) {
-    const { output } = await runIn(project, command);
+    const [program = "", ...args] = command.split(" ");
+    const { output } = await run(program, args, { cwd: project, env, timeoutMs: timeout });
     for (const keyword of keywords) {
       const lines = findInstallBlock(keyword).split("\n");
       expect.soft(output).toContain(lines.find((line) => line.includes(keyword)));
@@ -279,21 +263,21 @@ describe("the install page", { timeout }, () => {
   it("quotes the errors of a CommonJS project, and has settings that fix them", async () => {
     const project = await createProject("commonjs", "typescript@5.8");
     const tsc = "node node_modules/typescript/bin/tsc";
-    writeFiles(project, { "await.ts": "export const one = await 1;" });
+    writeProject(project, { "await.ts": "export const one = await 1;" });
     const check = `${tsc} --noEmit --skipLibCheck --target es2022 counter.ts await.ts --module`;
     await expectErrors(project, `${check} commonjs`, "TS2307");
     await expectErrors(project, `${check} node16`, "TS1479", "TS1309");
     await expectErrors(project, "tsx await.ts", "Top-level await");
     rmSync(join(project, "await.ts"));
 
-    writeFiles(project, {
+    writeProject(project, {
       "tsconfig.json": { compilerOptions },
       "start.js": `require("./main.js").main().then(console.log);`,
     });
     const newest = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
     for (const compiler of [tsc, `node ${newest}`]) {
       await runToEnd(project, `${compiler} --strict`);
-      expect(readFileSync(join(project, "main.js"), "utf8")).toContain('require("@octopii/store")');
+      expect(readText(project, "main.js")).toContain('require("@octopii/store")');
       expect(await runToEnd(project, "node start.js")).toMatch(/^42$/m);
     }
     await expectErrors(project, "node --no-experimental-require-module start.js", "REQUIRE_ESM");
@@ -310,16 +294,16 @@ describe("the install page", { timeout }, () => {
         `${tools} ts-jest @types/jest`,
       );
       const options = "-i --cacheDirectory=../cache";
-      writeFiles(project, {
+      writeProject(project, {
         "tsconfig.json": { compilerOptions: { ...compilerOptions, types: ["node", "jest"] } },
         "main.test.ts": testSource,
       });
       await expectErrors(project, `npx jest ${options} --preset=ts-jest`, ...errors);
-      writeFiles(project, { "jest.config.json": findInstallBlock("transformIgnorePatterns") });
+      writeProject(project, { "jest.config.json": findInstallBlock("transformIgnorePatterns") });
       expect(await runToEnd(project, `npx jest ${options}`)).toContain("2 passed");
 
       rmSync(join(project, "jest.config.json"));
-      writeFiles(project, {
+      writeProject(project, {
         "package.json": { type: "module" },
         "jest.config.js": findInstallBlock("default-esm"),
       });
@@ -350,7 +334,7 @@ describe("install-into", { timeout }, () => {
   it.for(["14.0.0", "15.0.0"])("shares the application's prom-client %s", async (version) => {
     const project = join(root, `metrics-${version}`);
     const dependencies = { "prom-client": version };
-    writeFiles(project, { "package.json": { dependencies }, "main.mjs": source });
+    writeProject(project, { "package.json": { dependencies }, "main.mjs": source });
     await installInto(`${project} store http`);
     expectMetrics(await runToEnd(project, "node main.mjs"));
   });
@@ -370,8 +354,8 @@ describe("install-into", { timeout }, () => {
     await installInto(`${project} store --yarn`, variables);
     // The store names `testing` as a peer once the project has it, so its tarball is replaced.
     await installInto(`${project} http testing cli`, variables);
-    expect(readFileSync(join(project, "yarn.lock"), "utf8")).toContain("@octopii/http@file:");
-    writeFiles(project, { "main.mjs": source });
+    expect(readText(project, "yarn.lock")).toContain("@octopii/http@file:");
+    writeProject(project, { "main.mjs": source });
     expectMetrics(await runToEnd(project, "yarn node main.mjs", variables));
     expect(await runToEnd(project, "yarn octopii --help", variables)).toContain("Usage:");
   });

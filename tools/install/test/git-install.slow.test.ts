@@ -1,21 +1,20 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
 import { parseCodeBlocks } from "../../docs/code-blocks.js";
-import { runStep } from "../../release/run-step.js";
 import { listFiles } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
+import { isRegistryReachable, registryEnv } from "../../shared/registry.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { run } from "../../shared/run.js";
+import { runChecked, runStep } from "../../shared/run.js";
 import { listEntries, listPublicPackages } from "../../shared/workspace.js";
 import { resolveThirdParty } from "../vendor-packages.js";
 
 const timeout = 900_000;
-const env = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
 const blocks = ["README.md", "packages/walrus/README.md", "packages/rpc/README.md"].flatMap(
-  (page) => parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8")),
+  (page) => parseCodeBlocks(page),
 );
 
 /** Commits the working tree to a new repository, because this copy may have no `.git`. */
@@ -30,22 +29,14 @@ async function commitSource(cwd: string): Promise<void> {
 
 it("runs the README's examples after its install line", { timeout }, async ({ skip }) => {
   skip(findProgram("git") === null, "git is not installed.");
-  const probe = ["view", "tsx", "version", "--fetch-retries=0"];
-  const { code } = await run("npm", probe, {
-    env,
-    cwd: tmpdir(),
-    timeoutMs: 60_000,
-    output: "capture",
-  });
-  skip(code !== 0, "The npm registry is unreachable.");
+  skip(!(await isRegistryReachable()), "The npm registry is unreachable.");
 
-  const root = mkdtempSync(join(tmpdir(), "octopii-git-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = createTestDirectory();
   const [source, cwd] = [join(root, "source"), join(root, "project")];
   await commitSource(source);
   mkdirSync(cwd);
   writeFileSync(join(cwd, "package.json"), "{}");
-  const context = { cwd, env, timeoutMs: timeout };
+  const context = { cwd, env: registryEnv, timeoutMs: timeout };
   const install = (...specs: string[]) =>
     runStep(context, "npm", "install", "--no-audit", ...specs);
 
@@ -66,9 +57,11 @@ it("runs the README's examples after its install line", { timeout }, async ({ sk
   const outputs: string[] = [];
   for (const file of files) {
     const program = file.replace(".mts", ".mjs");
-    const user = { cwd, env: { HOME: root }, timeoutMs: 60_000, output: "capture" } as const;
-    const result = await run(process.execPath, [program], user);
-    expect(result.code, result.output).toBe(0);
+    const result = await runChecked(
+      { cwd, env: { HOME: root }, timeoutMs: 60_000 },
+      process.execPath,
+      [program],
+    );
     outputs.push(result.stdout.trim());
   }
   expect(outputs).toEqual(["2\nHello", "1 tea\n2 coffee", "Hello, Ada"]);

@@ -1,25 +1,16 @@
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { inspectLinks } from "../../lint/documents.js";
 import { findReachableFiles } from "../../lint/tarball-contents.js";
+import { readText } from "../../shared/files.js";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { copyStarter } from "../copy-starter.js";
@@ -27,18 +18,7 @@ import { resolveProject } from "../install-packages.js";
 import { runYarn } from "../run-yarn.js";
 import { resolveThirdParty, selectPackages, vendorPackages } from "../vendor-packages.js";
 import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
-
-const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
-
-function createDirectory(files: Record<string, string> = {}): string {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-install-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(join(directory, path, ".."), { recursive: true });
-    writeFileSync(join(directory, path), text);
-  }
-  return directory;
-}
+import { cli, copyTemplate, DevProcess, readScript } from "./template-project.js";
 
 describe("install-into", () => {
   /** Vendors rpc and interfaces with their real manifests, and code that exports `build`. */
@@ -49,7 +29,7 @@ describe("install-into", () => {
         pkg.folder === "rpc" ? `export * from "@octopii/interfaces"` : `export let build=${build}`;
       const entries = [...findReachableFiles(pkg.manifest, () => "")];
       const empty = Object.fromEntries(["LICENSE", ...entries].map((path) => [path, ""]));
-      const directory = createDirectory({ ...empty, "dist/index.js": code });
+      const directory = createTestDirectory({ ...empty, "dist/index.js": code });
       return [name, { field, pkg: { ...pkg, directory } }] as const;
     });
     vendorPackages(project, new Map(withCode));
@@ -70,7 +50,7 @@ describe("install-into", () => {
       onTestFinished(() => void server.close());
       await once(server, "listening");
       const registry = `--registry=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-      const root = createDirectory();
+      const root = createTestDirectory();
       const installAndLoad = async (cwd: string) => {
         const run = promisify(execFile);
         const cache = `${cacheOption}=${join(root, "cache")}`;
@@ -82,7 +62,7 @@ describe("install-into", () => {
       vendorRpc(join(root, "first"), ["rpc"], 1);
       expect(await installAndLoad(join(root, "first"))).toBe("1\n");
       const installed = join(root, "first/node_modules/@octopii/rpc");
-      const readme = readFileSync(join(installed, "README.md"), "utf8");
+      const readme = readText(installed, "README.md");
       expect(readme).toContain("](docs/parts/rpc.md)");
       expect(inspectLinks(installed, "README.md", readme)).toEqual([]);
       renameSync(join(root, "first"), join(root, "moved"));
@@ -95,8 +75,8 @@ describe("install-into", () => {
 
   it("keeps the rest of package.json, and changes nothing on a second run", () => {
     const own = { name: "app", dependencies: { zod: "^4" }, scripts: { test: "true" } };
-    const project = createDirectory({ "package.json": JSON.stringify(own, null, "\t") });
-    const read = () => readFileSync(join(project, "package.json"), "utf8");
+    const project = createTestDirectory({ "package.json": JSON.stringify(own, null, "\t") });
+    const read = () => readText(project, "package.json");
     vendorRpc(project, ["@octopii/rpc"], 1);
     const first = read();
     expect(JSON.parse(first)).toMatchObject(own);
@@ -110,16 +90,16 @@ describe("install-into", () => {
     [{ dependencies: { "prom-client": "15.1.2" } }, "15.1.2"],
     [{ devDependencies: { "prom-client": "15.1.2" } }, "15.1.2"],
   ] as const)("lists only the required peers in a project with %j", ([own, range]) => {
-    const project = createDirectory({ "package.json": JSON.stringify(own) });
+    const project = createTestDirectory({ "package.json": JSON.stringify(own) });
     vendorRpc(project, ["http"], 1);
-    const manifest = JSON.parse(readFileSync(join(project, "package.json"), "utf8"));
+    const manifest = JSON.parse(readText(project, "package.json"));
     expect(resolveThirdParty(manifest.dependencies)).toEqual({ "prom-client": range });
     expect(manifest.devDependencies).toBeUndefined();
   });
 
   it("excludes only the binaries that Yarn cannot find, at the workspace's root", ({ skip }) => {
     skip(process.platform === "win32", "The stand-in for Yarn is a shell script.");
-    const root = createDirectory({
+    const root = createTestDirectory({
       "package.json": JSON.stringify({ workspaces: ["app"], resolutions: { zod: "4" } }),
       "app/package.json": "{}",
       yarn: `#!/bin/sh
@@ -131,7 +111,7 @@ describe("install-into", () => {
     });
     chmodSync(join(root, "yarn"), 0o755);
     expect(runYarn(join(root, "app"), { PATH: root }).status).toBe(1);
-    expect(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).resolutions).toEqual({
+    expect(JSON.parse(readText(root, "package.json")).resolutions).toEqual({
       zod: "4",
       "@lmdb/lmdb-darwin-x64": expect.stringMatching(/^link:/),
       "@matrixai/quic-win32-x64": expect.stringMatching(/^link:/),
@@ -139,7 +119,7 @@ describe("install-into", () => {
   });
 
   it("selects core by default, and keeps development packages out of production", () => {
-    const project = createDirectory();
+    const project = createTestDirectory();
     expect(selectPackages(project, {})).toEqual(
       selectPackages(project, { dependencies: ["core"] }),
     );
@@ -150,7 +130,7 @@ describe("install-into", () => {
   });
 
   it("detects the package manager, and rejects a directory in the checkout", () => {
-    const workspace = createDirectory({
+    const workspace = createTestDirectory({
       "pnpm-lock.yaml": "",
       "a/package.json": "{}",
       "b/package.json": "{}",
@@ -172,14 +152,16 @@ describe("install-into", () => {
 });
 
 describe("create-app", () => {
+  const oneNode = ["--port=auto", "--http=0", "--nodes=1"];
+
   it("does not overwrite a project", () => {
-    const directory = createDirectory({ "package.json": "{}" });
+    const directory = createTestDirectory({ "package.json": "{}" });
     expect(() => copyStarter({ directory, manager: "npm" }, "starter")).toThrow("is not empty");
   });
 
   it.for(["starter", "core", "nextjs"] as const)("keeps secrets of %s out of git", (name, test) => {
     const git = findProgram("git") ?? test.skip("git is not installed.");
-    const cwd = createDirectory();
+    const cwd = createTestDirectory();
     copyStarter({ directory: cwd, manager: "npm" }, name);
     const options = { cwd, env: {}, encoding: "utf8", stdio: "pipe" } as const;
     execFileSync(git, ["init"], options);
@@ -189,9 +171,9 @@ describe("create-app", () => {
   });
 
   it.for(["starter", "core", "nextjs"] as const)("gives %s the SDK for a backup in S3", (name) => {
-    const directory = createDirectory();
+    const directory = createTestDirectory();
     copyStarter({ directory, manager: "npm" }, name);
-    const { dependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+    const { dependencies } = JSON.parse(readText(directory, "package.json"));
     expect(dependencies).toHaveProperty(["@aws-sdk/client-s3"]);
   });
 
@@ -203,9 +185,7 @@ describe("create-app", () => {
       OCTOPII_HTTP: String(opsPort),
       OCTOPII_LISTEN_ADDRESS: `127.0.0.1:${raftPort}`,
     };
-    const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" }, "starter");
-    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const cwd = copyTemplate("starter");
     const server = spawn(process.execPath, ["--import", "tsx", "src/server.ts"], { cwd, env });
     onTestFinished(() => void server.kill("SIGKILL"));
     const closed = once(server, "close");
@@ -238,19 +218,10 @@ describe("create-app", () => {
   });
 
   it("creates three nodes that survive killing one", { timeout: 120_000 }, async () => {
-    const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" }, "starter");
-    const manifest = readFileSync(join(cwd, "package.json"), "utf8");
-    expect(manifest).not.toMatch(/catalog:|workspace:/);
-    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const cwd = copyTemplate("starter");
+    expect(readText(cwd, "package.json")).not.toMatch(/catalog:|workspace:/);
     const ports = await reservePorts(4);
-    const args = [cli, ...JSON.parse(manifest).scripts.dev.split(" ").slice(1)];
-    const dev = spawn(process.execPath, [...args, `--port=${ports[0]}`, "--http=0"], { cwd });
-    const closed = once(dev, "close");
-    let output = "";
-    dev.stdout.on("data", (chunk) => {
-      output += chunk;
-    });
+    const dev = new DevProcess(cwd, [...readScript(cwd, "dev"), `--port=${ports[0]}`, "--http=0"]);
     /** Retries while the cluster has no leader, which the idempotency key makes safe. */
     const send = async (id: number, path: string, body?: object): Promise<[number, string]> => {
       const headers = { "Idempotency-Key": path + JSON.stringify(body) };
@@ -259,60 +230,38 @@ describe("create-app", () => {
       const text = await response.text();
       return response.status === 503 ? send(id, path, body) : [response.status, text];
     };
-    try {
-      await expect.poll(() => output, { timeout: 90_000 }).toMatch(/(listening.*){3}/s);
-      for (const id of [1, 2, 3]) await send(id, "/deposits", { account: "ann", amount: 10 });
-      process.kill(Number(/node 1\] .*listening.*process (\d+)/.exec(output)?.[1]), "SIGKILL");
-      const transfer = (amount: number) =>
-        send(2, "/transfers", { from: "ann", to: "bob", amount });
-      expect(await transfer(3)).toEqual([200, '{"balance":7}']);
-      expect(await transfer(8)).toEqual([409, '{"code":"NO_FUNDS","data":{"balance":7}}']);
-      expect((await transfer(-1))[0]).toBe(400);
-      expect(await send(3, "/accounts/bob")).toEqual([200, '{"deposited":0,"balance":3}']);
-      expect((await send(3, "/ops/livez"))[0]).toBe(200);
-      for (const _ of [1, 2, 3]) expect((await send(0, "/accounts/bob"))[0]).toBe(200);
-    } finally {
-      dev.kill();
-      await closed;
-    }
-    expect(dev.exitCode).toBe(0);
+    await dev.waitFor(/(listening.*){3}/s);
+    for (const id of [1, 2, 3]) await send(id, "/deposits", { account: "ann", amount: 10 });
+    process.kill(Number(/node 1\] .*listening.*process (\d+)/.exec(dev.output)?.[1]), "SIGKILL");
+    const transfer = (amount: number) => send(2, "/transfers", { from: "ann", to: "bob", amount });
+    expect(await transfer(3)).toEqual([200, '{"balance":7}']);
+    expect(await transfer(8)).toEqual([409, '{"code":"NO_FUNDS","data":{"balance":7}}']);
+    expect((await transfer(-1))[0]).toBe(400);
+    expect(await send(3, "/accounts/bob")).toEqual([200, '{"deposited":0,"balance":3}']);
+    expect((await send(3, "/ops/livez"))[0]).toBe(200);
+    for (const _ of [1, 2, 3]) expect((await send(0, "/accounts/bob"))[0]).toBe(200);
+    await dev.stop();
+    expect(dev.child.exitCode).toBe(0);
   });
 
   it("reloads on save, also after a syntax error and an undo", { timeout: 240_000 }, async () => {
-    const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" }, "starter");
-    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
-    const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
-    const args = [...scripts.dev.split(" ").slice(1), "--port=auto", "--http=0", "--nodes=1"];
-    const dev = spawn(process.execPath, [cli, ...args], { cwd });
-    const closed = once(dev, "close");
-    let output = "";
-    dev.stdout.on("data", (chunk) => {
-      output += chunk;
-    });
-    const waitFor = (text: RegExp) => expect.poll(() => output, { timeout: 90_000 }).toMatch(text);
+    const cwd = copyTemplate("starter");
+    const dev = new DevProcess(cwd, [...readScript(cwd, "dev"), ...oneNode]);
     const path = join(cwd, "src/server.ts");
-    const source = readFileSync(path, "utf8");
+    const source = readText(path);
     const save = (text: string, expected: RegExp) => {
-      output = "";
+      dev.output = "";
       writeFileSync(path, text);
-      return waitFor(expected);
+      return dev.waitFor(expected);
     };
-    try {
-      await waitFor(/listening on/);
-      await save(`${source} const = ;`, /Fix the cause, and save again/);
-      await save(source.replace("listening on", "edited on"), /^(?=.*edited on).*deployed to all/s);
-      await save(source, /^(?=.*listening on).*Safe to deploy.*deployed to all/s);
-    } finally {
-      dev.kill();
-      await closed;
-    }
+    await dev.waitFor(/listening on/);
+    await save(`${source} const = ;`, /Fix the cause, and save again/);
+    await save(source.replace("listening on", "edited on"), /^(?=.*edited on).*deployed to all/s);
+    await save(source, /^(?=.*listening on).*Safe to deploy.*deployed to all/s);
   });
 
   it("runs one node under a debugger", { timeout: 120_000 }, async () => {
-    const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" }, "starter");
-    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const cwd = copyTemplate("starter");
     const args = ["--inspect=0", cli, "dev", "--app=src/server.ts", "--port=auto", "--once"];
     const { stderr } = await promisify(execFile)(process.execPath, args, { cwd });
     expect(stderr).toContain("one node runs");
@@ -322,46 +271,31 @@ describe("create-app", () => {
   });
 
   it("checks a change before it deploys it", { timeout: 180_000 }, async () => {
-    const cwd = createDirectory();
-    copyStarter({ directory: cwd, manager: "npm" }, "starter");
-    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
-    const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
-    const runScript = (name: string, ...args: string[]) =>
-      spawn(process.execPath, [cli, ...scripts[name].split(" ").slice(1), ...args], { cwd });
-    scripts.dev = scripts.dev.replace(" --watch src", "");
-    const runCheck = async () => (await once(runScript("check:deploy"), "exit"))[0];
-    const dev = runScript("dev", "--port=auto", "--http=0", "--nodes=1");
-    const closed = once(dev, "close");
-    let output = "";
-    dev.stdout.on("data", (chunk) => {
-      output += chunk;
-    });
-    const waitFor = (text: RegExp) => expect.poll(() => output, { timeout: 90_000 }).toMatch(text);
+    const cwd = copyTemplate("starter");
+    const check = [cli, ...readScript(cwd, "check:deploy")];
+    const runCheck = async () => (await once(spawn(process.execPath, check, { cwd }), "exit"))[0];
+    const args = readScript(cwd, "dev").join(" ").replace(" --watch src", "").split(" ");
+    const dev = new DevProcess(cwd, [...args, ...oneNode]);
     const path = join(cwd, "src/store.ts");
-    const source = readFileSync(path, "utf8");
+    const source = readText(path);
     const change = (fields: string) =>
       writeFileSync(path, source.replace('name: "bank",', `$& ${fields},`));
-    try {
-      await waitFor(/listening.*process/);
-      // A command waits for the first leader, which records the schema version.
-      const url = /listening on (\S+)/.exec(output)?.[1];
-      const body = JSON.stringify({ account: "ann", amount: 1 });
-      expect((await fetch(`${url}/deposits`, { method: "POST", body })).status).toBe(200);
-      change("version: 2");
-      expect(await runCheck()).toBe(1);
-      dev.stdin.write("deploy\n");
-      await waitFor(/HARM migration.*No node was restarted/s);
-      change("version: 2, migrations: { 2: () => undefined }");
-      expect(await runCheck()).toBe(0);
-      expect(output.match(/listening/g)).toHaveLength(1);
-      dev.stdin.write("deploy\n");
-      await waitFor(/Safe to deploy.*deployed to all nodes/s);
-      change("version: 3");
-      dev.stdin.write("deploy force\n");
-      await waitFor(/(listening.*){3}/s);
-    } finally {
-      dev.kill();
-      await closed;
-    }
+    await dev.waitFor(/listening.*process/);
+    // A command waits for the first leader, which records the schema version.
+    const url = /listening on (\S+)/.exec(dev.output)?.[1];
+    const body = JSON.stringify({ account: "ann", amount: 1 });
+    expect((await fetch(`${url}/deposits`, { method: "POST", body })).status).toBe(200);
+    change("version: 2");
+    expect(await runCheck()).toBe(1);
+    dev.child.stdin.write("deploy\n");
+    await dev.waitFor(/HARM migration.*No node was restarted/s);
+    change("version: 2, migrations: { 2: () => undefined }");
+    expect(await runCheck()).toBe(0);
+    expect(dev.output.match(/listening/g)).toHaveLength(1);
+    dev.child.stdin.write("deploy\n");
+    await dev.waitFor(/Safe to deploy.*deployed to all nodes/s);
+    change("version: 3");
+    dev.child.stdin.write("deploy force\n");
+    await dev.waitFor(/(listening.*){3}/s);
   });
 });

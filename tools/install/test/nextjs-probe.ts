@@ -1,6 +1,6 @@
-/** Adds a counter and a row of every type to a copy of examples/nextjs, with a page for them. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
+import { writeFiles } from "../../shared/files.js";
+import { editFile } from "./template-project.js";
 
 /** An expression that both the server and the browser evaluate. */
 export const sampleSource = `({
@@ -97,18 +97,8 @@ export function Probe() {
 }`,
 };
 
-/** Replaces the first `from` in a file. Throws if there is none. */
-export function editFile(path: string, from: string, to: string): void {
-  const text = readFileSync(path, "utf8");
-  if (!text.includes(from)) throw new Error(`${path} does not contain ${from}. Update the test.`);
-  writeFileSync(path, text.replace(from, to));
-}
-
 export function addProbe(project: string): void {
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(project, path)), { recursive: true });
-    writeFileSync(join(project, path), text);
-  }
+  writeFiles(project, Object.entries(files));
   const append = (path: string, anchor: string, text: string) =>
     editFile(join(project, path), anchor, anchor + text);
   append("lib/notebook.ts", '"@octopii/store";', 'import { probe } from "./probe";');

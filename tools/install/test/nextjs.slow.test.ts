@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { type Browser, type BrowserContext, chromium, type Page } from "playwright-core";
 import {
   afterAll,
@@ -21,15 +21,16 @@ import {
   vi,
 } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
+import { isRegistryReachable } from "../../shared/registry.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { createToolEnvironment, describeFailure, run, scriptCommand } from "../../shared/run.js";
+import { createToolEnvironment, runStep } from "../../shared/run.js";
 import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
-import { addProbe, editFile, sampleSource } from "./nextjs-probe.js";
+import { addProbe, sampleSource } from "./nextjs-probe.js";
+import { editFile, runCreateApp } from "./template-project.js";
 
 const timeout = 240_000;
 /** Vitest sets `NODE_ENV`, which Next.js must choose itself. */
 const env = { NODE_ENV: undefined, NEXT_TELEMETRY_DISABLED: "1" };
-const registryEnv = { NODE_EXTRA_CA_CERTS: process.env.OCTOPII_TEST_EXTRA_CA_CERTS };
 const executablePath = findProgram("chromium");
 const nginx = findProgram("nginx");
 const skipReason = await findSkipReason();
@@ -38,7 +39,7 @@ if (skipReason !== null) console.warn(`Skipped the browser test of Next.js: ${sk
 const [proxyPort, serverPort, devPort, dashboardPort, opsPort] = await reservePorts(5);
 const url = `http://127.0.0.1:${proxyPort}`;
 const serverUrl = `http://127.0.0.1:${serverPort}`;
-const root = mkdtempSync(join(tmpdir(), "octopii-nextjs-"));
+const root = createSuiteDirectory();
 const project = join(root, "project");
 const data = join(root, "data");
 const children = new Set<ChildProcess>();
@@ -49,18 +50,13 @@ let server: ChildProcess | undefined;
 async function findSkipReason(): Promise<string | null> {
   if (executablePath === null) return "Chromium is not installed. Run .ci/install-tools.";
   if (nginx === null) return "nginx is not installed. Run .ci/install-tools.";
-  const args = ["view", "react", "version", "--fetch-retries=0"];
-  const options = { cwd: tmpdir(), env: registryEnv, timeoutMs: timeout };
-  const { code } = await run("npm", args, { ...options, output: "capture" });
-  return code === 0 ? null : "The npm registry is unreachable, so Next.js cannot be installed.";
+  return (await isRegistryReachable())
+    ? null
+    : "The npm registry is unreachable, so Next.js cannot be installed.";
 }
 
-async function runToEnd(command: string, args: string[], cwd: string, added = {}) {
-  const options = { cwd, env: { ...env, ...added }, timeoutMs: 600_000 };
-  const result = await run(command, args, { ...options, output: "capture" });
-  expect(describeFailure(result), result.output).toBeNull();
-  return result.output;
-}
+const runNpm = (args: string[], added = {}) =>
+  runStep({ cwd: project, env: { ...env, ...added }, timeoutMs: 600_000 }, "npm", ...args);
 
 /** Starts a process group, and waits for `address`. Vitest prints the output if a test fails. */
 async function start(address: string, command: string, args: string[], added = {}) {
@@ -180,13 +176,9 @@ async function signIn(page: Page, password: string, user = "ada"): Promise<void>
 
 beforeAll(async () => {
   if (skipReason !== null) return;
-  const createApp = scriptCommand("tools/install/create-app.ts", project, "--template", "nextjs");
-  await runToEnd(...createApp, repositoryRoot, {
-    ...registryEnv,
-    npm_config_prefer_offline: "true",
-  });
+  await runCreateApp(project, "--template", "nextjs");
   addProbe(project);
-  await runToEnd("npm", ["run", "build"], project, { OCTOPII_DIRECTORY: data });
+  await runNpm(["run", "build"], { OCTOPII_DIRECTORY: data });
   installRelease();
   await startProxy();
   browser = await chromium.launch({ executablePath: executablePath as string, timeout });
@@ -195,7 +187,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await browser?.close();
   await Promise.all([...children].map((child) => stop(child, "SIGKILL")));
-  rmSync(root, { recursive: true, force: true, maxRetries: 5 });
 }, timeout);
 
 beforeEach(({ skip }) => skip(skipReason !== null, skipReason ?? ""));
@@ -277,7 +268,7 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
   it("seeds production once, only through its server, and shows it in the CLI", async (test) => {
     await startServer();
     const production = { OCTOPII_DIRECTORY: data };
-    const npm = (...args: string[]) => runToEnd("npm", args, project, production);
+    const npm = (...args: string[]) => runNpm(args, production);
     const [, password = ""] = /password (\S+)/.exec(await npm("run", "seed")) ?? [];
     expect(await npm("run", "seed")).toContain("Nothing was changed");
     const page = await openTab(await openProfile(test), "/");
@@ -355,7 +346,7 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
   it.concurrent("applies an edit under next dev, and keeps the data", async (test) => {
     const address = `http://127.0.0.1:${devPort}`;
     const args = ["run", "dev", "--", `--port=${devPort}`];
-    expect(await runToEnd("npm", ["run", "seed"], project)).toContain("Added 3 notes");
+    expect(await runNpm(["run", "seed"])).toContain("Added 3 notes");
     const dev = await start(`${address}/probe`, "npm", args);
     test.onTestFinished(() => stop(dev, "SIGKILL"));
     // On Linux, a server that listens on all interfaces would answer at this address too.
@@ -376,5 +367,5 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
   });
 
   it.concurrent("passes its own unit tests", () =>
-    runToEnd("npm", ["test", "--", `--testTimeout=${timeout}`], project));
+    runNpm(["test", "--", `--testTimeout=${timeout}`]));
 });

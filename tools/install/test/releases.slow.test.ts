@@ -1,15 +1,15 @@
 // Checks where the templates take their `release` from, in real git repositories.
 
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeAll, expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { run } from "../../shared/run.js";
 
-const root = mkdtempSync(join(tmpdir(), "octopii-releases-"));
+const root = createSuiteDirectory();
 const [older, newer] = [1_700_000_000, 1_700_000_100];
 const example = (path: string) => join(repositoryRoot, "examples", path);
 const printReleases = `
@@ -38,7 +38,7 @@ async function readReleases(folder: string, sourceTime?: string): Promise<Record
   };
   const args = ["--import", "tsx", join(root, folder, "print.mts")];
   const options = { cwd: repositoryRoot, env, timeoutMs: 100_000 };
-  const { output } = await run(process.execPath, args, { ...options, output: "capture" });
+  const { output } = await run(process.execPath, args, { ...options });
   return JSON.parse(/^\{.*\}$/m.exec(output)?.[0] ?? output);
 }
 
@@ -53,8 +53,6 @@ beforeAll(() => {
   git(".", ["clone", "--depth=1", pathToFileURL(join(root, "origin")).href, "shallow"]);
   git("origin", ["checkout", "HEAD~"]);
 });
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 it("uses the time of the commit, also in a shallow clone and after a rollback", async () => {
   expect(await readReleases("shallow")).toEqual({ starter: newer, nextjs: newer });

@@ -1,25 +1,16 @@
 import { spawnSync } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
-import { build } from "tsup";
-import { expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
+import { bundleProgram } from "../../build/test/bundle-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPublicPackages } from "../../shared/workspace.js";
 
 /** Creates a project with the wanted packages and their dependencies, except the removed ones. */
 function createProject(wanted: string[], removed: string[] = []): string {
-  const project = mkdtempSync(join(tmpdir(), "octopii-removed-"));
-  onTestFinished(() => rmSync(project, { recursive: true, force: true }));
+  const project = createTestDirectory();
   const packages = listPublicPackages(repositoryRoot);
   const install = (name: string, dependent: string): void => {
     const target = join(project, "node_modules", name);
@@ -106,17 +97,7 @@ it("runs on TCP without the other transport, also in a bundle", limits, async ()
   expect(runNode(project, "main.mjs", `127.0.0.1:${port}`)).toEqual(expected);
 
   const outDir = createProject([]);
-  await build({
-    config: false,
-    silent: true,
-    entry: { bundle: join(project, "main.mjs") },
-    outDir,
-    outExtension: () => ({ js: ".mjs" }),
-    format: "esm",
-    target: "node20",
-    splitting: false,
-    noExternal: [/./],
-  });
+  await bundleProgram(join(project, "main.mjs"), outDir, { noExternal: [/./] });
   expect(runNode(outDir, "bundle.mjs", `127.0.0.1:${port}`)).toEqual(expected);
 });
 

@@ -1,15 +1,8 @@
-import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
-import { expect, it, onTestFinished } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { copyStarter } from "../copy-starter.js";
-
-const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
+import { expect, it } from "vitest";
+import { copyTemplate, DevProcess, editFile, runCli } from "./template-project.js";
 
 /** The second release adds an optional field to a command and to its table, and indexes it. */
 const edits = [
@@ -25,37 +18,25 @@ const edits = [
 
 /** Runs a copy of the starter on three nodes until the test ends. */
 function startProject() {
-  const cwd = mkdtempSync(join(tmpdir(), "octopii-starter-"));
-  copyStarter({ directory: cwd, manager: "npm" }, "starter");
-  symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
-  const args = [cli, "dev", "--app=src/server.ts", "--port=auto", "--http=0"];
-  const env = { ...process.env, NODE_ENV: "development" };
-  const dev = spawn(process.execPath, args, { cwd, env });
-  const closed = once(dev, "close");
-  let output = "";
-  for (const stream of [dev.stdout, dev.stderr])
-    stream.on("data", (chunk) => {
-      output += chunk;
-    });
-  onTestFinished(async () => {
-    dev.kill();
-    await closed;
-    rmSync(cwd, { recursive: true });
+  const cwd = copyTemplate("starter");
+  const args = ["dev", "--app=src/server.ts", "--port=auto", "--http=0"];
+  const dev = new DevProcess(cwd, args, { ...process.env, NODE_ENV: "development" });
+  dev.child.stderr.on("data", (chunk) => {
+    dev.output += chunk;
   });
   /** Types a line at the prompt, and returns the first group of `reply` in the later output. */
   async function type(line: string, reply: RegExp): Promise<string> {
-    const start = output.length;
-    dev.stdin.write(`${line}\n`);
-    await expect.poll(() => output.slice(start), { timeout: 120_000 }).toMatch(reply);
-    return reply.exec(output.slice(start))?.[1] ?? "";
+    dev.output = "";
+    dev.child.stdin.write(`${line}\n`);
+    await dev.waitFor(reply);
+    return reply.exec(dev.output)?.[1] ?? "";
   }
-  const runCli = async (...command: string[]) =>
-    (await promisify(execFile)(process.execPath, [cli, ...command], { cwd })).stdout;
-  return { cwd, type, runCli };
+
+  return { cwd, type };
 }
 
 it("fails no request while the leader is killed and a second release is deployed", async () => {
-  const { cwd, type, runCli } = startProject();
+  const { cwd, type } = startProject();
   const url = await type("help", /application is at (\S+).*octopii data\n.*show this help/s);
   let deposits = 0;
   /** Sends each request once, through the proxy. The balance shows a lost or repeated deposit. */
@@ -94,18 +75,13 @@ it("fails no request while the leader is killed and a second release is deployed
   await depositDuring(type("deploy", /failed to start: Error: A broken release.*has stopped/s));
   writeFileSync(server, working);
 
-  const store = join(cwd, "src/store.ts");
-  for (const [before, after] of edits) {
-    const source = readFileSync(store, "utf8");
-    expect(source).toContain(before);
-    writeFileSync(store, source.replace(before, after));
-  }
+  for (const [before, after] of edits) editFile(join(cwd, "src/store.ts"), before, after);
   await depositDuring(type("deploy", /deployed to all nodes/));
 
   await deposit({ account: "bob", branch: "north" }, 1);
-  expect(JSON.parse(await runCli("call", "north"))).toMatchObject([{ key: "bob" }]);
+  expect(JSON.parse(await runCli(cwd, ["call", "north"]))).toMatchObject([{ key: "bob" }]);
   // The new index also has the row that the first release wrote.
-  expect(await runCli("data")).toMatch(/accounts +branch +2 /);
+  expect(await runCli(cwd, ["data"])).toMatch(/accounts +branch +2 /);
 
   const events = (await fetch(`${url}/richest`)).body?.getReader();
   const event = Buffer.from((await events?.read())?.value).toString();

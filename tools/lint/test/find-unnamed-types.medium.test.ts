@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
 import { findUnnamedTypes } from "../find-unnamed-types.js";
 
 const files = {
@@ -22,9 +21,7 @@ const files = {
 };
 
 it("finds the types of results that no loaded entry point exports", () => {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-types-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  const directory = createTestDirectory(files);
   const found = findUnnamedTypes([join(directory, "index.d.ts"), join(directory, "client.d.ts")]);
   expect(found.map(({ entry, path, name }) => `${basename(entry)} ${path} ${name}`)).toEqual([
     "index.d.ts define(handler) Frozen",

@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { create } from "tar";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import type { Manifest } from "../../shared/workspace.js";
 import { extractTarball, findReachableFiles, inspectContents } from "../tarball-contents.js";
 
@@ -114,13 +114,8 @@ describe("extractTarball", () => {
   let directory = "";
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "octopii-tarball-"));
-    mkdirSync(join(directory, "package/d"), { recursive: true });
-    writeFileSync(join(directory, "package/a.js"), "x".repeat(600));
-    writeFileSync(join(directory, "package/d/b"), "");
+    directory = createTestDirectory({ "package/a.js": "x".repeat(600), "package/d/b": "" });
   });
-
-  afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   function pack(paths: string[], gzip: boolean): string {
     const file = join(directory, "archive");

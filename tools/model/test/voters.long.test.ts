@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeEach, expect, it, vi } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
-import { describeFailure, run } from "../../shared/run.js";
+import { runStep } from "../../shared/run.js";
 
 const timeoutMs = 900_000;
 vi.setConfig({ testTimeout: timeoutMs });
@@ -16,14 +15,9 @@ beforeEach(({ skip }) =>
 
 /** Searches the model's states up to the first violation, and returns Spin's report. */
 async function search(parameters: string): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), "octopii-model-"));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const execute = async (program: string, ...args: string[]): Promise<string> => {
-    const path = findProgram(program) ?? program;
-    const result = await run(path, args, { cwd, output: "capture", timeoutMs });
-    expect(describeFailure(result), result.output).toBeNull();
-    return result.output;
-  };
+  const cwd = createTestDirectory();
+  const execute = (program: string, ...args: string[]): Promise<string> =>
+    runStep({ cwd, timeoutMs }, findProgram(program) ?? program, ...args);
   const definitions = parameters.split(" ").map((parameter) => `-D${parameter}`);
   await execute("spin", ...definitions, "-o2", "-a", model);
   await execute("gcc", "-O1", "-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=4000", "-opan", "pan.c");

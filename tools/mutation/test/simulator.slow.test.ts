@@ -1,16 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { findFailingSeed } from "../simulator.js";
 
 it("ignores a seed that also fails in the control run", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-mutation-"));
+  const directory = createTestDirectory();
   const stderr = vi.spyOn(process.stderr, "write").mockImplementation(() => true);
-  onTestFinished(() => {
-    stderr.mockRestore();
-    rmSync(directory, { recursive: true, force: true });
-  });
+  onTestFinished(() => stderr.mockRestore());
   /** Writes a fake simulator in which the given seeds fail. */
   const createProgram = (name: string, seeds: readonly number[]): string => {
     const path = join(directory, `${name}.mjs`);

@@ -1,14 +1,14 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it } from "vitest";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
+import { runStep } from "../../shared/run.js";
 import { listPackages, listPublicPackages } from "../../shared/workspace.js";
-import { runStep } from "../run-step.js";
 
 it("raises all packages by one minor version and extends the changelog", async () => {
-  const root = mkdtempSync(join(tmpdir(), "octopii-version-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = createTestDirectory();
   const manifests = listPackages(repositoryRoot).map((p) => `${p.path}/package.json`);
   manifests.push("tools/test-helpers/package.json");
   // The pending changesets are included, because one that names a private package stops a release.
@@ -23,6 +23,6 @@ it("raises all packages by one minor version and extends the changelog", async (
   await runStep({ cwd: root }, "changeset", "version");
   const versions = listPublicPackages(root).map(({ manifest }) => manifest.version);
   expect(new Set(versions)).toEqual(new Set([next]));
-  const changelog = readFileSync(join(root, "packages/transport-tcp/CHANGELOG.md"), "utf8");
+  const changelog = readText(root, "packages/transport-tcp/CHANGELOG.md");
   expect(changelog).toContain("- Two\n  lines.");
 });

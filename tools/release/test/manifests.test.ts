@@ -1,8 +1,7 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { listRequiredPeers, resolveThirdParty } from "../../install/vendor-packages.js";
-import { listFiles } from "../../shared/files.js";
+import { listFiles, readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPublicPackages } from "../../shared/workspace.js";
 import { readExample } from "../read-example.js";
@@ -26,7 +25,7 @@ describe.for(packages)("$folder", ({ path, directory, manifest }) => {
 
   it("has a peer dependency on each library in its public API", () => {
     for (const report of listFiles(repositoryRoot, path, (file) => file.endsWith(".api.md"))) {
-      const text = readFileSync(join(repositoryRoot, report), "utf8");
+      const text = readText(report);
       for (const [, name] of text.matchAll(/^import .* '(?!node:|@octopii)((@[^/]+\/)?[^/']+)/gm))
         expect(Object.keys(manifest.peerDependencies ?? {}), report).toContain(name);
     }
@@ -43,6 +42,6 @@ describe.for(packages)("$folder", ({ path, directory, manifest }) => {
 
   it("links to the settings for CommonJS and Jest", () => {
     for (const anchor of ["use-a-commonjs-project", "use-jest"])
-      expect(readFileSync(readme, "utf8")).toContain(`docs/install.md#${anchor})`);
+      expect(readText(readme)).toContain(`docs/install.md#${anchor})`);
   });
 });

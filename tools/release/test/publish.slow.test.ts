@@ -1,31 +1,28 @@
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { create } from "tar";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { writeFiles } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
+import { runStep } from "../../shared/run.js";
 import { checkReleaseCommit } from "../pack-release.js";
-import { runStep } from "../run-step.js";
 
 let cwd = "";
 let env: NodeJS.ProcessEnv = {};
 
 beforeEach(() => {
-  cwd = mkdtempSync(join(tmpdir(), "octopii-publish-"));
+  cwd = createTestDirectory();
   // Git and npm must not see the user's settings and credentials.
   const unset = Object.fromEntries(Object.keys(process.env).map((name) => [name, undefined]));
   env = { ...unset, HOME: cwd, PATH: process.env.PATH };
-  return () => rmSync(cwd, { recursive: true });
 });
 
-function write(path: string, content: string): void {
-  mkdirSync(dirname(join(cwd, path)), { recursive: true });
-  writeFileSync(join(cwd, path), content);
-}
+const write = (path: string, content: string): void => writeFiles(cwd, [[path, content]]);
 
 it("releases only a versioned, committed and tagged tree", async () => {
   const author = ["-c", "user.name=Test", "-c", "user.email=test@example.invalid"];

@@ -1,7 +1,6 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { isDocument, listFiles } from "../../shared/files.js";
+import { isDocument, listFiles, readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPublicPackages } from "../../shared/workspace.js";
 import { sortByDependencies } from "../pack-release.js";
@@ -46,7 +45,7 @@ it("points relative links and images at the tag, and leaves the rest", () => {
 
 it("removes every page's note that the packages are not on npm", () => {
   for (const path of listFiles(repositoryRoot, ".", isDocument)) {
-    const page = readFileSync(join(repositoryRoot, path), "utf8");
+    const page = readText(path);
     expect(removeUnpublishedNote(path, page), path).not.toMatch(/npm\s+yet/);
   }
   expect(() => removeUnpublishedNote("a.md", "It is not yet\non npm.")).toThrow("a.md says");
@@ -55,7 +54,7 @@ it("removes every page's note that the packages are not on npm", () => {
 it("leaves no link to installing from the source in a package's README", () => {
   for (const { directory } of listPublicPackages(repositoryRoot)) {
     const path = join(directory, "README.md");
-    const page = removeUnpublishedNote(path, readFileSync(path, "utf8"));
+    const page = removeUnpublishedNote(path, readText(path));
     expect(page, path).not.toMatch(/install\.md(?!#use-)|install-into/);
   }
 });

@@ -4,7 +4,7 @@ import { describeFailure, run } from "../run.js";
 describe("run", () => {
   it("captures the output and the exit code", async () => {
     const args = ["-e", `console.log("out"); console.error("err"); process.exit(3)`];
-    const result = await run(process.execPath, args, { output: "capture", timeoutMs: 30_000 });
+    const result = await run(process.execPath, args, { timeoutMs: 30_000 });
     expect(result.output.split("\n").sort()).toEqual(["", "err", "out"]);
     expect(describeFailure(result)).toBe("exit code 3");
   });
@@ -12,7 +12,6 @@ describe("run", () => {
   it("kills the whole process group on timeout", async () => {
     const grandchild = `require("child_process").spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"], { stdio: "inherit" })`;
     const result = await run(process.execPath, ["-e", grandchild], {
-      output: "capture",
       timeoutMs: 300,
     });
     expect(result.timedOut).toBe(true);
@@ -21,7 +20,7 @@ describe("run", () => {
   });
 
   it("reports a command that does not exist", async () => {
-    const result = await run("/nowhere/at-all", [], { output: "capture", timeoutMs: 30_000 });
+    const result = await run("/nowhere/at-all", [], { timeoutMs: 30_000 });
     expect(describeFailure(result)).toBe("could not be started");
     expect(result.output).toContain("/nowhere/at-all");
   });

@@ -1,7 +1,8 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { readText } from "../../shared/files.js";
 import { type Arguments, readArguments } from "../arguments.js";
 import { explainFailures } from "../explain-failures.js";
 import { createPlan } from "../run-cluster.js";
@@ -10,12 +11,11 @@ import type { SeedFailure } from "../summary.js";
 const { argv } = process;
 let directory = "";
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "octopii-command-line-"));
+  directory = createTestDirectory();
 });
 afterEach(() => {
   process.argv = argv;
   vi.restoreAllMocks();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 function read(...words: string[]): Arguments {
@@ -102,7 +102,7 @@ it("writes one report per failure of a seed, each message with its plan", async 
   );
   expect(output).toContain("shrunk: 3 nodes (1 initial member), 8 operations (7 acknowledged)");
   expect(readdirSync(directory).sort()).toEqual(["seed-1-determinism.json", "seed-1.json"]);
-  expect(JSON.parse(readFileSync(join(directory, "seed-1.json"), "utf8"))).toMatchObject({
+  expect(JSON.parse(readText(directory, "seed-1.json"))).toMatchObject({
     message: "vote: among 5",
     configuration: { nodes: 5 },
     shrunk: { message: "vote: among 1", configuration: { nodes: 1 } },

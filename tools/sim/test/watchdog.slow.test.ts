@@ -1,15 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterEach, expect, it, vi } from "vitest";
+import { readText } from "../../shared/files.js";
 import type { Arguments } from "../arguments.js";
 import { runMany } from "../run-many.js";
 
-const directory = mkdtempSync(join(tmpdir(), "octopii-watchdog-"));
-afterEach(() => {
-  vi.restoreAllMocks();
-  rmSync(directory, { recursive: true, force: true });
-});
+const directory = createSuiteDirectory();
+afterEach(() => void vi.restoreAllMocks());
 
 it("times out seeds that hang in a worker, in a rerun or while being traced", async () => {
   const json = join(directory, "verdict.json");
@@ -47,7 +45,7 @@ it("times out seeds that hang in a worker, in a rerun or while being traced", as
   );
   expect(output.join("")).toContain("no trace written: no result after 3 s");
   const readReport = (name: string): unknown =>
-    JSON.parse(readFileSync(join(directory, "report", `${name}.json`), "utf8"));
+    JSON.parse(readText(directory, "report", `${name}.json`));
   expect(readReport("seed-2-watchdog")).toMatchObject({
     seed: 2,
     configuration: { nodes: expect.any(Number) },

@@ -1,23 +1,14 @@
 import { spawnSync } from "node:child_process";
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { describe, expect, it } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 
 /** Runs a copy of the script with basic shell tools, no apt-get, and a fake micromamba. */
 function install(micromamba: string): { status: number | null; stdout: string; linked: string[] } {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-tools-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = createTestDirectory();
   const bin = join(directory, "bin");
   const script = join(directory, ".ci/install-tools");
   mkdirSync(bin);

@@ -1,8 +1,6 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { selectShard } from "@octopii/test-helpers/select-shard";
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
+import { readText } from "../../shared/files.js";
 import { tiers } from "../parts.js";
 
 const parts = tiers.long?.("counts") ?? [];
@@ -22,7 +20,7 @@ it.for(["0/2", "3/2", "2"])("rejects the shard %s", (shard) => {
 });
 
 it("has a nightly job for each part, except those that the workflow explains", () => {
-  const workflow = readFileSync(join(repositoryRoot, ".github/workflows/nightly.yml"), "utf8");
+  const workflow = readText(".github/workflows/nightly.yml");
   const jobs = workflow.match(/(?<=^ +- )[a-z\d-]+$/gm);
   const omitted = ["build", "sim"];
   const names = parts.map(({ name }) => name);

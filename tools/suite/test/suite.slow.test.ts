@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { listFiles } from "../../shared/files.js";
+import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
+import { beforeEach, describe, expect, it } from "vitest";
+import { listFiles, readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { run } from "../../shared/run.js";
 import { readJson } from "../../shared/workspace.js";
@@ -13,10 +13,8 @@ import { type Counts, runPart } from "../run-part.js";
 let directory = "";
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "octopii-suite-"));
+  directory = createTestDirectory();
 });
-
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 describe("runPart", () => {
   const exitWith = (code: number) => [process.execPath, "-e", `process.exit(${code})`];
@@ -65,7 +63,7 @@ it("counts load errors, unhandled rejections and unexplained skips as failures",
     writeFileSync(join(directory, `${index}.test.mjs`), source);
   const file = join(directory, "counts.json");
   const [command = "", ...args] = createVitestCommand(file, "--globals");
-  await run(command, args, { output: "capture", timeoutMs: 25_000, cwd: directory });
+  await run(command, args, { timeoutMs: 25_000, cwd: directory });
   const { passed, failures, skipReasons } = readJson<Counts>(file);
   expect(passed).toBe(2);
   expect(skipReasons).toEqual({ "It needs root.": 1 });
@@ -91,7 +89,7 @@ it("runs every test file in exactly one of the projects that the tiers select", 
   );
   const file = join(directory, "files.json");
   const args = ["list", ...new Set(projects), "--filesOnly", `--json=${file}`];
-  await run("vitest", args, { output: "capture", timeoutMs: 25_000 });
+  await run("vitest", args, { timeoutMs: 25_000 });
   const listed = readJson<{ file: string }[]>(file).map((one) =>
     relative(repositoryRoot, one.file),
   );
@@ -102,7 +100,7 @@ it("runs every test file in exactly one of the projects that the tiers select", 
 });
 
 it("runs every part of the full tier once in .ci/run", () => {
-  const script = readFileSync(join(repositoryRoot, ".ci/run"), "utf8");
+  const script = readText(".ci/run");
   const named = script
     .match(/(?<=pnpm test:full )[a-z -]*[a-z]/g)
     ?.join(" ")

@@ -1,20 +1,18 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { text as readText } from "node:stream/consumers";
+import { text as readStream } from "node:stream/consumers";
 import { expect, onTestFailed, onTestFinished } from "vitest";
+import { readText } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
+import { createTestDirectory } from "./temporary-directory.js";
 
 /**
  * Prepares a temporary working directory for the programs in `examples/NAME/src`. When the test
  * ends, the programs are killed and the directory is deleted.
  */
 export function prepareExample(name: string, variables: NodeJS.ProcessEnv = {}) {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
-  // Vitest runs these hooks in reverse order, so the programs end first.
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = createTestDirectory();
   // Development certificates are written to the home directory.
   const env = { ...process.env, HOME: directory, USERPROFILE: directory, ...variables };
 
@@ -29,7 +27,7 @@ export function prepareExample(name: string, variables: NodeJS.ProcessEnv = {}) 
       child.kill("SIGKILL");
       await exitCode;
     });
-    const stderr = readText(child.stderr);
+    const stderr = readStream(child.stderr);
     onTestFailed(async () => console.error(`stderr of ${file}:\n${await stderr}`));
     let output = "";
     child.stdout.setEncoding("utf8").on("data", (chunk: string) => {
@@ -51,7 +49,7 @@ export function prepareExample(name: string, variables: NodeJS.ProcessEnv = {}) 
 
   /** Returns the first `text` block of the example's README. */
   function readDocumentedOutput(): string {
-    const readme = readFileSync(join(repositoryRoot, "examples", name, "README.md"), "utf8");
+    const readme = readText("examples", name, "README.md");
     return /```text\n(.+?)```/s.exec(readme)?.[1] ?? expect.fail("The README shows no output.");
   }
 

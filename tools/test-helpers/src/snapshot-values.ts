@@ -1,14 +1,10 @@
 /** The ways in which Node.js programs write and read a snapshot, for the table tests. */
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { PassThrough, Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { setImmediate } from "node:timers/promises";
-import { onTestFinished } from "vitest";
 import {
   failingSources,
   nonByteValues,
@@ -17,6 +13,7 @@ import {
   readableSources,
   readWithPipeline,
 } from "./node-values.js";
+import { createTestDirectory } from "./temporary-directory.js";
 
 const createSourceOf = (getChunk: () => unknown): PrepareSource => {
   return () => () => Readable.from([Buffer.from("row"), getChunk()]);
@@ -47,8 +44,7 @@ function createCase(name: string, prepareSource: PrepareSource, isView: boolean)
   return {
     name: isView ? `a view of ${name}` : name,
     async prepare() {
-      const directory = mkdtempSync(join(tmpdir(), "octopii-snapshot-"));
-      onTestFinished(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+      const directory = createTestDirectory();
       const isValid = name in readableSources;
       const expected = isValid ? String(await readWithPipeline(prepareSource, directory)) : null;
       const open = await prepareSource(directory);

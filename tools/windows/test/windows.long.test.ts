@@ -1,11 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { parseCodeBlocks } from "../../docs/code-blocks.js";
 import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
 import { Wine } from "../wine.js";
 
 vi.setConfig({ testTimeout: 1_000_000, hookTimeout: 1_000_000 });
@@ -37,7 +36,7 @@ const counterSource = `
   });`;
 
 const hasWine = process.arch === "x64" && findProgram("wine") !== null;
-const wine = new Wine(mkdtempSync(join(tmpdir(), "octopii-windows-")));
+const wine = new Wine(createSuiteDirectory());
 
 beforeAll(async () => {
   if (hasWine) await wine.install();
@@ -45,7 +44,6 @@ beforeAll(async () => {
 beforeEach(({ skip }) => skip(!hasWine, "It needs Wine on x64. Run .ci/install-tools --long."));
 afterAll(async () => {
   if (hasWine) await wine.stop();
-  rmSync(wine.directory, { recursive: true, maxRetries: 5 });
 });
 
 function runScript(source: string): Promise<string> {
@@ -54,7 +52,7 @@ function runScript(source: string): Promise<string> {
 }
 
 function readExamples(page: string) {
-  const blocks = parseCodeBlocks(page, readFileSync(join(repositoryRoot, page), "utf8"));
+  const blocks = parseCodeBlocks(page);
   return blocks.filter(({ flags }) => flags.includes("run"));
 }
 

@@ -1,13 +1,8 @@
-// One ledger on each kind of state machine. `append` is not idempotent: a command that is applied
-// twice leaves its rows twice. Every release under test runs this file, so it uses only public APIs.
-import { json } from "node:stream/consumers";
 import { continuousBackup } from "@octopii/backup";
 import * as core from "@octopii/core";
 import * as store from "@octopii/store";
 
 const listNumbers = ({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at);
-const encode = (value) => Buffer.from(JSON.stringify(value));
-const decode = (bytes) => JSON.parse(Buffer.from(bytes).toString());
 
 const typedLedger = core.defineStateMachine({
   name: "ledger",
@@ -41,23 +36,6 @@ const storeLedger = store.defineStore({
     read: ({ db }, range) => listNumbers(range).map((number) => db.rows.get(number)),
   },
 });
-
-function createHandWrittenLedger() {
-  let rows = [];
-  return {
-    name: "ledger",
-    apply(command) {
-      const first = rows.length;
-      rows.push(...decode(command));
-      return encode(first);
-    },
-    query: () => encode(rows.length),
-    snapshot: () => [encode(rows)],
-    async restore(chunks) {
-      rows = await json(chunks);
-    },
-  };
-}
 
 const bindTyped = (target) => ({
   ...typedLedger.client(target),
@@ -103,40 +81,5 @@ export const ledgers = {
       return startStore({ ...options, engine: lmdbEngine() });
     },
     connect: connectStore,
-  },
-  "hand-written": {
-    async start(options) {
-      const node = await startCore(options, createHandWrittenLedger());
-      const session = await node.openSession();
-      return {
-        node,
-        append: async (rows) => decode(await session.propose(encode(rows))),
-        count: async () => decode(await node.query(encode("count"))),
-        close: () => node.close(),
-      };
-    },
-  },
-  "raft-server": {
-    async start({ cluster, id, members, directory, credentials }) {
-      const { startRaftServer } = await import("@octopii/raft-server");
-      const ledger = createHandWrittenLedger();
-      const stateMachine = {
-        apply: (commands) => commands.map(({ data }) => ledger.apply(data)),
-        async *snapshot() {
-          yield* ledger.snapshot();
-        },
-        restore: ledger.restore,
-      };
-      const transport = await core.createTransport({ transport: "tcp", credentials });
-      const options = { cluster, id, members, directory };
-      const { node, close } = await startRaftServer(options, { transport, stateMachine });
-      await node.waitForLeader();
-      return {
-        node,
-        append: async (rows) => decode(await node.propose(encode(rows))),
-        count: () => node.readIndex().then(() => decode(ledger.query())),
-        close,
-      };
-    },
   },
 };

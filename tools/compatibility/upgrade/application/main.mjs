@@ -4,14 +4,13 @@ import assert from "node:assert/strict";
 import { Session } from "node:inspector";
 import { listBackups } from "@octopii/backup";
 import { createSecret, loadSecret } from "@octopii/certificates";
-import { openWalrus } from "@octopii/walrus";
 import { ledgers } from "./ledgers.mjs";
 
 /** No call may fail, even if a failover is slow on a busy machine. */
 const patient = { timeoutMs: 60_000 };
 const pageRows = 1_000;
 let ledger;
-let log;
+
 let liveCount = 0;
 
 const operations = {
@@ -23,7 +22,7 @@ const operations = {
     const credentials = await issuer.issueClientCredentials({ name: "client" });
     ledger = await ledgers[kind].connect({ addresses, credentials });
   },
-  close: () => (ledger ?? log).close(),
+  close: () => ledger.close(),
   createSecret,
   listBackups,
   callNode: (method, ...args) => ledger.node[method](...args),
@@ -48,16 +47,6 @@ const operations = {
     }
   },
   getLiveCount: () => liveCount,
-
-  /** Appends to a Walrus log. Returns what its cursor has left, and moves it by one entry. */
-  async useLog(directory, texts) {
-    log = await openWalrus({ directory });
-    for (const text of texts) await log.append("topic", Buffer.from(text));
-    const cursor = log.cursor("topic", "reader");
-    const entries = await cursor.consume();
-    await cursor.checkpoint(entries[0].index);
-    return entries.map(({ payload }) => Buffer.from(payload).toString());
-  },
 
   /** Returns the URL of each file that V8 has compiled. */
   listScripts() {
