@@ -16,14 +16,8 @@ import {
   stampBytes,
   withSource,
 } from "@octopii/common";
-import type {
-  CodedErrorGuard,
-  Connection,
-  FileSystem,
-  Logger,
-  NodeId,
-  Random,
-} from "@octopii/interfaces";
+import type { CodedErrorGuard, Connection, NodeId } from "@octopii/interfaces";
+import type { Channel } from "@octopii/rpc/channel";
 import type {
   FetchOptions,
   LaneError,
@@ -37,7 +31,8 @@ import { anchorPath } from "@octopii/system";
 import { copyMetadata } from "../network/copy-metadata.js";
 import { loadLane } from "../network/load-lane.js";
 import type { CoreError } from "../types/errors.js";
-import { LaneConnections, type LaneRouting } from "./lane-connections.js";
+import type { ClientContext } from "./client-context.js";
+import { LaneConnections } from "./lane-connections.js";
 
 /** The option that a client adds to those of the shipping lane. */
 interface ClientTransferOptions {
@@ -111,13 +106,6 @@ export interface ClientLane {
   stats(): ShippingLaneStats;
 }
 
-interface LaneHost extends LaneRouting {
-  readonly random: Random;
-  readonly fileSystem: FileSystem;
-  readonly logger: Logger | undefined;
-  readonly requestTimeoutMs: number;
-}
-
 const aMember = rule('a node ID or "any"', (value) => value === "any" || integer(1).accepts(value));
 const connectRules = { connectTimeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };
 
@@ -135,22 +123,20 @@ const unusedStats: ShippingLaneStats = Object.freeze({
 
 /** Runs a client's transfers on a lane that it loads for the first of them. */
 export class ClientTransfers {
-  readonly #host: LaneHost;
+  readonly #context: ClientContext;
   readonly #connections: LaneConnections;
   #lane: ShippingLane | null = null;
   #closedError: CoreError | null = null;
 
   readonly methods: ClientLane = {
     sendFile: async (member, path, options = {}) => {
-      checkArgument("sendFile()", "path", path, aPath);
-      const file = anchorPath(path, this.#host.fileSystem);
+      const file = this.#anchor("sendFile()", "path", path);
       return this.#run("sendFile()", member, options, (lane, connection, laneOptions) =>
         lane.sendFile(connection, file, laneOptions),
       );
     },
     sendDirectory: async (member, path, options = {}) => {
-      checkArgument("sendDirectory()", "path", path, aPath);
-      const root = anchorPath(path, this.#host.fileSystem);
+      const root = this.#anchor("sendDirectory()", "path", path);
       return this.#run("sendDirectory()", member, options, (lane, connection, laneOptions) =>
         lane.sendDirectory(connection, root, laneOptions),
       );
@@ -172,23 +158,21 @@ export class ClientTransfers {
     },
     fetchFile: async (member, name, path, options = {}) => {
       checkArgument("fetchFile()", "name", name, aString);
-      checkArgument("fetchFile()", "path", path, aPath);
-      const file = anchorPath(path, this.#host.fileSystem);
+      const file = this.#anchor("fetchFile()", "path", path);
       return this.#run("fetchFile()", member, options, (lane, connection, laneOptions) =>
         lane.fetchFile(connection, name, file, laneOptions),
       );
     },
     cleanUp: async (directory) => {
-      checkArgument("cleanUp()", "directory", directory, aPath);
-      const root = anchorPath(directory, this.#host.fileSystem);
+      const root = this.#anchor("cleanUp()", "directory", directory);
       return (await this.#getLane()).cleanUp(root);
     },
     stats: () => this.#lane?.stats() ?? unusedStats,
   };
 
-  constructor(host: LaneHost) {
-    this.#host = host;
-    this.#connections = new LaneConnections(host);
+  constructor(channel: Channel, context: ClientContext) {
+    this.#context = context;
+    this.#connections = new LaneConnections(channel, context);
   }
 
   /** Aborts all transfers, and resolves once their files are closed. */
@@ -198,10 +182,15 @@ export class ClientTransfers {
     await this.#lane?.close();
   }
 
+  #anchor(caller: string, name: string, path: string): string {
+    checkArgument(caller, name, path, aPath);
+    return anchorPath(path, this.#context.fileSystem);
+  }
+
   async #getLane(): Promise<ShippingLane> {
     const createLane = await loadLane();
     if (this.#closedError !== null) throw this.#closedError;
-    const { clock, scheduler, random, fileSystem, logger = noopLogger } = this.#host;
+    const { clock, scheduler, random, fileSystem, logger = noopLogger } = this.#context;
     this.#lane ??= createLane({ clock, scheduler, random, fileSystem, logger });
     return this.#lane;
   }
@@ -218,7 +207,7 @@ export class ClientTransfers {
   ): Promise<WithMember<Result>> {
     checkArgument(caller, "member", member, aMember);
     checkArgument(caller, "options", options, anObject);
-    const { connectTimeoutMs = this.#host.requestTimeoutMs, ...laneOptions } =
+    const { connectTimeoutMs = this.#context.requestTimeoutMs, ...laneOptions } =
       copyMetadata(options);
     const { signal } = options;
     checkOptions(caller, { connectTimeoutMs, signal }, connectRules);

@@ -6,29 +6,20 @@ import {
   sleep,
   toAbortError,
 } from "@octopii/common";
-import type { Clock, Connection, NodeId, Scheduler, Timer, Transport } from "@octopii/interfaces";
+import type { Connection, NodeId, Timer } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
 import { tooManyClientsCode } from "../network/transport/close-codes.js";
 import { statusMethod } from "../protocol/methods.js";
 import { maxCallTimeoutMs } from "../protocol/retry.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import type { NodeStatus } from "../types/status.js";
+import type { ClientContext } from "./client-context.js";
 
 /** How long an unused connection stays open, so that a series of transfers needs one handshake. */
 const idleMs = 1_000;
 const retryDelayMs = 100;
 /** The round trips of a handshake on TCP: its own, that of TLS, and the transport's hello. */
 const handshakeRoundTrips = 3;
-
-/** The parts of a client that connect its transfers. */
-export interface LaneRouting {
-  readonly channel: Channel;
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  /** The timeout of a first dial. */
-  readonly connectTimeoutMs: number;
-}
 
 /** A connection, which may still be opening, and the number of transfers that need it. */
 interface Link {
@@ -52,7 +43,8 @@ interface Lease {
  * connection to a member that has lost the leader, which a transfer does not need.
  */
 export class LaneConnections {
-  readonly #routing: LaneRouting;
+  readonly #channel: Channel;
+  readonly #context: ClientContext;
   readonly #dialer: AdaptiveDialer;
   /** By member ID, or by address if any member will do. */
   readonly #links = new Map<NodeId | string, Link>();
@@ -61,14 +53,15 @@ export class LaneConnections {
   /** How long the last status request took. */
   #statusMs = 0;
 
-  constructor(routing: LaneRouting) {
-    this.#routing = routing;
-    this.#dialer = new AdaptiveDialer(routing);
+  constructor(channel: Channel, context: ClientContext) {
+    this.#channel = channel;
+    this.#context = context;
+    this.#dialer = new AdaptiveDialer(context);
   }
 
   /** Connects to `member`, and retries for `timeoutMs` while it is unreachable or unknown. */
   async acquire(member: NodeId | "any", timeoutMs: number, signal?: AbortSignal): Promise<Lease> {
-    const { scheduler } = this.#routing;
+    const { scheduler } = this.#context;
     const waiting = new AbortController();
     const unlink = linkSignals(waiting, signal, this.#closing.signal);
     let cause: CoreError | undefined;
@@ -104,7 +97,7 @@ export class LaneConnections {
     // A closing connection fails its streams one turn before it reports why.
     const close = await Promise.race([
       connection.closed,
-      new Promise<null>((resolve) => this.#routing.scheduler.nextTurn(() => resolve(null))),
+      new Promise<null>((resolve) => this.#context.scheduler.nextTurn(() => resolve(null))),
     ]);
     if (close?.by !== "remote" || close.code !== tooManyClientsCode) return;
     const message = `Node ${connection.peer.nodeId} has too many clients (${close.reason}), and a transfer needs its own connection. Close unused clients, or raise maxClients.`;
@@ -123,7 +116,7 @@ export class LaneConnections {
     });
     const status = await orAborted(this.#status, signal);
     signal.throwIfAborted();
-    const key = member === "any" ? this.#routing.channel.preferredAddress : member;
+    const key = member === "any" ? this.#channel.preferredAddress : member;
     const addresses = typeof key === "string" ? [key] : this.#listAddresses(key, status);
     const link = this.#find(key) ?? this.#add(key, this.#dial(member, addresses));
     link.users += 1;
@@ -143,12 +136,12 @@ export class LaneConnections {
    * may still permit the transfer.
    */
   async #requestStatus(): Promise<NodeStatus | null> {
-    const { channel, clock, connectTimeoutMs } = this.#routing;
+    const { clock, connectTimeoutMs } = this.#context;
     const startedAt = clock.now();
     // Longer than a dial, so that the error says why the dial failed.
     const timeoutMs = Math.min(2 * connectTimeoutMs, maxCallTimeoutMs);
     try {
-      return await channel.call(statusMethod, undefined, { idempotent: true, timeoutMs });
+      return await this.#channel.call(statusMethod, undefined, { idempotent: true, timeoutMs });
     } catch (error) {
       if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return null;
       throw error;
@@ -159,7 +152,7 @@ export class LaneConnections {
 
   /** Returns the addresses at which `member` may be. */
   #listAddresses(member: NodeId, status: NodeStatus | null): readonly string[] {
-    const { addresses } = this.#routing.channel;
+    const { addresses } = this.#channel;
     // A node that waits to be added knows no members.
     if (status === null || status.members.length === 0) return addresses;
     const address = status.members.find(({ id }) => id === member)?.address;
@@ -204,7 +197,7 @@ export class LaneConnections {
   #find(key: NodeId | string): Link | undefined {
     const link = this.#links.get(key);
     if (link === undefined || link.users > 0) return link;
-    if (this.#routing.clock.wallTime() - link.releasedAt <= idleMs) return link;
+    if (this.#context.clock.wallTime() - link.releasedAt <= idleMs) return link;
     this.#close(key, link);
     return undefined;
   }
@@ -226,7 +219,7 @@ export class LaneConnections {
     if (isSuspect) this.#forget(key, link);
     link.users -= 1;
     if (link.users > 0) return;
-    const { clock, scheduler } = this.#routing;
+    const { clock, scheduler } = this.#context;
     link.releasedAt = clock.wallTime();
     if (this.#links.get(key) !== link) this.#close(key, link);
     else link.idleTimer = scheduler.setTimer(idleMs, () => this.#close(key, link));

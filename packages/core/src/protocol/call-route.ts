@@ -1,4 +1,4 @@
-import { closeMessages, onAbort, takeMessages } from "@octopii/common";
+import { onAbort, takeMessages } from "@octopii/common";
 import type { Clock, Connection, Scheduler } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import {
@@ -10,6 +10,7 @@ import {
   type StreamMethod,
 } from "@octopii/rpc";
 import { barrierMethod } from "./methods.js";
+import { openOnFirstRead } from "./open-on-first-read.js";
 import { maxCallTimeoutMs } from "./retry.js";
 
 export type BulkConnection = NonNullable<ReturnType<RaftMember["peers"]["bulkTo"]>>;
@@ -133,7 +134,7 @@ export class CallRoute implements CallTarget {
     options: CallOptions = {},
   ): AsyncIterable<Response> {
     const taken = takeMessages("stream()", requests);
-    const open = async (): Promise<AsyncIterator<Response>> => {
+    return openOnFirstRead<Response>(async (readFirst) => {
       const maxWaitMs = options.timeoutMs === undefined ? undefined : options.timeoutMs / 2;
       const left = await new Promise<CallOptions>((resolve) => {
         void this.#bulk.connect().then(this.#defer(options, maxWaitMs, resolve));
@@ -141,27 +142,8 @@ export class CallRoute implements CallTarget {
       // `select` returns the TCP connection if it is ready. Its argument counts bytes toward an
       // automatic dial. This class dials by its own measure of load, so it always passes 0.
       const client = this.#dependencies.getClient(this.#bulk.select(0) ?? this.#shared);
-      return client.stream(method, taken, left)[Symbol.asyncIterator]();
-    };
-    const done = { done: true, value: undefined } as const;
-    let opening: Promise<AsyncIterator<Response>> | undefined;
-    let source: AsyncIterator<Response> | undefined;
-    let isClosed = false;
-    const iterator: AsyncIterator<Response> = {
-      async next() {
-        opening ??= open();
-        source = await opening;
-        return isClosed ? done : source.next();
-      },
-      async return() {
-        isClosed = true;
-        // Before the stream has opened, no RPC client has the requests to close them.
-        if (source === undefined) closeMessages(taken);
-        await source?.return?.();
-        return done;
-      },
-    };
-    return { [Symbol.asyncIterator]: () => iterator };
+      return readFirst(client.stream(method, taken, left));
+    }, taken);
   }
 
   get #mustWait(): boolean {

@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { closeMessages, copyBytes, copyError, describeCause, takeMessages } from "@octopii/common";
+import { copyBytes, copyError, describeCause, takeMessages } from "@octopii/common";
 import {
   bytesCodec,
   type CallTarget,
@@ -14,6 +14,7 @@ import {
   renameRpcLimits,
   toCallerError,
 } from "../protocol/error-mapping.js";
+import { openOnFirstRead } from "../protocol/open-on-first-read.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
@@ -23,8 +24,6 @@ type MemberCallOptions = RpcCallOptions & {
   readonly idempotent?: boolean;
   readonly retry?: boolean;
 };
-
-const done = { done: true, value: undefined } as const;
 
 /**
  * Creates the target of a service's client on one member. Each call waits, until its deadline, for
@@ -97,7 +96,8 @@ export function createMemberTarget(
             const responses = client.stream(method, checked, hasDeadline ? limits : unlimited);
             return readFirst(checkEach(responses, checkStream));
           }),
-        () => closeMessages(requests),
+        requests,
+        toMemberError,
       );
     },
   };
@@ -147,47 +147,4 @@ function toMemberError(cause: unknown): unknown {
 function withUnknownOutcome(cause: unknown): unknown {
   if (!isRpcError(cause) && !isCoreError(cause)) return cause;
   return copyError(cause, { outcome: "unknown", cause });
-}
-
-type Read<Message> = Promise<IteratorResult<Message>>;
-
-/**
- * A generator would queue `return()` behind a pending `next()`, and never end an idle stream.
- * @param open - Calls `readFirst` once per attempt. Later reads use the last attempt's stream.
- * @param closeRequests - Called if the call fails to open or is returned, because it may not have
- *   reached an RPC client, which would close them.
- */
-function openOnFirstRead<Message>(
-  open: (readFirst: (messages: AsyncIterable<Message>) => Read<Message>) => Read<Message>,
-  closeRequests: () => void,
-): AsyncIterable<Message> {
-  let first: Read<Message> | undefined;
-  let source: AsyncIterator<Message> | undefined;
-  let isClosed = false;
-  const readFirst = async (messages: AsyncIterable<Message>): Read<Message> => {
-    if (isClosed) return done;
-    source = messages[Symbol.asyncIterator]();
-    return source.next();
-  };
-  const iterator: AsyncIterator<Message> = {
-    async next() {
-      if (isClosed) return done;
-      if (first === undefined) {
-        first = open(readFirst);
-        first.catch(closeRequests);
-        return first;
-      }
-      await first;
-      if (source === undefined) return done;
-      return source.next().catch((error: unknown) => Promise.reject(toMemberError(error)));
-    },
-    async return() {
-      isClosed = true;
-      const returned = source?.return?.();
-      closeRequests();
-      await returned;
-      return done;
-    },
-  };
-  return { [Symbol.asyncIterator]: () => iterator };
 }
