@@ -23,6 +23,8 @@ export interface Mutant {
   readonly profile?: string;
 }
 
+export type MutantsByFile = Readonly<Record<string, readonly Omit<Mutant, "file">[]>>;
+
 /** Returns the folder name of the mutated package. */
 export function getPackage({ file }: Mutant): string {
   return /([^/]+)\/src\//.exec(file)?.[1] ?? "";

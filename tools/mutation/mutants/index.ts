@@ -1,4 +1,4 @@
-import type { Mutant } from "../mutant.js";
+import type { Mutant, MutantsByFile } from "../mutant.js";
 import { coreRecoveryMutants } from "./core-recovery.js";
 import { raftElectionsMutants } from "./raft-elections.js";
 import { raftExtensionsMutants } from "./raft-extensions.js";
@@ -16,18 +16,20 @@ import { walrusMutants } from "./walrus.js";
 
 /** All mutants. */
 export const mutants: readonly Mutant[] = [
-  ...raftElectionsMutants,
-  ...raftLogMutants,
-  ...raftMembershipMutants,
-  ...raftReadsMutants,
-  ...raftPausesMutants,
-  ...raftRecoveryMutants,
-  ...raftNodeMutants,
-  ...raftExtensionsMutants,
-  ...singleNodeRulesMutants,
-  ...storageIdMutants,
-  ...walrusMutants,
-  ...raftServerMutants,
-  ...coreRecoveryMutants,
-  ...sessionMutants,
-];
+  raftElectionsMutants,
+  raftLogMutants,
+  raftMembershipMutants,
+  raftReadsMutants,
+  raftPausesMutants,
+  raftRecoveryMutants,
+  raftNodeMutants,
+  raftExtensionsMutants,
+  singleNodeRulesMutants,
+  storageIdMutants,
+  walrusMutants,
+  raftServerMutants,
+  coreRecoveryMutants,
+  sessionMutants,
+]
+  .flatMap(Object.entries<MutantsByFile[string]>)
+  .flatMap(([file, list]) => list.map((mutant) => ({ file, ...mutant })));

@@ -1,166 +1,159 @@
-import type { Mutant } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.js";
 
 /** Mutants of sessions, which apply each command once and in its caller's order. */
-export const sessionMutants: readonly Mutant[] = [
-  {
-    name: "retry a proposal with an unknown outcome",
-    file: "packages/core/src/protocol/error-mapping.ts",
-    patches: [
-      {
-        find: '(isIdempotent || getOutcome(error) === "failed")',
-        replace: "(isIdempotent || getOutcome(error) !== undefined)",
-      },
-    ],
-    profile: "swarm",
-  },
-  {
-    name: "report an unknown outcome as failed",
-    file: "packages/core/src/protocol/error-mapping.ts",
-    patches: [
-      {
-        find: "(raftCodes[error.code], error.message, { outcome: error.outcome",
-        replace: '(raftCodes[error.code], error.message, { outcome: "failed"',
-      },
-    ],
-    profile: "swarm",
-  },
-  {
-    name: "apply a session's duplicate command again",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [
-      {
-        find: "if (known !== undefined) return copyResult(known);",
-        replace: "if (known !== undefined) return apply();",
-      },
-    ],
-    profile: "swarm",
-  },
-  {
-    name: "lose session results in a snapshot",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [{ find: "session.results.set(sequence, kept);", replace: "" }],
-    profile: "swarm",
-  },
-  {
-    name: "lose the sessions in a snapshot",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [
-      {
-        find: "this.#sessions.set(session.id, session); for (let i",
-        replace: "for (let i",
-      },
-    ],
-    profile: "swarm",
-  },
-  {
-    name: "move a command that may have run to another session",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
-    tests: ["protocol/session-rules"],
-  },
-  {
-    name: "keep the sequence of a refused command",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [
-      {
-        find: "if (call.mayHaveRun) throw error;",
-        replace: "if (call.mayHaveRun || !hasExpired) throw error;",
-      },
-    ],
-    tests: ["protocol/session-rules"],
-  },
-  {
-    name: "forget that a command ran when its result is dropped",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [
-      {
-        find: 'session.results.set(sequence, isApplied ? "applied" : "rejected");',
-        replace: "session.results.delete(sequence);",
-      },
-    ],
-    tests: ["replication/session-table"],
-  },
-  {
-    name: "evict sessions before dropping large results",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [{ find: "this.dropResults(bytes, shrunkBytes);", replace: "void bytes;" }],
-    tests: ["replication/session-table"],
-  },
-  {
-    name: "resend a typed command under a new sequence",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [
-      {
-        find: "if (isEarlyError(error))",
-        replace: "if (call.mayHaveRun) this.#leaveWindow(call); if (isEarlyError(error))",
-      },
-    ],
-    profile: "deploys-typed",
-  },
-  {
-    name: "resend a typed command in another session",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
-    profile: "deploys-typed",
-  },
-  {
-    name: "report a typed command that may have run as failed",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [
-      {
-        find: "throw isUnknown ? withCommandId(error, commands.label, call) : error;",
-        replace: 'throw withOutcome(error, "failed");',
-      },
-    ],
-    profile: "deploys-typed",
-  },
-  {
-    name: "send a command without naming the call before it",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [{ find: "? call.previous.position : 0", replace: "? 0 : 0" }],
-    tests: ["protocol/command-order"],
-    profile: "order",
-  },
-  {
-    name: "send a command without a position",
-    file: "packages/core/src/protocol/session.ts",
-    patches: [{ find: "version >= orderVersion", replace: "false" }],
-    tests: ["protocol/command-order"],
-    profile: "order",
-  },
-  {
-    name: "apply a call that a later one has overtaken",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [{ find: "position !== 0 && position <= lastPosition", replace: "false" }],
-    tests: ["replication/session-table"],
-    profile: "order",
-  },
-  {
-    name: "refuse an early command instead of holding it",
-    file: "packages/core/src/replication/sequencer.ts",
-    patches: [
-      { find: "this.#withdrawn.has(formatWithdrawal(session, previous))", replace: "true" },
-    ],
-    tests: ["protocol/command-order"],
-  },
-  {
-    name: "overlook the idempotency key of a pending entry",
-    file: "packages/core/src/machines/typed/run-with-key.ts",
-    patches: [{ find: "pending.findRecord(hash) ?? ", replace: "" }],
-    tests: ["machines/idempotency-keys"],
-    profile: "order",
-  },
-  {
-    name: "lose the idempotency keys in a snapshot",
-    file: "packages/core/src/machines/typed/replicated-state.ts",
-    patches: [{ find: "this.keys.capture()", replace: "null" }],
-    tests: ["machines/idempotency-keys"],
-    profile: "order",
-  },
-  {
-    name: "report a dropped result as a rejection",
-    file: "packages/core/src/replication/session-table.ts",
-    patches: [{ find: 'return "dropped";', replace: "return droppedRejection;" }],
-    profile: "deploys-typed",
-  },
-];
+export const sessionMutants: MutantsByFile = {
+  "packages/core/src/protocol/error-mapping.ts": [
+    {
+      name: "retry a proposal with an unknown outcome",
+      patches: [
+        {
+          find: '(isIdempotent || getOutcome(error) === "failed")',
+          replace: "(isIdempotent || getOutcome(error) !== undefined)",
+        },
+      ],
+      profile: "swarm",
+    },
+    {
+      name: "report an unknown outcome as failed",
+      patches: [
+        {
+          find: "(raftCodes[error.code], error.message, { outcome: error.outcome",
+          replace: '(raftCodes[error.code], error.message, { outcome: "failed"',
+        },
+      ],
+      profile: "swarm",
+    },
+  ],
+  "packages/core/src/replication/session-table.ts": [
+    {
+      name: "apply a session's duplicate command again",
+      patches: [
+        {
+          find: "if (known !== undefined) return copyResult(known);",
+          replace: "if (known !== undefined) return apply();",
+        },
+      ],
+      profile: "swarm",
+    },
+    {
+      name: "lose session results in a snapshot",
+      patches: [{ find: "session.results.set(sequence, kept);", replace: "" }],
+      profile: "swarm",
+    },
+    {
+      name: "lose the sessions in a snapshot",
+      patches: [
+        {
+          find: "this.#sessions.set(session.id, session); for (let i",
+          replace: "for (let i",
+        },
+      ],
+      profile: "swarm",
+    },
+    {
+      name: "forget that a command ran when its result is dropped",
+      patches: [
+        {
+          find: 'session.results.set(sequence, isApplied ? "applied" : "rejected");',
+          replace: "session.results.delete(sequence);",
+        },
+      ],
+      tests: ["replication/session-table"],
+    },
+    {
+      name: "evict sessions before dropping large results",
+      patches: [{ find: "this.dropResults(bytes, shrunkBytes);", replace: "void bytes;" }],
+      tests: ["replication/session-table"],
+    },
+    {
+      name: "apply a call that a later one has overtaken",
+      patches: [{ find: "position !== 0 && position <= lastPosition", replace: "false" }],
+      tests: ["replication/session-table"],
+      profile: "order",
+    },
+    {
+      name: "report a dropped result as a rejection",
+      patches: [{ find: 'return "dropped";', replace: "return droppedRejection;" }],
+      profile: "deploys-typed",
+    },
+  ],
+  "packages/core/src/protocol/session.ts": [
+    {
+      name: "move a command that may have run to another session",
+      patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
+      tests: ["protocol/session-rules"],
+    },
+    {
+      name: "keep the sequence of a refused command",
+      patches: [
+        {
+          find: "if (call.mayHaveRun) throw error;",
+          replace: "if (call.mayHaveRun || !hasExpired) throw error;",
+        },
+      ],
+      tests: ["protocol/session-rules"],
+    },
+    {
+      name: "resend a typed command under a new sequence",
+      patches: [
+        {
+          find: "if (isEarlyError(error))",
+          replace: "if (call.mayHaveRun) this.#leaveWindow(call); if (isEarlyError(error))",
+        },
+      ],
+      profile: "deploys-typed",
+    },
+    {
+      name: "resend a typed command in another session",
+      patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
+      profile: "deploys-typed",
+    },
+    {
+      name: "report a typed command that may have run as failed",
+      patches: [
+        {
+          find: "throw isUnknown ? withCommandId(error, commands.label, call) : error;",
+          replace: 'throw withOutcome(error, "failed");',
+        },
+      ],
+      profile: "deploys-typed",
+    },
+    {
+      name: "send a command without naming the call before it",
+      patches: [{ find: "? call.previous.position : 0", replace: "? 0 : 0" }],
+      tests: ["protocol/command-order"],
+      profile: "order",
+    },
+    {
+      name: "send a command without a position",
+      patches: [{ find: "version >= orderVersion", replace: "false" }],
+      tests: ["protocol/command-order"],
+      profile: "order",
+    },
+  ],
+  "packages/core/src/replication/sequencer.ts": [
+    {
+      name: "refuse an early command instead of holding it",
+      patches: [
+        { find: "this.#withdrawn.has(formatWithdrawal(session, previous))", replace: "true" },
+      ],
+      tests: ["protocol/command-order"],
+    },
+  ],
+  "packages/core/src/machines/typed/run-with-key.ts": [
+    {
+      name: "overlook the idempotency key of a pending entry",
+      patches: [{ find: "pending.findRecord(hash) ?? ", replace: "" }],
+      tests: ["machines/idempotency-keys"],
+      profile: "order",
+    },
+  ],
+  "packages/core/src/machines/typed/replicated-state.ts": [
+    {
+      name: "lose the idempotency keys in a snapshot",
+      patches: [{ find: "this.keys.capture()", replace: "null" }],
+      tests: ["machines/idempotency-keys"],
+      profile: "order",
+    },
+  ],
+};
