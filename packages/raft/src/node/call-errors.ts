@@ -169,9 +169,14 @@ const timeouts = {
 } as const;
 
 /** @param stage - the stage that the call was waiting for. */
-export function timeoutError(stage: keyof typeof timeouts): RaftError {
+/** @param cause - The failure of the first snapshot, if the call was waiting for that. */
+export function timeoutError(stage: keyof typeof timeouts, cause?: unknown): RaftError {
   const { outcome, message } = timeouts[stage];
-  return new RaftError("OCTOPII_RAFT_TIMEOUT", message, { outcome });
+  const reason =
+    cause === undefined
+      ? ""
+      : ` Commands wait for the first snapshot, which failed: ${describeCause(cause)}.`;
+  return new RaftError("OCTOPII_RAFT_TIMEOUT", message + reason, { outcome, cause });
 }
 
 export function resultMissed(): RaftError {

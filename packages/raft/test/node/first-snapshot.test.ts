@@ -140,3 +140,25 @@ function withResolver() {
   });
   return { promise, resolve };
 }
+
+it("names a failed first snapshot in the timeouts that it causes", async () => {
+  const { group, getDatabase } = await openBank();
+  getDatabase(1).beforeSnapshot = failSnapshot;
+  const { node } = await group.elect(1);
+  const options = { timeoutMs: 100 };
+  const getError = (call: Promise<unknown>) => group.waitFor(call.catch((error) => error));
+  const expected = {
+    code: "OCTOPII_RAFT_TIMEOUT",
+    message: expect.stringMatching(/first snapshot.*ENOSPC/),
+  };
+  expect(await getError(node.propose(Uint8Array.of(10), options))).toMatchObject(expected);
+  expect(await getError(node.readIndex(options))).toMatchObject(expected);
+
+  delete getDatabase(1).beforeSnapshot;
+  await group.waitFor(node.propose(Uint8Array.of(1)));
+  for (const id of [2, 3]) await group.member(id).crash();
+  expect(await getError(node.propose(Uint8Array.of(1), { timeoutMs: 20 }))).toMatchObject({
+    code: "OCTOPII_RAFT_TIMEOUT",
+    message: expect.not.stringContaining("snapshot"),
+  });
+});

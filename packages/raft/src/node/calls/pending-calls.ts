@@ -176,9 +176,9 @@ export class PendingCalls<Result> {
   }
 
   /** Rejects calls that are past their deadline. Called once per tick. */
-  expire(now: number): void {
-    this.proposals.expire(now);
-    this.reads.expire(now);
+  expire(now: number, firstSnapshotError?: unknown): void {
+    this.proposals.expire(now, firstSnapshotError);
+    this.reads.expire(now, firstSnapshotError);
     this.changes.expire(now);
     this.catchUp.expire(now);
     this.transfers.expire(now);

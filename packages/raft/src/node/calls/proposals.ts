@@ -104,9 +104,10 @@ export class Proposals<Result> {
   }
 
   /** Rejects proposals that are past their deadline. */
-  expire(now: number): void {
+  expire(now: number, firstSnapshotError?: unknown): void {
     for (const waiter of this.#appended)
-      if (isPending(waiter) && waiter.deadline <= now) waiter.reject(timeoutError("commit"));
+      if (isPending(waiter) && waiter.deadline <= now)
+        waiter.reject(timeoutError("commit", firstSnapshotError));
     for (const waiter of this.#queued)
       if (waiter.deadline <= now) waiter.reject(timeoutError("turn"));
     this.#dropSettled();
