@@ -1,10 +1,10 @@
 /** `pnpm conformance:fetch`: downloads the test data of etcd and Porcupine from pinned releases. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
-import { createScratch } from "../shared/files.js";
+import { createScratch, writeFiles } from "../shared/files.js";
 import { conformanceDirectory as directory } from "../suite/parts.js";
 
 /** A pinned release of another project. */
@@ -78,10 +78,7 @@ function fetchSuite(upstream: Upstream, checkout: string, target: string): void 
       `The data of ${repository} at ${tag} has the digest ${sha256}, not ${upstream.sha256}. ` +
         "If you changed the tag, update sha256 in tools/conformance/fetch.ts.",
     );
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(target, path)), { recursive: true });
-    writeFileSync(join(target, path), text);
-  }
+  writeFiles(target, Object.entries(files));
   console.log(`${upstream.suite} ${tag}: ${Object.keys(files).length} files in ${target}`);
 }
 

@@ -1,8 +1,7 @@
 import { join } from "node:path";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
 import { reportTally } from "../shared/tally.js";
-import { CountingReport, type Report } from "./report.js";
+import { Report } from "./report.js";
 
 /** Replays one project's test data from `dir`. */
 interface Suite {
@@ -15,11 +14,6 @@ const suites: Readonly<Record<string, () => Promise<Suite>>> = {
   "etcd-raft": () => import("./etcd-raft.js"),
   octopii: () => import("./octopii.js"),
   porcupine: () => import("./porcupine.js"),
-};
-
-/** The default data directories of suites whose data is in this repository. */
-const ownData: Readonly<Record<string, string>> = {
-  octopii: join(repositoryRoot, "tools/conformance/scenarios"),
 };
 
 const help = `Usage: pnpm conformance SUITE [DIR] [--json FILE]
@@ -48,10 +42,10 @@ const { values, positionals } = parseCommandLine(
   true,
 );
 const [suite = "", ...operands] = positionals;
-const report = new CountingReport((text) => process.stderr.write(`${text}\n`));
+const report = new Report((text) => process.stderr.write(`${text}\n`));
 
 async function replay([given = "", ...rest]: readonly string[]): Promise<void> {
-  const dir = given === "" && Object.hasOwn(ownData, suite) ? (ownData[suite] ?? "") : given;
+  const dir = given === "" && suite === "octopii" ? join(import.meta.dirname, "scenarios") : given;
   const load = Object.hasOwn(suites, suite) ? suites[suite] : undefined;
   if (load === undefined)
     exitWithUsageError(`Specify a suite: ${Object.keys(suites).join(" or ")}.`);

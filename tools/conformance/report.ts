@@ -4,16 +4,6 @@ export interface Failure {
   readonly message: string;
 }
 
-/** Receives the results of a suite. */
-export interface Report {
-  /** Records a passed case. */
-  passed(): void;
-  /** Records a failed case. */
-  failed(name: string, message: string): void;
-  /** Records information that is not a result, such as skipped cases. */
-  note(text: string): void;
-}
-
 /** The results of a suite. */
 export interface Summary {
   readonly passed: number;
@@ -23,7 +13,7 @@ export interface Summary {
 }
 
 /** Counts results, and prints failures and notes immediately. */
-export class CountingReport implements Report {
+export class Report {
   readonly #print: (text: string) => void;
   readonly #failures: Failure[] = [];
   readonly #notes: string[] = [];
@@ -42,6 +32,7 @@ export class CountingReport implements Report {
     this.#print(`FAILED ${name}\n${message.replace(/^/gm, "    ")}`);
   }
 
+  /** Records information that is not a result, such as skipped cases. */
   note(text: string): void {
     this.#notes.push(text);
     this.#print(text);

@@ -7,16 +7,16 @@ const maxDepth = 12;
 const intervalMs = 1_000;
 
 /**
- * Calls `onLost` when a process that launched this one exits. Not all launchers forward signals, so
+ * Sends SIGTERM when a process that launched this one exits. Not all launchers forward signals, so
  * killing npx by its process id would otherwise leave this process running. Works on Linux only.
  * @returns a function that stops watching.
  */
-export function watchLaunchers(onLost: () => void): () => void {
+export function watchLaunchers(): () => void {
   const chain = findLaunchers(process.pid);
   const timer = setInterval(() => {
     if (chain.every(({ pid, parent }) => readParentPid(pid) === parent)) return;
     clearInterval(timer);
-    onLost();
+    process.kill(process.pid, "SIGTERM");
   }, intervalMs);
   timer.unref();
   return () => clearInterval(timer);

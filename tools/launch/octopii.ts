@@ -7,6 +7,6 @@ await buildJavaScript("@octopii/cli");
 process.chdir(callerDirectory);
 // pnpm forwards the `--` in `pnpm octopii -- --option`.
 if (process.argv[2] === "--") process.argv.splice(2, 1);
-const stopWatching = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
+const stopWatching = watchLaunchers();
 await import(new URL("../../packages/extensions/cli/dist/main.js", import.meta.url).href);
 stopWatching();

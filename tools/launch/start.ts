@@ -9,7 +9,7 @@ const { stdin, stdout, stderr } = process;
 const env = { ...process.env, OCTOPII_COMMAND: "npx -y pnpm octopii" };
 // pnpm forwards the `--` in `pnpm start -- --option`.
 const options = process.argv.slice(process.argv[2] === "--" ? 3 : 2);
-const stopWatching = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
+const stopWatching = watchLaunchers();
 const shop = ["--app=examples/shop/src/server.ts", "--intercept=examples/shop/demo/intercept.ts"];
 process.exitCode = await run(["dev", ...shop, ...options], { stdin, stdout, stderr, env });
 stopWatching();

@@ -1,10 +1,10 @@
 /** Compares the API report of each published entry point with its declarations, or updates it. */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { CompilerState, Extractor, ExtractorConfig } from "@microsoft/api-extractor";
 import { createPatch } from "diff";
 import { parseCommandLine } from "../shared/command-line.js";
-import { listFiles } from "../shared/files.js";
+import { listFiles, writeFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, listPublicPackages } from "../shared/workspace.js";
 import { findUnnamedTypes } from "./find-unnamed-types.js";
@@ -93,10 +93,7 @@ for (const path of new Set([...reports.keys(), ...committed])) {
     console.error(`${createPatch(path, before, after)}${path} is stale. Run pnpm api:update.\n`);
     process.exitCode = 1;
   } else if (after === "") rmSync(file);
-  else {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, after);
-  }
+  else writeFiles(repositoryRoot, [[path, after]]);
 }
 
 for (const { name, file, entry, path } of findUnnamedTypes(entryFiles)) {

@@ -1,14 +1,10 @@
-/** `pnpm check:conventions`: checks the conventions for which Biome and oxlint have no rule. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
+import { isDocument, isTypeScript, listFiles, readText } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
 import { listPackages } from "../shared/workspace.js";
 import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
 import { inspectErrorMessages } from "./error-messages.js";
 import { inspectPackages } from "./packages.js";
 
-const read = (path: string) => readFileSync(join(root, path), "utf8");
 /** Blanks the code, so that the comments can be checked like Markdown. */
 const keepComments = (text: string) => text.replace(/^(?!\s*(\/\/|\/?\*)).*$/gm, "");
 const isText = (path: string) =>
@@ -19,17 +15,21 @@ const installed = listPackages(root).flatMap(({ manifest }) =>
 );
 
 const problems = [
-  ...listFiles(root, ".", isText).flatMap((path) => inspectAddresses(path, read(path))),
+  ...listFiles(root, ".", isText).flatMap((path) => inspectAddresses(path, readText(path))),
   ...listFiles(root, ".", isTypeScript).flatMap((path) => [
-    ...inspectWidth(path, keepComments(read(path))),
-    ...inspectErrorMessages(path, read(path)),
+    ...inspectWidth(path, keepComments(readText(path))),
+    ...inspectErrorMessages(path, readText(path)),
   ]),
   ...listFiles(root, ".", isDocument).flatMap((path) => [
-    ...inspectLinks(root, path, read(path)),
-    ...inspectWidth(path, read(path)),
+    ...inspectLinks(root, path, readText(path)),
+    ...inspectWidth(path, readText(path)),
   ]),
   ...inspectPackages(root),
-  ...inspectDependencies(read("pnpm-workspace.yaml"), installed, read("docs/dependencies.md")),
+  ...inspectDependencies(
+    readText("pnpm-workspace.yaml"),
+    installed,
+    readText("docs/dependencies.md"),
+  ),
 ];
 for (const problem of problems) console.error(problem);
 console.log(`${problems.length} problems`);

@@ -99,14 +99,15 @@ function listEntryFiles(manifest: Manifest): string[] {
   return [...scripts, ...declarations].map((path) => posix.normalize(path));
 }
 
+const getRanges = (manifest: Manifest) => ({
+  ...manifest.dependencies,
+  ...manifest.peerDependencies,
+  ...manifest.optionalDependencies,
+});
+
 /** Packing must replace the protocols that only pnpm supports, and pin our own packages. */
 export function checkRanges(manifest: Manifest): string[] {
-  const ranges = {
-    ...manifest.dependencies,
-    ...manifest.peerDependencies,
-    ...manifest.optionalDependencies,
-  };
-  return Object.entries(ranges).flatMap(([name, range]) => {
+  return Object.entries(getRanges(manifest)).flatMap(([name, range]) => {
     if (/^(workspace|catalog|link|file):/.test(range))
       return [`the packed package.json has the unresolved range ${range} for ${name}`];
     if (name.startsWith("@octopii/") && range !== manifest.version)
@@ -132,12 +133,8 @@ function checkImport(
   if (builtinModules.includes(specifier))
     return `${path} imports ${specifier}: write node:${specifier}`;
   const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
-  const declared = {
-    ...manifest.dependencies,
-    ...manifest.peerDependencies,
-    ...manifest.optionalDependencies,
-  };
-  return name in declared || name === manifest.name
+
+  return name in getRanges(manifest) || name === manifest.name
     ? null
     : `${path} imports ${specifier}, which package.json does not depend on`;
 }

@@ -1,8 +1,9 @@
 /** `pnpm release:check`: publishes the packages to a local registry and uses each of them. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
+import { createScratch } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { formatSeconds } from "../shared/tally.js";
 import { listPublicPackages } from "../shared/workspace.js";
@@ -44,9 +45,9 @@ const queue = published.filter(
 );
 const total = queue.length;
 
-const directory = mkdtempSync(join(tmpdir(), "octopii-release-"));
+const directory =
+  values.keep === true ? mkdtempSync(join(tmpdir(), "octopii-release-")) : createScratch("release");
 if (values.keep === true) console.error(`Keeping ${directory}`);
-else process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
 
 function finish(passed: boolean, detail: string): never {
   const verdict = passed ? "passed" : "failed";

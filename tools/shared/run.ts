@@ -17,7 +17,10 @@ export interface RunResult {
 
 /** Options for {@link run}. */
 export interface RunOptions {
-  /** `capture`, the default, collects the output. `stderr` forwards both streams to this process's stderr. */
+  /**
+   * `capture`, the default, collects the output. `stderr` forwards both streams to this process's
+   * stderr.
+   */
   readonly output?: "capture" | "stderr";
   /** After this time the command's process group receives SIGTERM, and later SIGKILL. */
   readonly timeoutMs: number;

@@ -107,7 +107,6 @@ const onlyHarmfulCommands: Partial<Profile> = {
 // first start: every node of one list is empty.
 const operator: ServiceProfile = {
   ...everything,
-  name: "operator",
   summary: "growth from one node, wiped disks and wrong options",
   sizes: [1, 1, 1, 3],
   faults: ["halves", "isolate", "dropInbound", "dropOutbound", "bridge", "clog", "power", "kill"],
@@ -132,7 +131,6 @@ const operator: ServiceProfile = {
 // ignore a plan's `faults`, `changes` and `clients`, and do not run the check `events`.
 const directories: ServiceProfile = {
   ...everything,
-  name: "directories",
   summary: "duplicate processes, late mounts and returning directories",
   hasDirectories: true,
   sizes: [3, 3, 3, 3, 3, 5],
@@ -147,17 +145,15 @@ const directories: ServiceProfile = {
  * Every profile, by name. In most that run core, one seed in six also runs a continuous backup
  * whose requests are slow or fail. A restore to a random revision must give that revision's state.
  */
-export const profiles: Readonly<Record<string, ServiceProfile>> = {
+const definitions: Readonly<Record<string, ServiceProfile>> = {
   swarm: everything,
   nightly: {
     ...everything,
-    name: "nightly",
     summary: "like swarm; 1,000+ seeds must reach every coverage mark",
     operations: [100, 500],
   },
   "async-machine": {
     ...everything,
-    name: "async-machine",
     summary: "like swarm; the state machine awaits and has transactions",
     isAsync: true,
     vary: (seed) => ({ tuning: drawApplyTuning(seed) }),
@@ -166,7 +162,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   // announced pauses.
   server: {
     ...everything,
-    name: "server",
     summary: "like swarm, on the standalone server",
     isStandalone: true,
     faults: [...without("lostResponse"), ...serverFaults],
@@ -182,20 +177,17 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   operator,
   "server-operator": {
     ...operator,
-    name: "server-operator",
     summary: "like operator, on the standalone server",
     isStandalone: true,
   },
   directories,
   "server-directories": {
     ...directories,
-    name: "server-directories",
     summary: "the same on the standalone server, with misdelivery",
     isStandalone: true,
   },
   "auto-promote": {
     ...operator,
-    name: "auto-promote",
     summary: "promotion of listed learners during crashes and partitions",
     tuning: { ...operator.tuning, autoPromote: true },
     fixed: {
@@ -206,20 +198,17 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   steady: {
     ...everything,
-    name: "steady",
     summary: "fixed membership: crashes, partitions, clocks",
     faults: without(...dataLossFaults, ...repairableFaults, ...operatorFaults),
     changes: nonMembershipChanges,
   },
   membership: {
     ...everything,
-    name: "membership",
     summary: "membership changes during crashes and partitions",
     faults: without(...dataLossFaults, ...repairableFaults, ...operatorFaults),
   },
   disks: {
     ...everything,
-    name: "disks",
     summary: "failing, full, slow and corrupt disks; operator mistakes",
     sizes: [1, 3, 3, 3, 5],
     faults: [
@@ -244,7 +233,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "data-loss": {
     ...everything,
-    name: "data-loss",
     summary: "members that lose data and are repaired during elections",
     sizes: [3, 3, 3, 5],
     changes: nonMembershipChanges,
@@ -253,7 +241,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   leaders: {
     ...everything,
-    name: "leaders",
     summary: "isolated or paused leaders that miss their replacement",
     sizes: [3],
     faults: ["lateLeader", "isolate", "pause", "powerAtRestore"],
@@ -264,7 +251,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   leases: {
     ...everything,
-    name: "leases",
     summary: "lease reads at isolated or paused leaders, with clock drift",
     sizes: [3],
     faults: ["lateLeader", "isolate", "pause", "leaseRace"],
@@ -274,7 +260,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "leader-transfer": {
     ...everything,
-    name: "leader-transfer",
     summary: "lease reads during leadership transfers and restarts",
     sizes: [3],
     faults: ["lateLeader", "dropInbound", "clog", "bridge", "kill", "leaseRace"],
@@ -288,7 +273,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   targeted: {
     ...everything,
-    name: "targeted",
     summary: "lost responses, joint elections, snapshots over stale logs",
     sizes: [3, 3, 5],
     operations: [200, 300],
@@ -297,7 +281,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "stale-membership": {
     ...everything,
-    name: "stale-membership",
     summary: "elections without pre-vote among nodes that missed changes",
     sizes: [3],
     faults: ["isolate", "dropInbound", "halves", "power", "pause", "latency", "splitAtJoint"],
@@ -314,7 +297,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "large-values": {
     ...everything,
-    name: "large-values",
     summary: "large values, so that the state changes during a snapshot",
     sizes: [3],
     changes: nonMembershipChanges,
@@ -327,7 +309,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   // more only after a restart or a membership change.
   typed: {
     ...everything,
-    name: "typed",
     summary: "a typed machine under all faults, with fatal and slow commands",
     service: "typedMap",
     sizes: deployProfile.sizes,
@@ -345,7 +326,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-locks": {
     ...everything,
-    name: "store-locks",
     summary: "locks and leases of @octopii/coordination under all faults",
     service: "locks",
     faults: [...faultKinds, ...storeFaults],
@@ -353,7 +333,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-tables": {
     ...everything,
-    name: "store-tables",
     summary: "indexes, expiry and live queries under faults and deploys",
     service: "tables",
     faults: [...faultKinds, ...storeFaults],
@@ -361,7 +340,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-jobs": {
     ...everything,
-    name: "store-jobs",
     summary: "jobs and a topic, with workers that crash and stall",
     service: "jobs",
     faults: [...faultKinds, ...storeFaults],
@@ -372,7 +350,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-clocks": {
     ...everything,
-    name: "store-clocks",
     summary: "locks and cron while a minority of clocks is wrong by days",
     service: "locks",
     sizes: [3, 3, 5],
@@ -387,7 +364,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-crashes": {
     ...everything,
-    name: "store-crashes",
     summary: "commands, queries, timers and jobs that end their process",
     service: "crashes",
     sizes: [3, 3, 5],
@@ -399,7 +375,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   // refused. Like `store-crashes`, it has no disk faults and no membership changes.
   "store-overload": {
     ...everything,
-    name: "store-overload",
     summary: "more calls than the leader can run, alone and with faults",
     service: "overload",
     sizes: [1, 3, 3, 3],
@@ -425,7 +400,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-leaders": {
     ...everything,
-    name: "store-leaders",
     summary: "the same store with frequent elections and lost responses",
     service: "bank",
     sizes: [3],
@@ -439,7 +413,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-rows": {
     ...everything,
-    name: "store-rows",
     summary: "flipped bits in rows, during restarts and snapshot transfers",
     service: "bank",
     sizes: [1, 3, 3, 3, 5],
@@ -469,7 +442,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   // tasks. Like `deploys`, it has no data loss, and no phase in which a bare quorum must serve.
   "deploys-typed": {
     ...deployProfile,
-    name: "deploys-typed",
     summary: "a typed machine: canaries, rollbacks, migrations that may fail",
     service: "typed",
     faults: faultKinds.filter((kind) => deployProfile.faults.includes(kind)),
@@ -482,7 +454,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   // cluster that is restored from a backup. Odd seeds run a hand-written machine.
   order: {
     ...deployProfile,
-    name: "order",
     summary: "each caller's order, and idempotency keys; typed and hand-written",
     service: "order",
     fixed: { ...deployProfile.fixed, meanMsBetweenFaults: 400 },
@@ -497,7 +468,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "store-files": {
     ...fileProfile,
-    name: "store-files",
     summary: "replicated files beside a store with checkpoints and repairs",
     service: "bank",
     hasFiles: true,
@@ -507,7 +477,6 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   // version, and the healed cluster must reach version 2. No mix includes this profile.
   upgrade: {
     ...deployProfile,
-    name: "upgrade",
     summary: "an upgrade of Octopii that raises the cluster's version",
     service: "keyValue",
     isUpgraded: true,
@@ -515,13 +484,16 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
   "no-faults": {
     ...everything,
-    name: "no-faults",
     summary: "no faults at all",
     faults: [],
     fixed: noBackgroundFaults,
     changes: nonMembershipChanges,
   },
 };
+
+export const profiles: typeof definitions = Object.fromEntries(
+  Object.entries(definitions).map(([name, profile]) => [name, { ...profile, name }]),
+);
 
 /** The key-value profile of each mix. */
 export const mixes: ReadonlyMap<string, string> = new Map([

@@ -1,5 +1,5 @@
 import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
-import { missingMarks } from "./missing-marks.js";
+import { type MarkCounts, missingMarks } from "./missing-marks.js";
 
 /** A failed seed. `oracle` is the name of the failed check. */
 export interface SeedFailure {
@@ -9,7 +9,7 @@ export interface SeedFailure {
 }
 
 /** The combined results of a range of seeds. */
-export interface SimulationSummary {
+export interface SimulationSummary extends MarkCounts {
   readonly passed: number;
   readonly failed: number;
   readonly start: number;
@@ -18,9 +18,7 @@ export interface SimulationSummary {
   readonly events: number;
   /** Simulated events per real second and thread. The only field that is not deterministic. */
   readonly eventsPerSecond: number;
-  readonly faults: Readonly<Record<string, number>>;
-  readonly changes: Readonly<Record<string, number>>;
-  readonly reached: Readonly<Record<string, number>>;
+
   /** Coverage marks that no seed reached. */
   readonly missing: readonly string[];
   readonly failures: readonly SeedFailure[];

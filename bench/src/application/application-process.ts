@@ -1,4 +1,6 @@
-/** A busy application. Arguments: its database's options, the port of its probes, and its system. */
+/**
+ * A busy application. Arguments: its database's options, the port of its probes, and its system.
+ */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";

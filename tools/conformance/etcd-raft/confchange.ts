@@ -3,7 +3,6 @@ import {
   emptyMembership,
   enterJoint,
   leaveJoint,
-  type MemberChange,
   type MemberProgress,
   type Membership,
   type MembershipOutcome,
@@ -11,13 +10,7 @@ import {
 } from "../../../packages/raft/src/configuration/index.js";
 import type { Directive } from "../data-driven.js";
 import { describeConfiguration } from "./describe.js";
-
-const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
-  v: "addVoter",
-  l: "addLearner",
-  r: "removeNode",
-  u: "updateNode",
-};
+import { parseChanges } from "./interaction/arguments.js";
 
 /**
  * Creates the replay for a file of membership changes. The membership starts empty, and each
@@ -44,7 +37,7 @@ function applyDirective(
 ): MembershipOutcome {
   const { command, input } = directive;
   const autoLeave = readAutoLeave(directive);
-  const changes = input.flatMap((line) => line.split(/\s+/).filter(Boolean)).map(parseChange);
+  const changes = parseChanges(input);
   if (command === "simple") return simpleChange(membership, lastIndex, changes);
   if (command === "enter-joint") return enterJoint(membership, lastIndex, changes, autoLeave);
   if (command !== "leave-joint") throw new Error(`unknown command ${command}`);
@@ -61,12 +54,6 @@ function readAutoLeave({ command, args }: Directive): boolean {
     autoLeave = value === "true";
   }
   return autoLeave;
-}
-
-function parseChange(word: string): MemberChange {
-  const type = changeTypes[word.charAt(0)];
-  if (type === undefined || !/^.\d+$/.test(word)) throw new Error(`unknown change ${word}`);
-  return { type, nodeId: Number(word.slice(1)) };
 }
 
 function describeProgress({ id, matchIndex, nextIndex, isLearner }: MemberProgress): string {

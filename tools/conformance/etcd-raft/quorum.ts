@@ -7,6 +7,7 @@ import {
   type VoteResult,
 } from "../../../packages/raft/src/quorum.js";
 import type { Directive } from "../data-driven.js";
+import { parseNatural } from "./interaction/arguments.js";
 
 /** The parsed arguments of a quorum directive. */
 interface QuorumCase {
@@ -49,11 +50,6 @@ function parseCase({ args, input }: Directive, valuesKey: string): QuorumCase {
   if (values.length !== allVoters.length)
     throw new Error(`${values.length} values for ${allVoters.length} voters`);
   return { voters, votersOutgoing, allVoters, values };
-}
-
-function parseNatural(word: string): number {
-  if (!/^\d+$/.test(word)) throw new Error(`${word} is not a number`);
-  return Number(word);
 }
 
 function describeCommitted(quorumCase: QuorumCase): string {

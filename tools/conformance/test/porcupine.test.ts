@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest";
 import { run } from "../porcupine.js";
 import { parseEdn } from "../porcupine-edn.js";
 import { parseEtcdLog, parseKeyValueLog } from "../porcupine-histories.js";
-import { CountingReport } from "../report.js";
+import { Report } from "../report.js";
 
 async function runCases(files: Readonly<Record<string, string>>) {
   const dir = createTestDirectory(files);
-  const report = new CountingReport(() => undefined);
+  const report = new Report(() => undefined);
   await run(dir, report);
   return report.summary();
 }

@@ -14,14 +14,14 @@ import { run as runEtcd } from "../etcd-raft.js";
 import { lineDiff } from "../line-diff.js";
 import { createOwnReplay, rewrite, rewriteScenario, run } from "../octopii.js";
 import { replayFile } from "../replay-file.js";
-import { CountingReport, type Summary } from "../report.js";
+import { Report, type Summary } from "../report.js";
 
 const scenarios = join(repositoryRoot, "tools/conformance/scenarios");
 const files = readdirSync(scenarios).filter((name) => name.endsWith(".txt"));
 const read = (file: string) => readFileSync(join(scenarios, file), "utf8");
 
 function runCases(text: string, createReplay: typeof createOwnReplay = createOwnReplay): Summary {
-  const report = new CountingReport(() => undefined);
+  const report = new Report(() => undefined);
   replayFile("file.txt", text, createReplay, report);
   return report.summary();
 }
@@ -226,7 +226,7 @@ describe("the runners", () => {
   });
 
   it("fail on a folder without scenarios", async () => {
-    const report = new CountingReport(() => undefined);
+    const report = new Report(() => undefined);
     await run(dir, report);
     await runEtcd(dir, report);
     expect(report.summary().failures.map(({ name }) => name)).toEqual([
@@ -242,7 +242,7 @@ describe("the runners", () => {
       const root = join(dir, folder);
       await mkdir(join(root, folder), { recursive: true });
       await writeFile(join(root, folder, "one.txt"), election.replace("Vote:2", "Vote:1"));
-      const report = new CountingReport(() => undefined);
+      const report = new Report(() => undefined);
       await runEtcd(root, report);
       expect(report.summary().failures.map(({ name }) => name)).toEqual([
         "quorum",

@@ -1,4 +1,5 @@
 import type { Argument, Directive } from "../../data-driven.js";
+import type { MemberChange } from "./raft.js";
 
 /** A directive's positional arguments and options. The constructor rejects unknown options. */
 export class Arguments {
@@ -63,4 +64,20 @@ export class Arguments {
 export function parseNatural(word: string): number {
   if (!/^\d+$/.test(word)) throw new Error(`${word} is not a number`);
   return Number(word);
+}
+
+const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
+  v: "addVoter",
+  l: "addLearner",
+  r: "removeNode",
+  u: "updateNode",
+};
+
+/** Parses a directive's input, such as `v1 l2`. @throws if a word is not a change. */
+export function parseChanges(input: readonly string[]): MemberChange[] {
+  return (input.join(" ").match(/\S+/g) ?? []).map((word) => {
+    const type = changeTypes[word.charAt(0)];
+    if (type === undefined) throw new Error(`unknown input: ${word}`);
+    return { type, nodeId: parseNatural(word.slice(1)) };
+  });
 }

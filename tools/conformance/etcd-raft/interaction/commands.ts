@@ -1,6 +1,6 @@
 import type { Directive } from "../../data-driven.js";
 import { addNodes, addNodesOptions, electionTicks } from "./add-nodes.js";
-import { type Arguments, parseNatural } from "./arguments.js";
+import { type Arguments, parseChanges, parseNatural } from "./arguments.js";
 import {
   describeEntry,
   describeEnvelope,
@@ -10,7 +10,7 @@ import {
 } from "./describe.js";
 import { toEnvelope } from "./envelope.js";
 import type { Environment } from "./environment.js";
-import type { ConfigurationChange, MemberChange } from "./raft.js";
+import type { ConfigurationChange } from "./raft.js";
 
 /** Executes a directive. The message of a thrown error becomes part of the output. */
 export interface Command {
@@ -60,10 +60,10 @@ export const etcdCommands: Readonly<Record<string, Command>> = {
   "forget-leader": createCommand([], forgetLeader),
   "log-level": createCommand([], (environment, args) => environment.printer.setLevel(args.word(0))),
   "process-append-thread": forEachNode("processing append thread", (environment, id) =>
-    environment.processAppend(id),
+    environment.processThread(id, "append"),
   ),
   "process-apply-thread": forEachNode("processing apply thread", (environment, id) =>
-    environment.processApply(id),
+    environment.processThread(id, "apply"),
   ),
   "process-ready": forEachNode("handling Ready", (environment, id) => environment.processReady(id)),
   propose: createCommand([], propose),
@@ -118,30 +118,17 @@ function propose(environment: Environment, args: Arguments): void {
   throwIfError(environment.node(args.id(0)).propose({ kind: "command", data }));
 }
 
-const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
-  v: "addVoter",
-  l: "addLearner",
-  r: "removeNode",
-  u: "updateNode",
-};
-
 function proposeChange(environment: Environment, args: Arguments, { input }: Directive): void {
   const transition = args.text("transition", "auto");
   if (transition !== "auto" && transition !== "implicit" && transition !== "explicit")
     throw new Error(`unknown transition ${transition}`);
-  const changes = input.flatMap((line) => line.split(/\s+/).filter(Boolean)).map(parseChange);
+  const changes = parseChanges(input);
   const isV1 = args.flag("v1");
   if (isV1 && (changes.length !== 1 || transition !== "auto")) {
     throw new Error("v1 conf change can only have one operation and no transition");
   }
   const change: ConfigurationChange = { transition, changes };
   throwIfError(environment.node(args.id(0)).propose({ kind: "change", change, isV1 }));
-}
-
-function parseChange(word: string): MemberChange {
-  const type = changeTypes[word.charAt(0)];
-  if (type === undefined) throw new Error(`unknown input: ${word}`);
-  return { type, nodeId: parseNatural(word.slice(1)) };
 }
 
 function printLog(environment: Environment, id: number): void {

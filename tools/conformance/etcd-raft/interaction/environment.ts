@@ -4,6 +4,7 @@ import { Printer } from "./printer.js";
 import { describeReady } from "./ready.js";
 import type { ScenarioNode } from "./scenario-node.js";
 import { ScriptedRandom } from "./scripted-random.js";
+import type { Thread } from "./storage-threads.js";
 
 /** A node whose incoming messages are delivered or dropped. */
 export interface Recipient {
@@ -82,21 +83,12 @@ export class Environment {
     this.inFlight.push(...messages);
   }
 
-  processAppend(id: number): void {
-    this.#processWork("append", (show) => this.node(id).processAppend(show));
-  }
-
-  processApply(id: number): void {
-    this.#processWork("apply", (show) => this.node(id).processApply(show));
-  }
-
-  #processWork(thread: string, process: (show: (work: Envelope) => void) => boolean): void {
-    const responses: Envelope[] = [];
-    const isDone = process((work) => {
-      this.printer.line(`Processing:\n${describeEnvelope(work, false)}`);
-      responses.push(...work.responses);
-    });
-    if (!isDone) return this.printer.write(`no ${thread} work to perform`);
+  processThread(id: number, thread: Thread): void {
+    const { threads } = this.node(id);
+    if (!threads.hasWork(thread)) return this.printer.write(`no ${thread} work to perform`);
+    const responses = threads.process(thread, (work) =>
+      this.printer.line(`Processing:\n${describeEnvelope(work, false)}`),
+    );
     this.printer.line("Responses:");
     for (const response of responses) this.printer.line(describeEnvelope(response));
     this.inFlight.push(...responses);
@@ -113,7 +105,8 @@ export class Environment {
       for (const envelope of wanted) {
         const isLost = drop || this.#down.has(id) || this.#crossesPartition(envelope);
         this.printer.line(`${isLost ? "dropped: " : ""}${describeEnvelope(envelope)}`);
-        if (!isLost) this.#deliverOne(envelope, id);
+        const errorText = isLost ? null : this.node(id).receive(envelope);
+        if (errorText !== null) this.printer.line(errorText);
       }
       count += wanted.size;
     }
@@ -135,11 +128,6 @@ export class Environment {
     );
   }
 
-  #deliverOne(envelope: Envelope, id: number): void {
-    const errorText = this.node(id).receive(envelope);
-    if (errorText !== null) this.printer.line(errorText);
-  }
-
   /** Processes Ready, messages and storage work until the given nodes are idle. */
   stabilize(ids: readonly number[]): void {
     for (let isDone = false; !isDone; ) {
@@ -147,32 +135,23 @@ export class Environment {
       const work = (id: number, what: string, run: () => void): void => {
         isDone = false;
         this.printer.line(`> ${id} ${what}`);
-        run();
+        this.printer.indented(run);
       };
       for (const id of ids) {
-        if (this.node(id).hasReady)
-          work(id, "handling Ready", () => this.printer.indented(() => this.processReady(id)));
+        if (this.node(id).hasReady) work(id, "handling Ready", () => this.processReady(id));
       }
       for (const id of ids) {
         if (this.#waitingFor(id, "", false).size === 0) continue;
-        work(id, "receiving messages", () =>
-          this.printer.indented(() => this.deliver("", [{ id, drop: false }])),
-        );
+        work(id, "receiving messages", () => this.deliver("", [{ id, drop: false }]));
       }
-      for (const id of ids) {
-        const node = this.node(id);
-        if (!node.hasAppendWork) continue;
-        work(id, "processing append thread", () => {
-          while (node.hasAppendWork) this.printer.indented(() => this.processAppend(id));
-        });
-      }
-      for (const id of ids) {
-        const node = this.node(id);
-        if (!node.hasApplyWork) continue;
-        work(id, "processing apply thread", () => {
-          while (node.hasApplyWork) this.printer.indented(() => this.processApply(id));
-        });
-      }
+      for (const thread of ["append", "apply"] as const)
+        for (const id of ids) {
+          const { threads } = this.node(id);
+          if (!threads.hasWork(thread)) continue;
+          work(id, `processing ${thread} thread`, () => {
+            while (threads.hasWork(thread)) this.processThread(id, thread);
+          });
+        }
     }
   }
 }

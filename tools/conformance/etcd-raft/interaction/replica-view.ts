@@ -56,7 +56,7 @@ export class ReplicaView {
   observe(event: TraceEvent): void {
     switch (event.type) {
       case "role":
-        return this.#setRole(event.role, event.term, event.leaderId);
+        return this.#setRole(event);
       case "leader":
         this.leaderId = event.leaderId;
         return;
@@ -83,13 +83,13 @@ export class ReplicaView {
       case "compact":
         return this.log.compact(event.index);
       case "snapshot":
-        return this.#snapshot(event.phase, event.snapshot);
+        return this.#snapshot(event);
       default:
         return;
     }
   }
 
-  #setRole(role: Role, term: Term, leaderId: number): void {
+  #setRole({ role, term, leaderId }: TraceEvent & { type: "role" }): void {
     if (term !== this.term) this.votedFor = 0;
     if (role === "candidate") this.votedFor = this.id;
     this.role = role;
@@ -98,10 +98,7 @@ export class ReplicaView {
     this.pendingChangeIndex = role === "leader" ? this.log.lastIndex : 0;
   }
 
-  #snapshot(
-    phase: "available" | "restoring" | "restored" | "fastForwarded" | "ignored",
-    snapshot: SnapshotMetadata,
-  ): void {
+  #snapshot({ phase, snapshot }: TraceEvent & { type: "snapshot" }): void {
     if (phase === "available") this.snapshot = snapshot;
     if (phase !== "restoring") return;
     this.snapshot = snapshot;

@@ -1,12 +1,6 @@
 import { Applier } from "./applier.js";
 import { CoreDriver } from "./core-driver.js";
-import {
-  type AppendRequest,
-  type Endpoint,
-  type Envelope,
-  type Proposal,
-  peerNotFound,
-} from "./envelope.js";
+import { type Endpoint, type Envelope, type Proposal, peerNotFound } from "./envelope.js";
 import type { MemoryStorage } from "./memory-storage.js";
 import type { LogLine } from "./printer.js";
 import { propose } from "./propose.js";
@@ -40,9 +34,10 @@ export interface NodeDependencies {
 export class ScenarioNode {
   readonly settings: NodeSettings;
   readonly dependencies: NodeDependencies;
+  readonly threads: StorageThreads;
   readonly #driver: CoreDriver;
   readonly #applier: Applier;
-  readonly #threads: StorageThreads;
+
   readonly #stateTracker: StateTracker;
 
   /** Starts from the contents of the storage and the state machine. */
@@ -68,7 +63,7 @@ export class ScenarioNode {
     const driver = new CoreDriver(start, options, random, view, { emulateEtcd, log, read });
     this.#driver = driver;
     this.#applier = new Applier(driver, machine, isAsync, maxApplyBytes);
-    this.#threads = new StorageThreads({ driver, applier: this.#applier, storage, machine, log });
+    this.threads = new StorageThreads({ driver, applier: this.#applier, storage, machine, log });
     this.#stateTracker = new StateTracker(this.status, hardState);
   }
 
@@ -86,19 +81,6 @@ export class ScenarioNode {
       this.#driver.hasOutput ||
       this.#applier.applicable.length > 0
     );
-  }
-
-  get hasAppendWork(): boolean {
-    return this.#threads.hasAppendWork;
-  }
-
-  get hasApplyWork(): boolean {
-    return this.#threads.hasApplyWork;
-  }
-
-  /** The writes submitted to storage that have not completed. */
-  get unsynced(): readonly AppendRequest[] {
-    return this.#threads.unsynced;
   }
 
   /**
@@ -139,9 +121,9 @@ export class ScenarioNode {
       case "proposal":
         return this.propose(payload.proposal, envelope.from);
       case "durable":
-        return this.#threads.onDurable(payload.sequence, envelope, this.settings.isAsync);
+        return this.threads.onDurable(payload.sequence, envelope, this.settings.isAsync);
       case "stored":
-        this.#threads.onStored(payload.sequence, envelope);
+        this.threads.onStored(payload.sequence, envelope);
         return null;
       case "applied":
         this.#applier.confirm(payload.index, payload.bytes);
@@ -170,26 +152,13 @@ export class ScenarioNode {
     if (this.settings.isAsync) {
       show({
         ...ready,
-        messages: [...free, ...this.#threads.submit(outbox, changes.hardState, committed)],
+        messages: [...free, ...this.threads.submit(outbox, changes.hardState, committed)],
       });
       return free;
     }
     const messages = [...free, ...afterAppend.filter(({ to }) => to !== this.id)];
     show({ ...ready, messages });
-    this.#threads.runSynchronously(outbox, committed, (response) => this.receive(response));
+    this.threads.runSynchronously(outbox, committed, (response) => this.receive(response));
     return messages;
-  }
-
-  /**
-   * Processes the next append request. @param show - called with the request first. @returns
-   * whether there was one.
-   */
-  processAppend(show: (work: Envelope) => void): boolean {
-    return this.#threads.processAppend(show);
-  }
-
-  /** Processes the next apply request, like {@link processAppend}. */
-  processApply(show: (work: Envelope) => void): boolean {
-    return this.#threads.processApply(show);
   }
 }

@@ -14,6 +14,8 @@ import type { LogLine } from "./printer.js";
 import type { Entry, HardState, Term } from "./raft.js";
 import type { StateMachine } from "./state-machine.js";
 
+export type Thread = "append" | "apply";
+
 /** A queued request for the append thread. */
 interface AppendWork {
   readonly envelope: Envelope;
@@ -44,12 +46,8 @@ export class StorageThreads {
     this.#dependencies = dependencies;
   }
 
-  get hasAppendWork(): boolean {
-    return this.#appendWork.length > 0;
-  }
-
-  get hasApplyWork(): boolean {
-    return this.#applyWork.length > 0;
+  hasWork(thread: Thread): boolean {
+    return (thread === "append" ? this.#appendWork : this.#applyWork).length > 0;
   }
 
   /** The writes queued for the append thread. */
@@ -114,12 +112,18 @@ export class StorageThreads {
   }
 
   /**
-   * Processes the next write. @param show - called first with the request, which holds the
-   * responses. @returns whether there was a write.
+   * Processes a thread's next request, which must exist.
+   * @param show - called first with the request.
+   * @returns the responses.
    */
-  processAppend(show: (work: Envelope) => void): boolean {
-    const work = this.#appendWork.shift();
-    if (work === undefined) return false;
+  process(thread: Thread, show: (work: Envelope) => void): readonly Envelope[] {
+    if (thread === "apply") {
+      const work = this.#applyWork.shift() as Envelope;
+      show(work);
+      this.#dependencies.applier.apply(work.entries, 0);
+      return work.responses;
+    }
+    const work = this.#appendWork.shift() as AppendWork;
     const { driver } = this.#dependencies;
     show(work.envelope);
     this.#store(work.write);
@@ -129,16 +133,7 @@ export class StorageThreads {
     // A write without a local response would never be reported. Report it once no earlier response
     // is pending.
     if (this.#pendingResponses === 0) driver.reportDurable(work.sequence);
-    return true;
-  }
-
-  /** Applies the next entries, like {@link processAppend}. */
-  processApply(show: (work: Envelope) => void): boolean {
-    const work = this.#applyWork.shift();
-    if (work === undefined) return false;
-    show(work);
-    this.#dependencies.applier.apply(work.entries, 0);
-    return true;
+    return work.envelope.responses;
   }
 
   #store(write: AppendRequest): void {

@@ -1,5 +1,4 @@
 import { hexadecimal as hex } from "../describe.js";
-import { getTypeName } from "../envelope.js";
 import type { LogLine } from "../printer.js";
 import { listMembers, type Message } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
@@ -41,25 +40,15 @@ export function skippedCampaignLine(
   }
 }
 
-export function voteLine(event: Event<"vote">, view: ReplicaView): LogLine {
-  const own = `[logterm: ${view.log.last.term}, index: ${view.log.last.index}, vote: ${hex(view.votedFor)}]`;
-  const candidate = `${hex(event.candidate)} [logterm: ${event.lastLogTerm}, index: ${event.lastLogIndex}] at term ${view.term}`;
-  const verdict = event.granted
-    ? `cast ${voteMessageNames[event.ballot]} for`
-    : `rejected ${voteMessageNames[event.ballot]} from`;
-  return info(`${hex(view.id)} ${own} ${verdict} ${candidate}`);
-}
-
-export function inLeaseLine(
-  { message, remainingTicks }: Event<"inLease">,
-  view: ReplicaView,
-): LogLine {
-  const { from, lastLogTerm, lastLogIndex } = message;
-  const own = `[logterm: ${view.log.last.term}, index: ${view.log.last.index}, vote: ${hex(view.votedFor)}]`;
-  const candidate = `${hex(from)} [logterm: ${lastLogTerm}, index: ${lastLogIndex}] at term ${view.term}`;
-  return info(
-    `${hex(view.id)} ${own} ignored ${getTypeName(message)} from ${candidate}: lease is not expired (remaining ticks: ${remainingTicks})`,
-  );
+/** Describes a replica's response to a candidate. */
+export function describeVerdict(
+  { id, log, votedFor, term }: ReplicaView,
+  verdict: string,
+  candidate: number,
+  { lastLogTerm, lastLogIndex }: Record<"lastLogTerm" | "lastLogIndex", number>,
+): string {
+  const own = `[logterm: ${log.last.term}, index: ${log.last.index}, vote: ${hex(votedFor)}]`;
+  return `${hex(id)} ${own} ${verdict} ${hex(candidate)} [logterm: ${lastLogTerm}, index: ${lastLogIndex}] at term ${term}`;
 }
 
 export function countedLines(event: Event<"voteCounted">, { id }: ReplicaView): LogLine[] {

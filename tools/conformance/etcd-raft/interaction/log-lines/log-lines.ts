@@ -1,25 +1,19 @@
 import { describeConfiguration } from "../../describe.js";
 import { hexadecimal as hex } from "../describe.js";
+import { getTypeName } from "../envelope.js";
 import type { LogLine } from "../printer.js";
 import type { Message, TraceEvent } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
 import {
   countedLines,
-  inLeaseLine,
+  describeVerdict,
   skippedCampaignLine,
   timeoutNowLines,
   transferLines,
-  voteLine,
   voteMessageNames,
 } from "./elections.js";
 import { info, warn } from "./levels.js";
-import {
-  autoLeaveLine,
-  configurationLine,
-  ignoredChangeLine,
-  rejectedChangeLine,
-  snapshotLines,
-} from "./membership.js";
+import { rejectedChangeLine, snapshotLines } from "./membership.js";
 import {
   appendMismatchLine,
   appendRejectedLine,
@@ -35,44 +29,54 @@ import {
  * @param cause - the message being handled, or null.
  */
 export function toLogLines(event: TraceEvent, view: ReplicaView, cause: Message | null): LogLine[] {
+  const id = hex(view.id);
   switch (event.type) {
     case "restore":
       return [
-        info(
-          `${hex(view.id)} switched to configuration ${describeConfiguration(view.configuration)}`,
-        ),
+        info(`${id} switched to configuration ${describeConfiguration(view.configuration)}`),
         ...bootLines(view),
       ];
     case "role":
-      return [info(`${hex(view.id)} became ${roleWords[event.role]} at term ${event.term}`)];
+      return [info(`${id} became ${roleWords[event.role]} at term ${event.term}`)];
     case "leader":
       // etcd logs no second line if a change of role has already cleared the leader.
       return event.leaderId === 0 && view.leaderId !== 0
-        ? [info(`${hex(view.id)} forgetting leader ${hex(view.leaderId)} at term ${view.term}`)]
+        ? [info(`${id} forgetting leader ${hex(view.leaderId)} at term ${view.term}`)]
         : [];
     case "campaign":
       return [
         ...timeoutNowLines(view, cause),
-        info(`${hex(view.id)} is starting a new election at term ${event.term}`),
+        info(`${id} is starting a new election at term ${event.term}`),
       ];
     case "campaignSkipped":
       return [...timeoutNowLines(view, cause), skippedCampaignLine(event, view)];
     case "voteRequested":
       return [
         info(
-          `${hex(view.id)} ${describeLastEntry(view)} sent ${voteMessageNames[event.ballot]} request to ${hex(event.voter)} at term ${event.term}`,
+          `${id} [logterm: ${view.log.last.term}, index: ${view.log.last.index}] sent ${voteMessageNames[event.ballot]} request to ${hex(event.voter)} at term ${event.term}`,
         ),
       ];
-    case "vote":
-      return [voteLine(event, view)];
+    case "vote": {
+      const name = voteMessageNames[event.ballot];
+      const verdict = event.granted ? `cast ${name} for` : `rejected ${name} from`;
+      return [info(describeVerdict(view, verdict, event.candidate, event))];
+    }
     case "voteCounted":
       return countedLines(event, view);
-    case "inLease":
-      return [inLeaseLine(event, view)];
+    case "inLease": {
+      const { message, remainingTicks } = event;
+      const text = describeVerdict(
+        view,
+        `ignored ${getTypeName(message)} from`,
+        message.from,
+        message,
+      );
+      return [info(`${text}: lease is not expired (remaining ticks: ${remainingTicks})`)];
+    }
     case "quorumLost":
-      return [warn(`${hex(view.id)} stepped down to follower since quorum is not active`)];
+      return [warn(`${id} stepped down to follower since quorum is not active`)];
     case "stalled":
-      return [warn(`${hex(view.id)} stepped down to follower since its ${event.part} is stalled`)];
+      return [warn(`${id} stepped down to follower since its ${event.part} is stalled`)];
     case "transfer":
       return transferLines(event, view, cause);
     case "truncate":
@@ -89,13 +93,21 @@ export function toLogLines(event: TraceEvent, view: ReplicaView, cause: Message 
     case "drop":
       return messageLines(event, view);
     case "configuration":
-      return [configurationLine(view, event)];
+      return [
+        info(`${id} switched to configuration ${describeConfiguration(event.configuration)}`),
+      ];
     case "changeIgnored":
-      return [ignoredChangeLine(view, event)];
+      return [
+        warn(`${id} applies conf change at index ${event.index} without effect: ${event.reason}`),
+      ];
     case "changeRejected":
       return [rejectedChangeLine(event, view)];
     case "autoLeave":
-      return [autoLeaveLine(event)];
+      return [
+        info(
+          `initiating automatic transition out of joint configuration ${describeConfiguration(event.configuration)}`,
+        ),
+      ];
     case "snapshot":
       return snapshotLines(event, view);
     default:
@@ -109,10 +121,6 @@ const roleWords = {
   candidate: "candidate",
   leader: "leader",
 } as const;
-
-function describeLastEntry({ log }: ReplicaView): string {
-  return `[logterm: ${log.last.term}, index: ${log.last.index}]`;
-}
 
 function bootLines(view: ReplicaView): LogLine[] {
   const { id, term, commitIndex, appliedIndex, log, configuration } = view;

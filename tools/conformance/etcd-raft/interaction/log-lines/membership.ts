@@ -2,14 +2,7 @@ import { describeConfiguration } from "../../describe.js";
 import { describeChange, hexadecimal as hex } from "../describe.js";
 import type { LogLine } from "../printer.js";
 import type { ReplicaView } from "../replica-view.js";
-import { type Event, info, warn } from "./levels.js";
-
-export function configurationLine(
-  { id }: ReplicaView,
-  { configuration }: Event<"configuration">,
-): LogLine {
-  return info(`${hex(id)} switched to configuration ${describeConfiguration(configuration)}`);
-}
+import { type Event, info } from "./levels.js";
 
 /** Returns etcd's log line for a rejected membership change. */
 export function rejectedChangeLine(
@@ -26,19 +19,6 @@ export function rejectedChangeLine(
   return info(
     `${hex(id)} ignoring conf change ${describeChange(change)} at config ${describeConfiguration(configuration)}: ${why}`,
   );
-}
-
-export function autoLeaveLine({ configuration }: Event<"autoLeave">): LogLine {
-  return info(
-    `initiating automatic transition out of joint configuration ${describeConfiguration(configuration)}`,
-  );
-}
-
-export function ignoredChangeLine(
-  { id }: ReplicaView,
-  { index, reason }: Event<"changeIgnored">,
-): LogLine {
-  return warn(`${hex(id)} applies conf change at index ${index} without effect: ${reason}`);
 }
 
 export function snapshotLines(

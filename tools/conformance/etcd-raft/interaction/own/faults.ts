@@ -26,9 +26,9 @@ export const faultCommands: Readonly<Record<string, Command>> = {
  * `lose-unsynced=false`.
  */
 function crash(environment: Environment, args: Arguments): void {
-  const node = environment.takeDown(args.id(0));
+  const { threads } = environment.takeDown(args.id(0));
   const isLost = args.text("lose-unsynced", "true") !== "false";
-  for (const write of node.unsynced) {
+  for (const write of threads.unsynced) {
     const verb = isLost ? "lost" : "stored";
     if (write.hardState !== null)
       environment.printer.line(`${verb} HardState ${describeHardState(write.hardState)}`);
@@ -37,7 +37,7 @@ function crash(environment: Environment, args: Arguments): void {
     for (const entry of write.entries) environment.printer.line(`${verb} ${describeEntry(entry)}`);
   }
   // The node is down, so the responses are discarded.
-  if (!isLost) while (node.hasAppendWork) node.processAppend(() => undefined);
+  if (!isLost) while (threads.hasWork("append")) threads.process("append", () => undefined);
 }
 
 /** `restart ID`: restarts a crashed node. */
