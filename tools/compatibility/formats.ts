@@ -1,7 +1,9 @@
 import type { Format } from "./fixture.js";
 import { certificates } from "./formats/certificates.js";
+import { orderedSessions, rareEntries } from "./formats/cluster-version-2.js";
 import {
   coreClient,
+  coreFiles,
   coreLiveQuery,
   laneFetch,
   laneTransfer,
@@ -11,11 +13,19 @@ import {
 import { coreDirectories } from "./formats/core-directories.js";
 import { memberList } from "./formats/member-list.js";
 import { memberMessages } from "./formats/member-messages.js";
-import { defineBackedUpNode, defineNode, handWrittenTable, typedTable } from "./formats/nodes.js";
+import {
+  defineBackedUpNode,
+  defineNode,
+  handWrittenTable,
+  tableWithFiles,
+  typedTable,
+  upgradedNode,
+} from "./formats/nodes.js";
 import { partialFile } from "./formats/partial-file.js";
 import { raftMessages } from "./formats/raft-messages.js";
 import { raftServer } from "./formats/raft-server.js";
 import { sessionLimits } from "./formats/session-limits.js";
+import { storeCatalog } from "./formats/store-catalog.js";
 import {
   continuousBackup,
   lmdbDirectory,
@@ -24,7 +34,7 @@ import {
 } from "./formats/store-directories.js";
 import { transportFrames } from "./formats/transport-frames.js";
 import { typedMachine } from "./formats/typed-machine.js";
-import { wal, walDeletedTopics } from "./formats/wal.js";
+import { wal, walAcks, walDeletedTopics } from "./formats/wal.js";
 
 /** What a release stores, and every later one must read. Each key names a fixture's folder. */
 const storedFormats: Readonly<Record<string, Format>> = {
@@ -34,20 +44,29 @@ const storedFormats: Readonly<Record<string, Format>> = {
   "hand-written-node": defineNode(handWrittenTable),
   "hand-written-node-with-directory": defineBackedUpNode(handWrittenTable, "directory"),
   "lmdb-directory": lmdbDirectory,
+  "node-with-files": defineNode(tableWithFiles),
+  "node-with-files-and-bucket": defineBackedUpNode(tableWithFiles, "bucket"),
+  "node-with-files-and-directory": defineBackedUpNode(tableWithFiles, "directory"),
+  "ordered-sessions": orderedSessions,
   "partial-file": partialFile,
   "raft-server": raftServer,
+  "rare-entries": rareEntries,
   "session-limits": sessionLimits,
   "store-backup": storeBackup,
+  "store-catalog": storeCatalog,
   "store-directory": storeDirectory,
   "typed-node": defineNode(typedTable),
   "typed-node-with-bucket": defineBackedUpNode(typedTable, "bucket"),
+  "upgraded-node": upgradedNode,
   wal,
+  "wal-acks": walAcks,
   "wal-deleted-topics": walDeletedTopics,
 };
 
 /** What a release sends. Only the releases that can run beside it must understand that. */
 export const wireFormats: Readonly<Record<string, Format>> = {
   "core-client": coreClient,
+  "core-files": coreFiles,
   "core-live-query": coreLiveQuery,
   "lane-fetch": laneFetch,
   "lane-transfer": laneTransfer,

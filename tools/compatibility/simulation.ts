@@ -6,6 +6,7 @@ import {
 } from "../../packages/core/src/index.js";
 import { createEmbeddedNode } from "../../packages/core/src/node/create-node.js";
 import type { EmbeddedNodeDependencies } from "../../packages/core/src/options/dependencies.js";
+import type { Transport } from "../../packages/interfaces/src/index.js";
 import { noopLogger } from "../../packages/internal/common/src/index.js";
 import { systemScheduler } from "../../packages/internal/system/src/index.js";
 import {
@@ -16,7 +17,7 @@ import {
   type World,
 } from "../../packages/testkit/testing/src/index.js";
 import { prepareWalrus } from "../../packages/walrus/src/index.js";
-import type { Files } from "./fixture.js";
+import type { Files, Format } from "./fixture.js";
 
 /** Runs a scenario in a world whose date is fixed, so that nothing in a fixture expires. */
 export async function simulate<T>(scenario: (world: World) => Promise<T>): Promise<T> {
@@ -50,6 +51,19 @@ export function spawn(
 /** Returns the files that would survive a power loss. */
 export const copyDisk = ({ disk }: SimulatedProcess): Files =>
   new Map([...disk.durableImage()].map(([path, bytes]) => [path.slice(1), bytes]));
+
+type DiskStep = (process: SimulatedProcess, world: World) => Promise<void>;
+
+/** A format that is the disk of one machine. */
+export const defineDisk = (record: DiskStep, verify: DiskStep): Format => ({
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      await record(process, world);
+      return copyDisk(process);
+    }),
+  verify: (files) => simulate((world) => verify(spawn(world, 1, files), world)),
+});
 
 export const getSystem = ({ clock, scheduler, random, fileSystem }: SimulatedProcess) => ({
   clock,
@@ -85,8 +99,16 @@ export async function startNode(
 }
 
 /** Connects an administrator to node 1. */
-export const connect = (world: World): Client =>
-  createClient({ addresses: ["n1:7000"] }, getDependencies(spawn(world, null)));
+export function connect(
+  world: World,
+  tap = (transport: Transport) => transport,
+  process = spawn(world, null),
+): Client {
+  return createClient(
+    { addresses: ["n1:7000"] },
+    { ...getSystem(process), transport: tap(process.transport) },
+  );
+}
 
 /** Returns a transport for node 1 that runs in real time, as a node with LMDB must. */
 export const createRealTimeTransport = () =>

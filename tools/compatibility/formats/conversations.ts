@@ -1,8 +1,8 @@
 /** What clients and servers send to each other. Append new calls; do not change recorded ones. */
 
 import assert from "node:assert/strict";
+import { text } from "node:stream/consumers";
 import {
-  createClient,
   createNode,
   defineStateMachine,
   keyValueClient,
@@ -10,7 +10,10 @@ import {
   verifyBackup,
 } from "../../../packages/core/src/index.js";
 import { createCoordinator } from "../../../packages/extensions/coordination/src/index.js";
-import { connect, createStoreNode } from "../../../packages/extensions/store/src/index.js";
+import {
+  connect as connectStore,
+  createStoreNode,
+} from "../../../packages/extensions/store/src/index.js";
 import {
   bidiStream,
   bytesCodec,
@@ -26,10 +29,16 @@ import type { SimulatedProcess } from "../../../packages/testkit/testing/src/ind
 import { defineConversation } from "../conversation.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { defineLedger, richValue } from "../ledger.js";
-import { getDependencies, getNodeOptions, getSystem, sleep, spawn } from "../simulation.js";
+import {
+  connect,
+  getDependencies,
+  getNodeOptions,
+  getSystem,
+  sleep,
+  spawn,
+  startNode,
+} from "../simulation.js";
 import { cargo, interruptTransfer, openLane, resumeTransfer } from "./partial-file.js";
-
-const addresses = ["n1:7000"];
 
 const service = defineService("sample", {
   echo: unary<unknown, unknown>(),
@@ -93,8 +102,8 @@ export const laneTransfer: Format = defineConversation(async (world, tap) => {
 });
 
 export const laneFetch: Format = defineConversation(async (world, tap) => {
-  const { sender, lane, connect } = await openLane(world, tap, new Map([["cargo", cargo]]));
-  const connection = await connect();
+  const { sender, lane, connect: dial } = await openLane(world, tap, new Map([["cargo", cargo]]));
+  const connection = await dial();
   await lane.fetchFile(connection, "cargo", "/copy");
   assert.deepEqual(sender.disk.readDurable("/copy"), cargo);
   await assert.rejects(lane.fetchFile(connection, "private", "/private"), {
@@ -116,10 +125,7 @@ export const coreClient: Format = defineConversation(async (world, tap) => {
   await keyValueClient(await start(host.restart(), 2)).get("a");
   const process = spawn(world, null);
   let prefix = "first command ";
-  const client = createClient(
-    { addresses },
-    { ...getSystem(process), transport: tap(process.transport, () => prefix) },
-  );
+  const client = connect(world, (transport) => tap(transport, () => prefix), process);
 
   // This opens the client's own session, which `propose` did not use at commit 7c2178c4.
   assert.equal(await keyValueClient(client).delete("missing"), false);
@@ -146,6 +152,18 @@ export const coreClient: Format = defineConversation(async (world, tap) => {
   assert.equal((await verifyBackup("/kv.backup", getSystem(process))).stateMachine, "octopii.kv");
 });
 
+export const coreFiles: Format = defineConversation(async (world, tap) => {
+  await startNode(spawn(world, 1), getNodeOptions(1, 1), { stateMachine: keyValueStore() });
+  const { files } = connect(world, tap);
+
+  assert.equal((await files.put("a/1", encodeText("content"))).size, 7);
+  await assert.rejects(files.put("a/1", encodeText("other")), { code: "OCTOPII_CORE_FILE_EXISTS" });
+  assert.equal((await files.stat("a/1"))?.size, 7);
+  assert.equal((await files.list({ prefix: "a/" }))[0]?.name, "a/1");
+  assert.equal(await text(await files.open("a/1", { start: 1, end: 2 })), "on");
+  assert.equal(await files.delete("a/1"), true);
+});
+
 /** Has polls of the position, and both a changed and an unchanged result. */
 export const coreLiveQuery: Format = defineConversation(async (world, tap) => {
   const counter = defineStateMachine({
@@ -158,11 +176,7 @@ export const coreLiveQuery: Format = defineConversation(async (world, tap) => {
   const node = createNode(getNodeOptions(1, 1), dependencies);
   await node.start();
   await counter.client(node).add();
-  const process = spawn(world, null);
-  const client = createClient(
-    { addresses },
-    { ...getSystem(process), transport: tap(process.transport) },
-  );
+  const client = connect(world, tap);
 
   // A poll follows the stale query, and waits for another result.
   const counts = counter.live(client, "read", undefined, { consistency: "stale" });
@@ -179,8 +193,8 @@ export const storeClient: Format = defineConversation(async (world, tap) => {
   await node.start();
   await node.commands.add({ name: "ada", amount: 1 });
   const process = spawn(world, null);
-  const client = connect<typeof ledger>(
-    { addresses, name: "ledger" },
+  const client = connectStore<typeof ledger>(
+    { addresses: ["n1:7000"], name: "ledger" },
     { ...getSystem(process), transport: tap(process.transport) },
   );
 

@@ -11,12 +11,26 @@ import {
 } from "../../../packages/core/src/network/transport/close-codes.js";
 import { memberReportMethod } from "../../../packages/core/src/node/exchange-reports.js";
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
-import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
+import {
+  decodeEnvelope,
+  decodeWithdrawal,
+  encodeSkip,
+  encodeWithdrawal,
+} from "../../../packages/core/src/protocol/envelope.js";
+import {
+  claimsMethod,
+  copyMethod,
+  holdMethod,
+  holdsAllMethod,
+} from "../../../packages/core/src/protocol/file-methods.js";
 import {
   barrierMethod,
+  forwardMethod,
   leaderMethod,
   serialNumbersMethod,
+  versionMethod,
 } from "../../../packages/core/src/protocol/methods.js";
+import { prependCommit } from "../../../packages/core/src/rpc/forwarded-commit.js";
 import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
 import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.js";
 import { claimService } from "../../../packages/extensions/store/src/node/batch-claims.js";
@@ -135,6 +149,8 @@ const createHandshake = (message: Handshake) =>
     },
   });
 
+const file = { id: "7-0123456789abcdef", size: 1, checksum: "ab".repeat(32) };
+
 const caller = {
   name: "ada",
   cluster: "test",
@@ -167,6 +183,28 @@ export const memberMessages: Format = defineSamples({
       createHandshake({ ...hello, kind, hasHistory: false, isRestoring: true }),
     ]),
   ),
+  "handshake with versions": createHandshake({
+    ...hello,
+    kind: "versionMismatch",
+    clusterVersion: 2,
+    maxClusterVersion: 3,
+  }),
+  withdrawal: createSample(
+    { session: 7, position: 2 },
+    { encode: encodeWithdrawal, decode: decodeWithdrawal },
+  ),
+  [forwardMethod.name]: createConstants({
+    response: [...prependCommit({ index: 9, term: 2 }, Uint8Array.of(1))],
+  }),
+  [versionMethod.name]: createSample(2, versionMethod.request),
+  [holdMethod.name]: createSample(
+    { ...file, node: 1, bytes: Uint8Array.of(1) },
+    holdMethod.request,
+  ),
+  [`${holdMethod.name} response`]: createSample({ bytes: 1, isDurable: true }, holdMethod.response),
+  [copyMethod.name]: createSample({ ...file, start: 0, end: 1 }, copyMethod.request),
+  [holdsAllMethod.name]: createSample(9, holdsAllMethod.request),
+  [claimsMethod.name]: createSample(["0123456789abcdef"], claimsMethod.response),
   "skip entry": createSample(
     { kind: "skip", index: 9 },
     { encode: ({ index }) => encodeSkip(index), decode: decodeEnvelope },

@@ -22,6 +22,7 @@ import {
   type Files,
   type Format,
   packMessages,
+  readFixture,
   unpackMessages,
 } from "../fixture.js";
 import {
@@ -52,6 +53,10 @@ const definition = defineStateMachine({
       if (value === null) state.rows.delete(key);
       else state.rows.set(key, value);
     },
+    claim(state, key: string) {
+      if (key === "refused") throw new Rejection("Refused.");
+      return state.rows.has(key);
+    },
   },
   queries: { list: (state) => [...state.rows] },
 });
@@ -67,6 +72,33 @@ export const typedTable: Table = {
   },
   put: (node, key, value) => definition.client(node).put({ key, value }),
   list: (node) => definition.client(node).list(),
+};
+
+const claim = (node: Node, key: string, input = key) =>
+  definition.client(node).claim(input, { idempotencyKey: key });
+
+/** Has an idempotency key and a replicated file for each row. */
+export const tableWithFiles: Table = {
+  create: typedTable.create,
+  values: { text: "naïve 🐙", empty: "" },
+  async put(node, key, value) {
+    await claim(node, key);
+    await node.files.put(key, encodeText("replaced"), { replace: true });
+    if (value === null) await node.files.delete(key);
+    else await node.files.put(key, encodeText(`${value}`), { replace: true });
+    return typedTable.put(node, key, value);
+  },
+  async list(node) {
+    const rows = await typedTable.list(node);
+    const names = (await node.files.list()).map(({ name }) => name);
+    assert.deepEqual(names, rows.map(([key]) => key).sort());
+    for (const [key, value] of rows) {
+      assert.equal(await text(await node.files.open(key)), `${value}`);
+      assert.equal(await claim(node, key), false, "The key has lost its first result.");
+    }
+    await assert.rejects(claim(node, "refused", "other"), { code: /KEY_REUSED/ });
+    return rows;
+  },
 };
 
 export const handWrittenTable: Table = {
@@ -168,6 +200,22 @@ export const defineNode = (table: Table): Format => ({
     await simulate((world) => verifyFile(table, world, files.get("table.backup"), rows));
   },
 });
+
+/** A directory of cluster version 1, whose log has the record of version 2. */
+export const upgradedNode: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1, readFixture("7c2178c4/typed-node"));
+      await (await startTable(typedTable, process)).files.put("new", encodeText("kept"));
+      return copyDisk(process);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const node = await startTable(typedTable, spawn(world, 1, files));
+      assert.deepEqual(await typedTable.list(node), listRecordedRows(typedTable, files));
+      assert.equal(await text(await node.files.open("new")), "kept");
+    }),
+};
 
 /** A continuous backup, and the directory of the node that owns it. */
 export function defineBackedUpNode(table: Table, place: "bucket" | "directory"): Format {

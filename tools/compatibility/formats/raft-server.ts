@@ -5,7 +5,7 @@ import type { StateMachine } from "../../../packages/raft/src/index.js";
 import { startRaftServer } from "../../../packages/raft-server/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
-import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";
+import { defineDisk, getDependencies } from "../simulation.js";
 
 async function start(process: SimulatedProcess) {
   let state = "";
@@ -18,7 +18,7 @@ async function start(process: SimulatedProcess) {
       state = await text(chunks);
     },
   };
-  const system = getSystem(process);
+
   const server = await startRaftServer(
     {
       cluster: "test",
@@ -28,29 +28,24 @@ async function start(process: SimulatedProcess) {
       members: [{ id: 1, address: "n1:7000" }],
       trailingEntries: 0,
     },
-    { ...system, transport: process.transport, stateMachine },
+    { ...getDependencies(process), stateMachine },
   );
   await server.node.waitForLeader();
   return server;
 }
 
-export const raftServer: Format = {
-  record: () =>
-    simulate(async (world) => {
-      const process = spawn(world, 1);
-      const { node, close } = await start(process);
-      await node.propose(encodeText("a"));
-      await node.snapshot();
-      await node.propose(encodeText("b"));
-      await close();
-      return copyDisk(process);
-    }),
-  verify: (files) =>
-    simulate(async (world) => {
-      const process = spawn(world, 1, files);
-      const { node } = await start(process);
-      assert.equal(await node.propose(encodeText("c")), "abc");
-      const restarted = await start(process.restart());
-      assert.equal(await restarted.node.propose(encodeText("d")), "abcd");
-    }),
-};
+export const raftServer: Format = defineDisk(
+  async (process) => {
+    const { node, close } = await start(process);
+    await node.propose(encodeText("a"));
+    await node.snapshot();
+    await node.propose(encodeText("b"));
+    await close();
+  },
+  async (process) => {
+    const { node } = await start(process);
+    assert.equal(await node.propose(encodeText("c")), "abc");
+    const restarted = await start(process.restart());
+    assert.equal(await restarted.node.propose(encodeText("d")), "abcd");
+  },
+);

@@ -22,6 +22,7 @@ import { defineLedger, richValue, rowKeys } from "../ledger.js";
 import {
   copyDisk,
   createRealTimeTransport,
+  defineDisk,
   getDependencies,
   getNodeOptions,
   getSystem,
@@ -140,24 +141,19 @@ async function verifyStore(world: World, process: SimulatedProcess): Promise<Led
 }
 
 /** The directory of a node that lost power. */
-export const storeDirectory: Format = {
-  record: () =>
-    simulate(async (world) => {
-      const process = spawn(world, 1);
-      await fillStore(world, process);
-      return copyDisk(process);
-    }),
-  verify: (files) =>
-    simulate(async (world) => {
-      const process = spawn(world, 1, files);
-      const node = await verifyStore(world, process);
-      const history: unknown[] = [];
-      for await (const { value } of node.watch("totals", { prefix: "ada", afterRevision: 0 }))
-        if (history.push(value) === 2) break;
-      assert.deepEqual(history, [5, 7]);
-      await verifyRestart(node, process);
-    }),
-};
+export const storeDirectory: Format = defineDisk(
+  async (process, world) => {
+    await fillStore(world, process);
+  },
+  async (process, world) => {
+    const node = await verifyStore(world, process);
+    const history: unknown[] = [];
+    for await (const { value } of node.watch("totals", { prefix: "ada", afterRevision: 0 }))
+      if (history.push(value) === 2) break;
+    assert.deepEqual(history, [5, 7]);
+    await verifyRestart(node, process);
+  },
+);
 
 export const storeBackup: Format = {
   record: () =>

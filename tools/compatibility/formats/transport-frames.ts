@@ -1,4 +1,6 @@
 /** The framing that the transports add to TLS and QUIC. */
+
+import { objectOrEmpty } from "../../../packages/internal/common/src/index.js";
 import { transportCodes } from "../../../packages/internal/transport-common/src/index.js";
 import { applicationProtocol as quicProtocol } from "../../../packages/transport-quic/src/quic-transport.js";
 import {
@@ -13,6 +15,12 @@ import {
   encodePreamble,
   endMark,
 } from "../../../packages/transport-quic/src/wire/preamble.js";
+import {
+  decodeRenewal,
+  encodeRenewal,
+  type RenewalMessage,
+  renewalProtocol,
+} from "../../../packages/transport-quic/src/wire/renewal.js";
 import { applicationProtocol as tcpProtocol } from "../../../packages/transport-tcp/src/tcp-transport.js";
 import * as tcp from "../../../packages/transport-tcp/src/wire/frame.js";
 import {
@@ -71,6 +79,12 @@ const controlMessages: ControlMessage[] = [
   { type: "reset", streamId: 8, code: 6 },
 ];
 
+const createRenewal = (message: RenewalMessage): Sample =>
+  createSample(message, {
+    encode: encodeRenewal,
+    decode: (bytes) => objectOrEmpty(decodeRenewal(bytes)).message,
+  });
+
 export const transportFrames: Format = defineSamples({
   "tcp constants": createConstants({ alpn: tcpProtocol, ...transportCodes }),
   "tcp hello": createFrame("hello", tcp.encodeHello, hello),
@@ -90,6 +104,10 @@ export const transportFrames: Format = defineSamples({
     { kind: "complete", protocol: "sample/1", length: 10 },
     { encode: ({ protocol }) => encodePreamble(protocol), decode: decodePreamble },
   ),
+  "quic renewal constants": createConstants({ alpn: renewalProtocol }),
+  "quic renewal handshake": createRenewal({ type: "handshake", datagram: token }),
+  "quic renewal switch": createRenewal({ type: "switch", writtenBytes: 70_000 }),
+  "quic renewal drained": createRenewal({ type: "drained" }),
   "quic control stream": createSample(controlMessages, {
     encode: (messages) =>
       Buffer.concat([Uint8Array.of(controlVersion), ...messages.map(encodeControl)]),
