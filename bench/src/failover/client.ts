@@ -1,7 +1,9 @@
 /**
  * The counterpart of `etcd-peer sequential`. Arguments: store|typed, and the options of
- * `connect()`.  Writes one key at a time with default options, until its input is closed. Prints
- * one line per call: the outcome, the Unix time in milliseconds, and the message of an error.
+ * `connect()`.
+ *
+ * Writes one key at a time with default options, until its input is closed. Prints one line per
+ * call: the outcome, the Unix time in milliseconds, and the message of an error.
  */
 import { type coordinationStore, createCoordinator } from "@octopii/coordination";
 import { connect as connectCore } from "@octopii/core";
