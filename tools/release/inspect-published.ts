@@ -17,7 +17,7 @@ export function inspectPublished(directory: string, path: string): string[] {
   const repository = { type: "git", url: `git+${placeholderUrl}.git`, directory: path };
   if (!isDeepStrictEqual(manifest.repository, repository))
     problems.push(`"repository" is ${JSON.stringify(manifest.repository)}`);
-  if (/not\s+on\s+npm/.test(readme)) problems.push("the README says that it is not on npm");
+  if (/not\s+on\s+npm/i.test(readme)) problems.push("the README says that it is not on npm");
   for (const { target } of findLinks(readme))
     if (!target.startsWith("#")) problems.push(`the README has the relative link ${target}`);
   const ownLink = new RegExp(`${placeholderUrl}/\\w+/([^/]+)/([^)#]*)`, "g");

@@ -1,7 +1,7 @@
 /** Each note and its replacement. A space in a pattern also matches a line break. */
 const notes: readonly (readonly [RegExp, string])[] = [
   // A package's README already shows `npm install`, and the linked page installs from the source.
-  [/are not on npm yet[;,] see \[Install\]\(\S+\)\. They are/, "are"],
+  [/\[Not on npm yet\]\(\S+\)\. /, ""],
   [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
   [/use yet, is not on npm, and/, "use yet, and"],
   [
@@ -28,7 +28,7 @@ export function removeUnpublishedNote(path: string, page: string): string {
   let text = page;
   for (const [{ source }, replacement] of notes)
     text = text.replace(new RegExp(source.replaceAll(" ", "\\s+")), replacement);
-  if (/not (yet )?(on|published to) npm/.test(text.replace(/\s+/g, " ")))
+  if (/not (yet )?(on|published to) npm/i.test(text.replace(/\s+/g, " ")))
     throw new Error(`${path} says that a package is not on npm. Use the wording of other pages.`);
   return text;
 }
