@@ -13,7 +13,7 @@ import {
   voteMessageNames,
 } from "./elections.js";
 import { info, warn } from "./levels.js";
-import { rejectedChangeLine, snapshotLines } from "./membership.js";
+import { membershipLines } from "./membership.js";
 import {
   appendMismatchLine,
   appendRejectedLine,
@@ -92,26 +92,8 @@ export function toLogLines(event: TraceEvent, view: ReplicaView, cause: Message 
     case "higherTerm":
     case "drop":
       return messageLines(event, view);
-    case "configuration":
-      return [
-        info(`${id} switched to configuration ${describeConfiguration(event.configuration)}`),
-      ];
-    case "changeIgnored":
-      return [
-        warn(`${id} applies conf change at index ${event.index} without effect: ${event.reason}`),
-      ];
-    case "changeRejected":
-      return [rejectedChangeLine(event, view)];
-    case "autoLeave":
-      return [
-        info(
-          `initiating automatic transition out of joint configuration ${describeConfiguration(event.configuration)}`,
-        ),
-      ];
-    case "snapshot":
-      return snapshotLines(event, view);
     default:
-      return [];
+      return membershipLines(event, view);
   }
 }
 

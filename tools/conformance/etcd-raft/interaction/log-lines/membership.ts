@@ -1,11 +1,38 @@
 import { describeConfiguration } from "../../describe.js";
 import { describeChange, hexadecimal as hex } from "../describe.js";
 import type { LogLine } from "../printer.js";
+import type { TraceEvent } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
 import { type Event, info } from "./levels.js";
 
+export function membershipLines(event: TraceEvent, view: ReplicaView): LogLine[] {
+  const id = hex(view.id);
+  switch (event.type) {
+    case "configuration":
+      return [
+        info(`${id} switched to configuration ${describeConfiguration(event.configuration)}`),
+      ];
+    case "changeIgnored":
+      return [
+        warn(`${id} applies conf change at index ${event.index} without effect: ${event.reason}`),
+      ];
+    case "changeRejected":
+      return [rejectedChangeLine(event, view)];
+    case "autoLeave":
+      return [
+        info(
+          `initiating automatic transition out of joint configuration ${describeConfiguration(event.configuration)}`,
+        ),
+      ];
+    case "snapshot":
+      return snapshotLines(event, view);
+    default:
+      return [];
+  }
+}
+
 /** Returns etcd's log line for a rejected membership change. */
-export function rejectedChangeLine(
+function rejectedChangeLine(
   { change, rejection, reason }: Event<"changeRejected">,
   view: ReplicaView,
 ): LogLine {
@@ -21,10 +48,7 @@ export function rejectedChangeLine(
   );
 }
 
-export function snapshotLines(
-  { phase, snapshot }: Event<"snapshot">,
-  view: ReplicaView,
-): LogLine[] {
+function snapshotLines({ phase, snapshot }: Event<"snapshot">, view: ReplicaView): LogLine[] {
   const { id, commitIndex, appliedIndex, applyingIndex, log } = view;
   const what = `snapshot [index: ${snapshot.index}, term: ${snapshot.term}]`;
   const known = `commit: ${commitIndex}, lastindex: ${log.last.index}, lastterm: ${log.last.term}`;
