@@ -44,6 +44,7 @@ export function* sliceWithProgress(
 /**
  * Adds timeouts and retries to a destination, and verifies that it enforces conditions. Each
  * operation rejects with a {@link DestinationError}, or with the reason of `signal`.
+ * @param onRetry - Receives the error of a request that has timed out, or has failed repeatedly.
  */
 export function limitOperations(
   destination: BackupDestination,
@@ -136,7 +137,9 @@ async function sendWithRetries<Result>(
         lastingCode.test(String(getErrorCode(cause)))
       )
         throw new DestinationError(getErrorMessage(cause), { cause });
-      onRetry?.(cause);
+      // A healthy server closes idle connections, and MinIO also one on which it has refused a
+      // write. The next request then fails once, which must not count as the cause of a delay.
+      if (retries > 0 || attempt.signal.aborted) onRetry?.(cause);
     } finally {
       timer.cancel();
       timer = null;

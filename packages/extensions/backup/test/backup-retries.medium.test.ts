@@ -1,3 +1,4 @@
+import { sleep } from "@octopii/common";
 import { keyValueStore } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
@@ -84,4 +85,24 @@ it("passes the empty entry that an idle leader appends for a replaced disk", asy
   await cluster.world.runFor(15_000);
   expect(cluster.getAlarms()).toEqual([]);
   expect((await cluster.replay()).index).toBeGreaterThan(appliedIndex);
+});
+
+it.for([
+  [1, "behind"],
+  [2, "is failing: ECONNRESET"],
+] as const)("after %i resets of a request, says of a late backup: %s", async ([resets, text]) => {
+  const cluster = await start({}, { size: 1 });
+  const { scheduler } = cluster.leaderProcess();
+  let attempts = 0;
+  cluster.destination.before = async (operation) => {
+    if (operation !== "put") return;
+    if (++attempts <= resets) throw new Error("ECONNRESET");
+    await sleep(scheduler, 20_000);
+  };
+  await cluster.write();
+  expect(cluster.getAlarms()).toEqual([]);
+  await cluster.world.runFor(10_000);
+  expect(cluster.getAlarms()).toMatchObject([{ message: expect.stringContaining(text) }]);
+  await cluster.world.runFor(15_000);
+  expect(cluster.getAlarms()).toEqual([]);
 });
