@@ -112,6 +112,9 @@ export class BackupUploader {
   #catchUpIndex = 0;
   #files: { readonly uploader: FileUploader; readonly stopping: AbortController } | undefined;
   #filesDueAt = 0;
+  readonly #onError = (error: unknown): void => {
+    this.lastError = error;
+  };
 
   constructor(
     node: BackedUpNode,
@@ -216,12 +219,13 @@ export class BackupUploader {
   /** Finds out whether this cluster owns the destination, and if so makes the head this term's. */
   async #readHead(): Promise<void> {
     const node = this.#node;
-    const { clock, fileSystem, random, scheduler, logger } = node.dependencies;
+    const { clock, random, logger } = node.dependencies;
     const { claim } = this;
-    const onRetry = (error: unknown): void => {
-      this.lastError = error;
+    const dependencies = {
+      ...node.dependencies,
+      expectSpace: node.expectSpace,
+      onRetry: this.#onError,
     };
-    const dependencies = { fileSystem, random, scheduler, expectSpace: node.expectSpace, onRetry };
     this.#destination ??= await openDestination(this.#options, dependencies, this.#signal);
     const { head = null, version = null } = (await readHead(this.#destination)) ?? {};
     const own = {
@@ -520,9 +524,7 @@ export class BackupUploader {
     this.#stopFiles();
     const stopping = new AbortController();
     const objects = this.#getObjects(head);
-    const uploader = new FileUploader(this.#node, objects, stopping.signal, (error) => {
-      this.lastError = error;
-    });
+    const uploader = new FileUploader(this.#node, objects, stopping.signal, this.#onError);
     this.#files = { uploader, stopping };
     return uploader;
   }

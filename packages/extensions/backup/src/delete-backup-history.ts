@@ -2,7 +2,6 @@ import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/comm
 import { CoreError } from "@octopii/core";
 import type { StorageDependencies } from "@octopii/core/internal";
 import { listHistories } from "./backup-objects.js";
-import { resolveStorageDependencies } from "./dependencies.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
 import type { BackupDestination, BackupSource } from "./types.js";
@@ -20,7 +19,7 @@ export async function deleteBackupHistory(
 ): Promise<void> {
   checkArgument("deleteBackupHistory()", "source.destination", source?.destination, aDestination);
   checkDependencies("deleteBackupHistory()", provided);
-  const destination = await openDestination(source, resolveStorageDependencies(provided));
+  const destination = await openDestination(source, provided);
   try {
     const all = await listHistories(destination);
     const ids = all.map((one) => one.history);

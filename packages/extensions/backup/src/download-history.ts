@@ -1,7 +1,6 @@
 import { concatBytes } from "@octopii/common";
 import { type Client, CoreError } from "@octopii/core";
 import { historyMethod, type StorageDependencies } from "@octopii/core/internal";
-import { resolveStorageDependencies } from "./dependencies.js";
 import { openDestination } from "./open-destination.js";
 
 /** Keeps a name from the network inside the directory. */
@@ -20,8 +19,7 @@ export async function downloadHistory(
   { signal }: { readonly signal?: AbortSignal | undefined } = {},
   provided: StorageDependencies = {},
 ): Promise<void> {
-  const dependencies = resolveStorageDependencies(provided);
-  const destination = await openDestination({ destination: directory }, dependencies);
+  const destination = await openDestination({ destination: directory }, provided);
   const options = { idempotent: true, ...(signal && { signal }) };
   // The stream has each object's bytes in pieces, and then its name. The head, which says where the
   // history ends, comes last. Its expected version is null, because the directory has none yet.

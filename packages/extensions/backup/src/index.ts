@@ -10,10 +10,11 @@ export { continuousBackup } from "./continuous-backup.js";
 export { deleteBackupHistory } from "./delete-backup-history.js";
 export { downloadHistory } from "./download-history.js";
 export { listBackups } from "./list-backups.js";
-export { type ReplayInfo, type ReplayOptions, replayBackup } from "./replay-backup.js";
+export { type ReplayInfo, replayBackup } from "./replay-backup.js";
 export type {
   BackupDestination,
   BackupHistory,
   BackupSource,
   ContinuousBackupOptions,
+  ReplayOptions,
 } from "./types.js";

@@ -1,4 +1,5 @@
-import type { Scheduler } from "@octopii/interfaces";
+import type { StorageDependencies } from "@octopii/core/internal";
+import { resolveStorageDependencies } from "./dependencies.js";
 import { type DirectoryDependencies, DirectoryDestination } from "./directory-destination.js";
 import { type BackupKeys, withEncryption } from "./io/encryption.js";
 import { describeS3Url } from "./io/parse-s3-url.js";
@@ -28,12 +29,11 @@ export function describeDestination({ destination, label }: LabelledSource): str
  */
 export async function openDestination(
   source: BackupSource & BackupKeys,
-  dependencies: DirectoryDependencies & {
-    readonly scheduler: Scheduler;
-    readonly onRetry?: (error: unknown) => void;
-  },
+  provided: StorageDependencies &
+    Pick<DirectoryDependencies, "expectSpace"> & { readonly onRetry?: (error: unknown) => void },
   signal: AbortSignal = new AbortController().signal,
 ): Promise<BackupDestination> {
+  const dependencies = { ...provided, ...resolveStorageDependencies(provided) };
   let storage = source.destination;
   if (typeof storage === "string")
     storage = storage.startsWith("s3://")

@@ -1,4 +1,4 @@
-import type { SnapshotObject, StoredObjects } from "./backup-objects.js";
+import { hasAny, type SnapshotObject, type StoredObjects } from "./backup-objects.js";
 import { pruneFiles } from "./file-objects.js";
 import { createLink, type Link } from "./links.js";
 import { readOutline } from "./read-outline.js";
@@ -77,9 +77,4 @@ async function* listReplaced(objects: StoredObjects, base: SnapshotObject): Asyn
   // The log object that ends at the snapshot is only useful together with an older snapshot.
   yield* objects.listBefore("log", base.index + 1);
   yield* objects.listBefore("pruned", base.index);
-}
-
-async function hasAny(names: AsyncIterable<string>): Promise<boolean> {
-  for await (const _ of names) return true;
-  return false;
 }

@@ -1,3 +1,4 @@
+import type { StateMachine } from "@octopii/core";
 import type { BackupMoment } from "@octopii/core/internal";
 
 /**
@@ -78,4 +79,49 @@ export interface BackupHistory {
   readonly completeAt: number;
   /** The periods in which every moment can be restored, oldest first. */
   readonly ranges: readonly { readonly from: BackupMoment; readonly to: BackupMoment }[];
+}
+
+/** Options of `replayBackup`. Without `time` and `revision`, it selects the newest state. */
+export interface ReplayOptions {
+  /**
+   * Creates the state machine that replays the log. It must apply commands as the cluster's did.
+   * If this function throws, the replay rejects with the same error.
+   * @param name - The name of the state machine that was backed up; null if it has none.
+   * @param snapshotBytes - The size of the snapshot that it will load first.
+   * @param isTyped - Whether the backup is of a `defineStateMachine`.
+   */
+  createStateMachine(
+    name: string | null,
+    snapshotBytes: number,
+    isTyped: boolean,
+  ): StateMachine | Promise<StateMachine>;
+  /**
+   * Leaves out the writes after this time, in milliseconds since 1970. Except in a store, those of
+   * the last 100 ms before it may be left out too.
+   */
+  readonly time?: number | undefined;
+  /**
+   * Leaves out the writes after this revision of a store, or this log index of any other machine.
+   */
+  readonly revision?: number | undefined;
+  /**
+   * Replays the log from before this moment, or else from the oldest snapshot, for a state machine
+   * that observes the commands. Default: from the last snapshot before the time or the revision.
+   */
+  readonly start?: Pick<ReplayOptions, "time" | "revision"> | undefined;
+  /** The ID of a history from `listBackups`. Default: the current one. */
+  readonly history?: number | undefined;
+  /**
+   * False leaves out the replicated files, so `restoreBackup` refuses the result. Default: true.
+   */
+  readonly files?: boolean | undefined;
+  /** Where a state machine with `persistence` keeps its files. Default: `path` plus `.state`. */
+  readonly stateDirectory?: string | undefined;
+  /** Keeps the decrypted objects by name, so that several calls download each once. */
+  readonly cache?:
+    | { get(name: string): Uint8Array | undefined; set(name: string, bytes: Uint8Array): void }
+    | undefined;
+  /** Receives the number of objects that have been read. A past moment may need fewer than all. */
+  readonly onProgress?: ((done: number, total: number) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
 }

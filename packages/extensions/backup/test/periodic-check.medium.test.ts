@@ -2,15 +2,23 @@ import { createHash } from "node:crypto";
 import { nodeFileSystem, systemRandom, systemScheduler } from "@octopii/system";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { expect, it, vi } from "vitest";
-import { createHead } from "../src/backup-head.js";
-import { HistoryObjects, StoredObjects } from "../src/backup-objects.js";
+import { type BackupHead, createHead } from "../src/backup-head.js";
+import { followLog, StoredObjects } from "../src/backup-objects.js";
 import { DirectoryDestination } from "../src/directory-destination.js";
 import { isRestorable } from "../src/is-restorable.js";
 import { limitOperations, maxBatchNames } from "../src/limit-operations.js";
 import { createLink } from "../src/links.js";
 import { pruneBackup } from "../src/prune-backup.js";
+import { readChain } from "../src/read-chain.js";
 import { readOutline } from "../src/read-outline.js";
 import { collect } from "./support/destination-contract.js";
+
+/** Returns the log and the whole snapshots of a history that ends at `head`. */
+async function listForRestore(destination: MemoryDestination, head: BackupHead) {
+  const ended = { ...head, index: 0, clusterId: null };
+  const { names, snapshots, log } = await readChain(destination, ended);
+  return { log, snapshots: await names.selectWhole(snapshots) };
+}
 
 /** Writes the names of a history. An object's time and age equal its index. */
 class History {
@@ -123,10 +131,10 @@ it("agrees with a restore about histories with orphans and lost objects", async 
     const names = destination.find("");
     for (let count = history.draw(5); count > 0; count--)
       destination.objects.delete(names[history.draw(names.length)] as string);
-    const full = new HistoryObjects(destination, head);
-    const snapshots = await full.listWholeSnapshots();
+    const { snapshots, log } = await listForRestore(destination, head);
     const newest = snapshots.at(-1);
-    const verdict = newest !== undefined && (await full.followLog(newest)).index >= index;
+    const verdict =
+      newest !== undefined && (followLog(log, newest.index).at(-1) ?? newest).index >= index;
     verdicts.add(verdict);
     expect(await isRestorable(stored, head), `seed ${seed}`).toBe(verdict);
     const outline = await readOutline(stored, head.last);
@@ -177,7 +185,7 @@ it("keeps a log object that follows a snapshot which the listing has missed", as
   });
 
   await pruneBackup(stored, history.head.last, { time: 2, ageMs: 2 });
-  const log = await new HistoryObjects(destination, history.head).listLog();
+  const { log } = await listForRestore(destination, history.head);
   expect(log.at(-1)?.index).toBe(history.index);
 });
 
@@ -200,13 +208,12 @@ it("prunes nothing that a restore selects in a copy with orphans and lost object
     for (let count = history.draw(8); count > 0; count--)
       destination.objects.delete(names[history.draw(names.length)] as string);
     const { head, index } = history;
-    const full = new HistoryObjects(destination, head);
-    const snapshots = await full.listWholeSnapshots();
+    const { snapshots, log } = await listForRestore(destination, head);
     const newest = snapshots.at(-1);
-    const verdict = newest !== undefined && (await full.followLog(newest)).index >= index;
+    const verdict =
+      newest !== undefined && (followLog(log, newest.index).at(-1) ?? newest).index >= index;
     expect(await isRestorable(stored, head), `seed ${seed}`).toBe(verdict);
 
-    const log = await full.listLog();
     const needed = [
       ...snapshots.filter((one) => one.index >= 2).map((one) => stored.getSnapshotName(one)),
       ...log.filter((one) => one.index > 2).map((one) => stored.getLogName(one)),
@@ -227,7 +234,7 @@ it("does not count objects after a head whose snapshot is ahead of its log", asy
   for (let count = 0; count < 5; count++) history.addLog();
   history.addSnapshot();
   history.addLog();
-  expect(await new HistoryObjects(destination, head).listWholeSnapshots()).toEqual([]);
+  expect((await listForRestore(destination, head)).snapshots).toEqual([]);
   expect(await isRestorable(stored, head)).toBe(false);
 });
 
