@@ -1,3 +1,5 @@
+import assert from "node:assert/strict";
+
 /** One conformance test. */
 export interface ConformanceCase {
   /** The implementation's name and what is tested. */
@@ -9,34 +11,87 @@ export interface ConformanceCase {
   run(): Promise<void>;
 }
 
-/** Cases by name. */
-export type CaseTable<Harness> = Readonly<Record<string, (harness: Harness) => Promise<void>>>;
+/** Cases by name. Each starts with an empty storage. */
+export type CaseTable<Subject> = Readonly<Record<string, (subject: Subject) => Promise<void>>>;
 
-/** A test harness that cleans up after its case. */
-export interface Disposable {
-  dispose(): Promise<void>;
+/** What the fixtures of both suites have in common. */
+interface BaseFixture {
+  readonly storage: unknown;
+  crash(): Promise<unknown>;
+  step?(): Promise<void>;
+  dispose?(): Promise<void>;
 }
 
-/** Creates the cases of all `tables`, each with its own harness. */
-export function createCases<Harness extends Disposable>(
+/** The storage of one case. */
+export class UnderTest<Fixture extends BaseFixture> {
+  fixture!: Fixture;
+  storage!: Fixture["storage"];
+  readonly #factory: () => Fixture | Promise<Fixture>;
+  readonly #crashPoints: number;
+  readonly #fixtures: Fixture[] = [];
+
+  constructor(factory: () => Fixture | Promise<Fixture>, crashPoints: number) {
+    this.#factory = factory;
+    this.#crashPoints = crashPoints;
+  }
+
+  /** Continues with a new, empty storage. */
+  async reset(): Promise<void> {
+    this.fixture = await this.#factory();
+    this.#fixtures.push(this.fixture);
+    this.storage = this.fixture.storage;
+  }
+
+  async crash(): Promise<void> {
+    this.storage = await this.fixture.crash();
+  }
+
+  /** Yields 0, 1, 2… as the number of steps before a crash, each time with an empty storage. */
+  async *crashPoints(): AsyncGenerator<number, void, void> {
+    for (let steps = 0; steps < this.#crashPoints; steps++) {
+      await this.reset();
+      yield steps;
+    }
+  }
+
+  /** Advances the pending work slightly. */
+  step(): Promise<void> {
+    return this.fixture.step?.() ?? Promise.resolve();
+  }
+
+  async dispose(): Promise<void> {
+    for (const fixture of this.#fixtures.splice(0)) await fixture.dispose?.();
+  }
+}
+
+/** Asserts that a fixture has the method for a fault that the suite's options list. */
+export function assertFault(method: unknown, name: string): asserts method {
+  assert.ok(method, `options.faults includes ${name}, but the fixture does not implement it`);
+}
+
+export const notAssertion = (error: unknown): boolean => !(error instanceof assert.AssertionError);
+
+/** Creates the cases of all `tables`, each with its own subject. */
+export function createCases<Subject extends UnderTest<BaseFixture>>(
   name: string,
-  tables: readonly CaseTable<Harness>[],
-  createHarness: () => Harness,
+  tables: readonly CaseTable<Subject>[],
+  createSubject: () => Subject,
 ): ConformanceCase[] {
-  return tables.flatMap((table) =>
-    Object.entries(table).map(([title, body]) => ({
+  return tables
+    .flatMap((table) => Object.entries(table))
+    .map(([title, body]) => ({
       name: `${name}: ${title}`,
-      run: async () => {
-        const harness = createHarness();
-        let failed = true;
+      async run() {
+        const subject = createSubject();
         try {
-          await body(harness);
-          failed = false;
-        } finally {
+          await subject.reset();
+          await body(subject);
+        } catch (error) {
           // A cleanup error must not hide the case's own failure.
-          await (failed ? harness.dispose().catch(() => undefined) : harness.dispose());
+          await subject.dispose().catch(() => undefined);
+          throw error;
         }
+        await subject.dispose();
       },
-    })),
-  );
+    }));
 }

@@ -1,4 +1,4 @@
-import type { Configuration } from "../configuration/index.js";
+import { type Configuration, emptyConfiguration } from "../configuration/index.js";
 import type { Entry, EntryKind, HardState, SnapshotMetadata } from "../types.js";
 
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
@@ -48,13 +48,7 @@ const joint: Configuration = {
   autoLeave: true,
   storageIds: { 1: Number.MAX_SAFE_INTEGER, 3: 0, 7: 1 },
 };
-const settled: Configuration = {
-  voters: [1, 2, 3],
-  votersOutgoing: [],
-  learners: [9],
-  learnersNext: [],
-  autoLeave: false,
-};
+const settled: Configuration = { ...emptyConfiguration, voters: [1, 2, 3], learners: [9] };
 
 /** Snapshot metadata. Even indexes have a joint configuration. */
 export function sampleSnapshot(index: number, term: number): SnapshotMetadata {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import type { LogStorage } from "../../interfaces.js";
 import type { Entry, GroupId, HardState } from "../../types.js";
-import type { Disposable } from "../case.js";
+import { UnderTest } from "../case.js";
 import {
   buildModel,
   type LogContents,
@@ -39,25 +39,19 @@ export type LogStorageFactory = () => LogStorageFixture | Promise<LogStorageFixt
 const readBytes = 200;
 
 /** One storage under test. */
-export class LogUnderTest {
-  readonly fixture: LogStorageFixture;
-  readonly #groups: readonly GroupId[];
-  storage: LogStorage;
-
-  private constructor(fixture: LogStorageFixture, groups: readonly GroupId[]) {
-    this.fixture = fixture;
-    this.#groups = groups;
-    this.storage = fixture.storage;
-  }
+export class LogUnderTest extends UnderTest<LogStorageFixture> {
+  #groups: readonly GroupId[] = [0];
 
   /** @param groups - the groups that the case uses. */
-  static async start(
-    fixture: LogStorageFixture,
-    groups: readonly GroupId[],
-  ): Promise<LogUnderTest> {
-    const subject = new LogUnderTest(fixture, groups);
-    await subject.#load();
-    return subject;
+  override async reset(groups: readonly GroupId[] = this.#groups): Promise<void> {
+    this.#groups = groups;
+    await super.reset();
+    await this.#load();
+  }
+
+  override async crash(): Promise<void> {
+    await super.crash();
+    await this.#load();
   }
 
   /** Loads first, as nodes do, because storage may open its files only then. */
@@ -76,6 +70,15 @@ export class LogUnderTest {
   /** Performs the operations sequentially. */
   async perform(operations: readonly StorageOperation[], group = 0): Promise<void> {
     for (const operation of operations) await perform(this.storage, group, operation);
+  }
+
+  /** Performs the operations one by one. After each, crashes and checks the log. */
+  async crashAfterEach(operations: readonly StorageOperation[]): Promise<void> {
+    for (const [at, operation] of operations.entries()) {
+      await this.perform([operation]);
+      await this.crash();
+      await this.expect(operations.slice(0, at + 1));
+    }
   }
 
   /**
@@ -100,18 +103,8 @@ export class LogUnderTest {
     });
     const all = Promise.all(pending);
     // After a crash they may reject with no handler attached.
-    for (const one of pending) one.catch(() => undefined);
     all.catch(() => undefined);
     return { acknowledged, resolved, all };
-  }
-
-  async crash(): Promise<void> {
-    this.storage = await this.fixture.crash();
-    await this.#load();
-  }
-
-  step(): Promise<void> {
-    return this.fixture.step?.() ?? Promise.resolve();
   }
 
   /** Returns everything stored, as a starting node would load it. */
@@ -169,24 +162,6 @@ export class LogUnderTest {
       operator: "expectPrefix",
     });
   }
-}
-
-/** Creates storages for one case. */
-export class LogHarness implements Disposable {
-  readonly crashPoints: number;
-  readonly #factory: LogStorageFactory;
-  readonly #fixtures: LogStorageFixture[] = [];
-
-  constructor(factory: LogStorageFactory, crashPoints: number) {
-    this.#factory = factory;
-    this.crashPoints = crashPoints;
-  }
-
-  async open(groups: readonly GroupId[] = [0]): Promise<LogUnderTest> {
-    const fixture = await this.#factory();
-    this.#fixtures.push(fixture);
-    return LogUnderTest.start(fixture, groups);
-  }
 
   /**
    * Performs `before`, starts all `operations` and crashes. Checks that they are stored atomically
@@ -197,26 +172,21 @@ export class LogHarness implements Disposable {
     before: readonly StorageOperation[],
     operations: readonly StorageOperation[],
   ): Promise<void> {
-    for (let steps = 0; steps < this.crashPoints; steps++) {
-      const subject = await this.open();
-      await subject.perform(before);
-      const { acknowledged } = subject.begin(operations);
-      for (let step = 0; step < steps; step++) await subject.step();
+    for await (const steps of this.crashPoints()) {
+      await this.perform(before);
+      const { acknowledged } = this.begin(operations);
+      for (let step = 0; step < steps; step++) await this.step();
       // Writes take effect in order, so all of them up to the last acknowledged one must survive.
       const least = before.length + 1 + Math.max(-1, ...acknowledged);
-      await subject.crash();
-      const stored = await subject.expectPrefix([...before, ...operations], least);
+      await this.crash();
+      const stored = await this.expectPrefix([...before, ...operations], least);
       // The recovered log must accept further appends.
       const { lastIndex } = buildModel([...before, ...operations].slice(0, stored));
-      await subject.append([
+      await this.append([
         { index: lastIndex + 1, term: 99, kind: "command", data: Uint8Array.of(steps) },
       ]);
-      await subject.crash();
-      assert.equal((await subject.contents()).lastIndex, lastIndex + 1);
+      await this.crash();
+      assert.equal((await this.contents()).lastIndex, lastIndex + 1);
     }
-  }
-
-  async dispose(): Promise<void> {
-    for (const fixture of this.#fixtures.splice(0)) await fixture.dispose?.();
   }
 }

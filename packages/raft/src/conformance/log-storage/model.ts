@@ -4,17 +4,10 @@ import type { Entry, HardState, SnapshotMetadata } from "../../types.js";
 import { LogImage } from "../memory/log-image.js";
 
 /** One call that changes the log. */
-export type StorageOperation =
-  | {
-      readonly type: "append";
-      readonly hardState: HardState | null;
-      readonly entries: readonly Entry[];
-    }
-  | {
-      readonly type: "install";
-      readonly hardState: HardState | null;
-      readonly snapshot: SnapshotMetadata;
-    };
+export type StorageOperation = { readonly hardState: HardState | null } & (
+  | { readonly type: "append"; readonly entries: readonly Entry[] }
+  | { readonly type: "install"; readonly snapshot: SnapshotMetadata }
+);
 
 export const append = (
   entries: readonly Entry[],
@@ -68,8 +61,9 @@ export interface LogContents {
 
 export function toContents(log: StoredLog, entries: readonly Entry[]): LogContents {
   const { hardState, compactedIndex, lastIndex, terms: runs } = log;
-  const terms = Array.from({ length: Math.max(0, lastIndex - compactedIndex + 1) }, (_, at) =>
-    termAt(runs, compactedIndex + at),
+  const terms = Array.from(
+    { length: Math.max(0, lastIndex - compactedIndex + 1) },
+    (_, at) => runs.findLast((run) => run.firstIndex <= compactedIndex + at)?.term ?? -1,
   );
   return {
     hardState: hardState && { ...hardState },
@@ -85,12 +79,6 @@ export function modelContents(image: LogImage): LogContents {
     image,
     image.read(image.compactedIndex + 1, image.lastIndex, Number.POSITIVE_INFINITY),
   );
-}
-
-function termAt(runs: StoredLog["terms"], index: number): number {
-  let term = -1;
-  for (const run of runs) if (run.firstIndex <= index) term = run.term;
-  return term;
 }
 
 const print = ({ index, term, kind, data }: Entry): string =>

@@ -1,8 +1,7 @@
 import { type ConformanceCase, createCases } from "../case.js";
 import { appendCases } from "./append-cases.js";
 import { corruptionCases, failWritesCases } from "./fault-cases.js";
-import type { LogStorageFactory } from "./harness.js";
-import { LogHarness } from "./harness.js";
+import { type LogStorageFactory, LogUnderTest } from "./harness.js";
 import { installCases } from "./install-cases.js";
 import { orderCases } from "./order-cases.js";
 
@@ -29,5 +28,5 @@ export function testLogStorage(
   const tables = [appendCases, orderCases, installCases];
   if (faults.includes("failWrites")) tables.push(failWritesCases);
   if (faults.includes("corrupt")) tables.push(corruptionCases);
-  return createCases(name, tables, () => new LogHarness(factory, crashPoints));
+  return createCases(name, tables, () => new LogUnderTest(factory, crashPoints));
 }

@@ -1,4 +1,4 @@
-import { orAborted } from "@octopii/common";
+import { linkSignals, orAborted, sleep } from "@octopii/common";
 import type { NodeId, Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import type { PeerNetwork, PeerReceiver } from "../../interfaces.js";
@@ -102,12 +102,10 @@ class Hub implements MemoryNetwork {
     signal: AbortSignal,
   ): Promise<void> {
     const stream: SnapshotStream = { from, to, broken: new AbortController() };
-    const abort = (): void => stream.broken.abort(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort, { once: true });
+    const unlink = linkSignals(stream.broken, signal);
     this.#streams.add(stream);
     try {
-      await orAborted(this.#delay(), stream.broken.signal);
+      await orAborted(sleep(this.#scheduler, this.#latencyMs), stream.broken.signal);
       const receiver = this.#receivers.get(to)?.get(message.group);
       if (receiver === undefined || !this.#isUp(from, to))
         throw new Error(`Node ${to} is unreachable.`);
@@ -122,7 +120,7 @@ class Hub implements MemoryNetwork {
       this.#streams.delete(stream);
       // Release a hung source, whichever side aborted.
       stream.broken.abort(new Error("The transfer has ended."));
-      signal.removeEventListener("abort", abort);
+      unlink();
     }
   }
 
@@ -131,12 +129,6 @@ class Hub implements MemoryNetwork {
       if (!this.#isUp(from, to))
         broken.abort(new Error(`The connection between nodes ${from} and ${to} broke.`));
     }
-  }
-
-  #delay(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#scheduler.setTimer(this.#latencyMs, resolve);
-    });
   }
 
   #isUp(from: NodeId, to: NodeId): boolean {

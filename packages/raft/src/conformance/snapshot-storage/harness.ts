@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
+import { concatBytes } from "@octopii/common";
 import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
 import type { GroupId, Index } from "../../types.js";
-import type { Disposable } from "../case.js";
+import { notAssertion, UnderTest } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
 
 /** An empty {@link SnapshotStorage} with fault injection, created for each case. */
@@ -31,15 +32,7 @@ export const sampleData = (index: number, version = 0): Uint8Array =>
   sampleBytes(3_000 + index * 7, index + 1_000 * version);
 
 /** One storage under test. */
-export class SnapshotsUnderTest {
-  readonly fixture: SnapshotStorageFixture;
-  storage: SnapshotStorage;
-
-  constructor(fixture: SnapshotStorageFixture) {
-    this.fixture = fixture;
-    this.storage = fixture.storage;
-  }
-
+export class SnapshotsUnderTest extends UnderTest<SnapshotStorageFixture> {
   /** Starts a snapshot and writes `data` in chunks, without committing. */
   async write(
     index: number,
@@ -79,17 +72,7 @@ export class SnapshotsUnderTest {
     const iterator = this.storage.read(group, index)[Symbol.asyncIterator]();
     await assert.rejects(collect(iterator), notAssertion, `snapshot ${index} must not be readable`);
   }
-
-  async crash(): Promise<void> {
-    this.storage = await this.fixture.crash();
-  }
-
-  step(): Promise<void> {
-    return this.fixture.step?.() ?? Promise.resolve();
-  }
 }
-
-export const notAssertion = (error: unknown): boolean => !(error instanceof assert.AssertionError);
 
 /** Concatenates `before` and the remaining chunks of `iterator`. */
 export async function collect(
@@ -99,13 +82,7 @@ export async function collect(
   const chunks = [...before];
   for (let next = await iterator.next(); next.done !== true; next = await iterator.next())
     chunks.push(new Uint8Array(next.value));
-  const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
+  return concatBytes(chunks);
 }
 
 /** Compares without printing megabytes. */
@@ -113,28 +90,4 @@ export function assertBytes(actual: Uint8Array, expected: Uint8Array, what: stri
   const differs = actual.findIndex((byte, at) => byte !== expected[at]);
   assert.equal(differs, -1, `${what}: byte ${differs} is wrong`);
   assert.equal(actual.length, expected.length, `${what}: the length is wrong`);
-}
-
-/** Creates storages for one case. */
-export class SnapshotHarness implements Disposable {
-  readonly crashPoints: number;
-  readonly largeBytes: number;
-  readonly #factory: SnapshotStorageFactory;
-  readonly #fixtures: SnapshotStorageFixture[] = [];
-
-  constructor(factory: SnapshotStorageFactory, crashPoints: number, largeBytes: number) {
-    this.#factory = factory;
-    this.crashPoints = crashPoints;
-    this.largeBytes = largeBytes;
-  }
-
-  async open(): Promise<SnapshotsUnderTest> {
-    const fixture = await this.#factory();
-    this.#fixtures.push(fixture);
-    return new SnapshotsUnderTest(fixture);
-  }
-
-  async dispose(): Promise<void> {
-    for (const fixture of this.#fixtures.splice(0)) await fixture.dispose?.();
-  }
 }

@@ -1,8 +1,7 @@
 import { type ConformanceCase, createCases } from "../case.js";
-import type { SnapshotStorageFactory } from "./harness.js";
-import { SnapshotHarness } from "./harness.js";
+import { type SnapshotStorageFactory, SnapshotsUnderTest } from "./harness.js";
 import { corruptionCases, retentionCases } from "./retention-cases.js";
-import { writingCases } from "./writing-cases.js";
+import { createWritingCases } from "./writing-cases.js";
 
 /** Options of {@link testSnapshotStorage}. */
 export interface SnapshotStorageSuiteOptions {
@@ -25,7 +24,7 @@ export function testSnapshotStorage(
   options: SnapshotStorageSuiteOptions = {},
 ): readonly ConformanceCase[] {
   const { crashPoints = 12, largeBytes = 1024 * 1024, faults = [] } = options;
-  const tables = [writingCases, retentionCases];
+  const tables = [createWritingCases(largeBytes), retentionCases];
   if (faults.includes("corrupt")) tables.push(corruptionCases);
-  return createCases(name, tables, () => new SnapshotHarness(factory, crashPoints, largeBytes));
+  return createCases(name, tables, () => new SnapshotsUnderTest(factory, crashPoints));
 }
