@@ -29,12 +29,7 @@ export type MembershipOutcome =
   | {
       readonly accepted: true;
       readonly membership: Membership;
-      /** Members that get fresh progress, ascending. */
+      /** Members that get fresh progress, ascending, even if the change has first removed them. */
       readonly added: readonly NodeId[];
-      /**
-       * Members whose progress must be dropped, ascending. A member that is also in `added` was
-       * removed and added again.
-       */
-      readonly removed: readonly NodeId[];
     }
   | { readonly accepted: false; readonly rejection: ConfigChangeError };

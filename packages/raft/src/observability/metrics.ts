@@ -5,7 +5,6 @@ import type { RaftStatus } from "../core/input-output.js";
 import type { RaftNodeEvent } from "../node/node-dependencies.js";
 import type { TraceEvent } from "../trace.js";
 import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
-import * as values from "./label-values.js";
 
 /** Turns a node's events into metrics. */
 export interface RaftMetrics {
@@ -42,18 +41,50 @@ export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): 
   };
 }
 
+const progressCauses = [
+  "steppedBack",
+  "snapshotSent",
+  "snapshotPaused",
+  "snapshotCaughtUp",
+  "snapshotDelivered",
+  "snapshotFailed",
+  "unreachable",
+] as const;
+const proposalRejections = [
+  "busy",
+  "notLeader",
+  "removed",
+  "transferring",
+  "tooManyUncommittedBytes",
+  "entryTooLarge",
+] as const;
+const dropReasons = [
+  "inboxFull",
+  "wrongRecipient",
+  "unknownSender",
+  "otherDirectory",
+  "malformed",
+  "staleTerm",
+  "leaderIsAlive",
+  "unexpected",
+  "contradictsCommitted",
+  "unknownFormat",
+  "secondLeader",
+] as const;
+
 type Instruments = ReturnType<typeof createInstruments>;
 
 /**
  * Creates all metrics of one node up front, so that recording allocates nothing and unused ones are
- * scraped as 0.
+ * scraped as 0. Each label has a fixed list of values, which bounds the cardinality. The recorder
+ * looks them up by the fields of events, so the compiler rejects a list that lacks one.
  */
 function createInstruments(metrics: Metrics, labels: MetricLabels) {
   const { gauge, counter, histogram, gauges, counters } = createFactories(metrics, labels);
   return {
-    role: gauges("role", "role", values.roles),
-    members: gauges("members", "part", values.memberParts),
-    followers: gauges("followers", "state", values.replicationStates),
+    role: gauges("role", "role", ["follower", "preCandidate", "candidate", "leader"]),
+    members: gauges("members", "part", ["voter", "outgoingVoter", "learner", "nextLearner"]),
+    followers: gauges("followers", "state", ["probe", "replicate", "snapshot"]),
     term: gauge("term"),
     leaderId: gauge("leader_id"),
     lastIndex: gauge("last_index"),
@@ -66,29 +97,56 @@ function createInstruments(metrics: Metrics, labels: MetricLabels) {
     followerLag: gauge("follower_lag_entries_max"),
     stopped: gauge("stopped"),
 
-    campaigns: mapValues(values.ballots, (ballot) =>
-      counters("campaigns_total", "kind", values.campaignKinds, { ballot }),
+    campaigns: mapValues(["preVote", "vote"], (ballot) =>
+      counters("campaigns_total", "kind", ["timeout", "transfer"], { ballot }),
     ),
     electionsWon: counter("elections_won_total"),
     leaderChanges: counter("leader_changes_total"),
     quorumsLost: counter("quorums_lost_total"),
     entriesLost: counter("entries_lost_total"),
-    stalls: counters("stalls_total", "part", values.stallingParts),
-    transfers: counters("transfers_total", "phase", values.transferPhases),
+    stalls: counters("stalls_total", "part", ["storage", "stateMachine"]),
+    transfers: counters("transfers_total", "phase", [
+      "started",
+      "repeated",
+      "replaced",
+      "timeoutNow",
+      "aborted",
+      "rejected",
+    ]),
 
-    entriesAppended: counters("entries_appended_total", "kind", values.entryKinds),
+    entriesAppended: counters("entries_appended_total", "kind", [
+      "command",
+      "noop",
+      "configuration",
+      "bootstrap",
+    ]),
     bytesAppended: counter("appended_bytes_total"),
     entriesTruncated: counter("entries_truncated_total"),
     entriesCommitted: counter("entries_committed_total"),
     entriesApplied: counter("entries_applied_total"),
-    progress: counters("progress_total", "cause", values.progressCauses),
-    proposalsDropped: counters("proposals_dropped_total", "reason", values.proposalRejections),
+    progress: counters("progress_total", "cause", progressCauses),
+    proposalsDropped: counters("proposals_dropped_total", "reason", proposalRejections),
     appendBatch: histogram("append_batch_entries"),
 
-    changes: counters("changes_total", "step", values.changeSteps),
-    snapshots: counters("snapshots_total", "phase", values.snapshotPhases),
+    changes: counters("changes_total", "step", [
+      "proposed",
+      "rejected",
+      "ignored",
+      "applied",
+      "leftJoint",
+      "confirmed",
+    ]),
+    // `failed`: taking a local snapshot failed.
+    snapshots: counters("snapshots_total", "phase", [
+      "available",
+      "restoring",
+      "restored",
+      "fastForwarded",
+      "ignored",
+      "failed",
+    ]),
     compactions: counter("compactions_total"),
-    drops: counters("drops_total", "reason", values.dropReasons),
+    drops: counters("drops_total", "reason", dropReasons),
   };
 }
 
@@ -97,12 +155,12 @@ function createFactories(metrics: Metrics, labels: MetricLabels) {
   const full = (name: string): string => `octopii_raft_${name}`;
   const gauge = (name: string) => metrics.gauge(full(name), labels);
   const counter = (name: string) => metrics.counter(full(name), labels);
-  const gauges = <Value extends string>(name: string, label: string, all: values.Values<Value>) =>
+  const gauges = <Value extends string>(name: string, label: string, all: readonly Value[]) =>
     mapValues(all, (value) => metrics.gauge(full(name), { ...labels, [label]: value }));
   const counters = <Value extends string>(
     name: string,
     label: string,
-    all: values.Values<Value>,
+    all: readonly Value[],
     more: MetricLabels = {},
   ) =>
     mapValues(all, (value) => metrics.counter(full(name), { ...labels, ...more, [label]: value }));
@@ -111,11 +169,10 @@ function createFactories(metrics: Metrics, labels: MetricLabels) {
 }
 
 function mapValues<Value extends string, Result>(
-  all: values.Values<Value>,
+  all: readonly Value[],
   make: (value: Value) => Result,
 ): Readonly<Record<Value, Result>> {
-  const names = Object.keys(all) as Value[];
-  return Object.fromEntries(names.map((name) => [name, make(name)])) as Record<Value, Result>;
+  return Object.fromEntries(all.map((name) => [name, make(name)])) as Record<Value, Result>;
 }
 
 class Recorder {

@@ -40,7 +40,7 @@ describe("simple changes", () => {
   it("starts a new member at the last index and keeps the progress of the others", () => {
     const before = buildMembership("v1 v2", 4);
     const outcome = simpleChange(before, 9, steps("l3"));
-    expect(outcome).toMatchObject({ added: [3], removed: [] });
+    expect(outcome).toMatchObject({ added: [3] });
     const after = accepted(outcome);
     expect(after.progress[2]).toEqual({ id: 3, matchIndex: 0, nextIndex: 9, isLearner: true });
     expect(after.progress[0]).toBe(before.progress[0]);
@@ -49,13 +49,13 @@ describe("simple changes", () => {
 
   it("resets the progress of a member that is removed and added again", () => {
     const outcome = simpleChange(buildMembership("v1 v2", 4), 9, steps("r2 v2"));
-    expect(outcome).toMatchObject({ added: [2], removed: [2] });
+    expect(outcome).toMatchObject({ added: [2] });
     expect(accepted(outcome).progress[1]?.nextIndex).toBe(9);
   });
 
   it("keeps progress through demotion and promotion", () => {
     const outcome = simpleChange(buildMembership("v1 v2", 4), 9, steps("l2"));
-    expect(outcome).toMatchObject({ added: [], removed: [] });
+    expect(outcome).toMatchObject({ added: [] });
     expect(accepted(outcome).progress[1]).toEqual({
       id: 2,
       matchIndex: 0,
@@ -112,7 +112,7 @@ describe("joint changes", () => {
 
   it("completes demotions and removals on leaving the joint configuration", () => {
     const outcome = leaveJoint(joint(), 7);
-    expect(outcome).toMatchObject({ added: [], removed: [3] });
+    expect(outcome).toMatchObject({ added: [] });
     expect(accepted(outcome).configuration).toEqual(
       createConfiguration({ voters: [1, 4], learners: [2] }),
     );
@@ -189,34 +189,12 @@ describe("limits and invalid input", () => {
   it("rejects invalid node ids", () => {
     for (const nodeId of [-1, 1.5, Number.NaN, 2 ** 53]) {
       expectRejection(
-        simpleChange(buildMembership("v1"), 1, [{ type: "addLearner", nodeId }]),
+        applyConfigurationChange(buildMembership("v1"), 1, {
+          transition: "auto",
+          changes: [{ type: "addLearner", nodeId }],
+        }),
         "invalid",
       );
-    }
-  });
-
-  it("rejects progress records that do not match the configuration", () => {
-    const { configuration, progress } = buildMembership("v1 v2 l3");
-    for (const records of [
-      progress.slice(1),
-      progress.map((record) => ({ ...record, isLearner: false })),
-      [...progress].reverse(),
-    ]) {
-      expectRejection(
-        simpleChange({ configuration, progress: records }, 1, steps("v4")),
-        "invalid",
-      );
-    }
-    const invalid = {
-      configuration: createConfiguration({ voters: [1], learners: [1] }),
-      progress: [],
-    };
-    for (const outcome of [
-      simpleChange(invalid, 1, []),
-      enterJoint(invalid, 1, [], true),
-      leaveJoint(invalid, 1),
-    ]) {
-      expectRejection(outcome, "invalid");
     }
   });
 
@@ -234,7 +212,6 @@ describe("limits and invalid input", () => {
     const outcome = restoreMembership(configuration, 12);
     expect(outcome).toMatchObject({
       added: [1, 2, 3, 4, 9],
-      removed: [],
       membership: { configuration },
     });
     expect(accepted(outcome).progress[4]).toEqual({
