@@ -179,10 +179,12 @@ export function limitError(message: string): WalrusError {
   return new WalrusError("OCTOPII_WALRUS_LIMIT_EXCEEDED", message, { outcome: "failed" });
 }
 
-/** Reports that a topic was deleted while it was being read. */
-export function deletedError(topic: string, from: number, first: number): WalrusError {
-  const message = `Topic "${topic}" was deleted before entry ${from} was read. To read a new topic with that name, start at ${first}.`;
-  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details: { topic, from, first } });
+/** Reports that a reader cannot continue at `from`. `first` is the topic's first index. */
+export function truncatedError(
+  message: string,
+  details: { topic: string; from: number; first: number },
+): WalrusError {
+  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details });
 }
 
 /** Returns a corruption error and rethrows any other. */

@@ -98,7 +98,7 @@ function exercise(
 ): void {
   const segments = new SegmentTable();
   segments.add(1, 100, 0);
-  const index = new TopicIndex(1, "a", 1, 1, segments);
+  const index = new TopicIndex({ id: 1, name: "a", first: 1, next: 1 }, segments);
   const locations = new Map<number, EntryLocation>();
   let first = 1;
   let next = 1;

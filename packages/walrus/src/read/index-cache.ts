@@ -1,6 +1,5 @@
 import { toDataView } from "@octopii/common";
-import { asWalrusError, corruptionError } from "../errors.js";
-import { readExactly } from "../files.js";
+import { corruptionError } from "../errors.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordType, verifyRecord } from "../format/record-codec.js";
@@ -75,15 +74,8 @@ export class IndexCache {
 
   async #read(table: EntryTable): Promise<Uint32Array> {
     const { segment, recordAt, first, count } = table;
-    const path = this.#files.path(segment);
-    const bytes = new Uint8Array(recordHeaderBytes + count * bytesPerEntry);
-    try {
-      await readExactly(await this.#files.acquire(segment), bytes, recordAt, path);
-    } catch (error) {
-      throw asWalrusError(error, "read", path);
-    } finally {
-      this.#files.release(segment);
-    }
+    const length = recordHeaderBytes + count * bytesPerEntry;
+    const bytes = await this.#files.read(segment, recordAt, length);
     const view = toDataView(bytes);
     const isOurs =
       recordLength(view, 0) === count * bytesPerEntry &&
@@ -92,7 +84,7 @@ export class IndexCache {
       recordIndex(view, 0) === first;
     if (!isOurs)
       throw corruptionError(
-        path,
+        this.#files.path(segment),
         recordAt,
         `the index of entries ${first} to ${first + count - 1} of a topic is corrupt`,
         indexRemedy,

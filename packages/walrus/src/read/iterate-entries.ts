@@ -1,16 +1,10 @@
 import { checkOptions } from "@octopii/common";
-import { WalrusError } from "../errors.js";
+import { truncatedError } from "../errors.js";
 import { readRules } from "../options.js";
-import type { TopicIndex, TruncationLink } from "../state/topic-index.js";
+import type { TruncationLink } from "../state/topic-index.js";
 import type { ReadOptions, WalrusEntry } from "../types.js";
+import type { BoundTopic } from "./log-context.js";
 import { batchLimits } from "./log-reader.js";
-import type { TailSource } from "./tail-iterator.js";
-
-/** The operations on one topic that {@link iterateEntries} uses. */
-interface EntrySource extends Pick<TailSource, "read" | "bounds"> {
-  readonly isDeleted: () => boolean;
-  readonly getIndex: () => TopicIndex | undefined;
-}
 
 /**
  * Implements `Walrus.entries`. Like a tail, it discards read-ahead entries that a back truncation
@@ -19,8 +13,7 @@ interface EntrySource extends Pick<TailSource, "read" | "bounds"> {
  * @param bindTopic - called when the iteration starts.
  */
 export async function* iterateEntries(
-  bindTopic: () => EntrySource,
-  topic: string,
+  bindTopic: () => BoundTopic,
   from: number,
   options: ReadOptions,
 ): AsyncGenerator<WalrusEntry> {
@@ -40,8 +33,11 @@ export async function* iterateEntries(
       left--;
     }
     // After a deletion, the next read rejects with its own error.
-    if (left > 0 && next > from && getEnd() < next && !source.isDeleted())
-      throw replacedError(topic, getEnd(), next, source.bounds().first);
+    if (left > 0 && next > from && getEnd() < next && !source.isDeleted()) {
+      const { name: topic } = source;
+      const message = `Topic "${topic}" was truncated back to ${getEnd()} after entries() had yielded entry ${next - 1}. Leave the loop after your own truncation. Otherwise iterate again, or use tail(), which yields the replacements.`;
+      throw truncatedError(message, { topic, from: next, first: source.getIndex()?.first ?? 1 });
+    }
     if (batch.length === 0) return;
   }
 }
@@ -54,9 +50,4 @@ function followTruncations(start: TruncationLink | undefined): () => number {
     for (; link?.next; link = link.next.link) end = Math.min(end, link.next.end);
     return end;
   };
-}
-
-function replacedError(topic: string, index: number, from: number, first: number): WalrusError {
-  const message = `Topic "${topic}" was truncated back to ${index} after entries() had yielded entry ${from - 1}. Leave the loop after your own truncation. Otherwise iterate again, or use tail(), which yields the replacements.`;
-  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details: { topic, from, first } });
 }

@@ -1,4 +1,6 @@
 import type { File, FileSystem } from "@octopii/interfaces";
+import { asWalrusError } from "../errors.js";
+import { readExactly } from "../files.js";
 import { segmentPath } from "../format/format.js";
 
 /** How many idle segment files stay open. */
@@ -29,13 +31,33 @@ export class SegmentFiles {
   }
 
   /** Holds a segment synchronously. Pair each call with `release()`. */
-  hold(number: number): void {
-    this.#hold(number);
+  hold(number: number): HeldSegment {
+    const segment = this.#held.get(number) ?? { file: null, holders: 0, onIdle: null };
+    segment.holders++;
+    this.#held.delete(number);
+    this.#held.set(number, segment);
+    return segment;
+  }
+
+  /** Reads a range of a segment, and holds the segment from the call until then. */
+  async read(number: number, start: number, length: number): Promise<Uint8Array> {
+    const path = this.path(number);
+    try {
+      const file = await this.#acquire(number);
+      // Safe without zeroing: the buffer is either filled completely or discarded.
+      const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
+      await readExactly(file, bytes, start, path);
+      return bytes;
+    } catch (error) {
+      throw asWalrusError(error, "read", path);
+    } finally {
+      this.release(number);
+    }
   }
 
   /** Holds a segment and opens its file. Pair each call with `release()`, even if opening fails. */
-  acquire(number: number): Promise<File> {
-    const segment = this.#hold(number);
+  #acquire(number: number): Promise<File> {
+    const segment = this.hold(number);
     if (segment.file !== null) return segment.file;
     const file = this.#fileSystem.open(this.path(number), { mode: "read" });
     segment.file = file;
@@ -43,14 +65,6 @@ export class SegmentFiles {
       if (segment.file === file) segment.file = null;
     });
     return file;
-  }
-
-  #hold(number: number): HeldSegment {
-    const segment = this.#held.get(number) ?? { file: null, holders: 0, onIdle: null };
-    segment.holders++;
-    this.#held.delete(number);
-    this.#held.set(number, segment);
-    return segment;
   }
 
   release(number: number): void {

@@ -66,6 +66,11 @@ export class LogState {
     return this.#byId.values();
   }
 
+  /** Returns the nearest index within the written bounds of a topic. */
+  clamp(topic: string, position: number): number {
+    return this.#byName.get(topic)?.clamp(position) ?? 1;
+  }
+
   /** Registers a position so that truncations adjust it. The topic need not exist yet. */
   watch(topic: string, location: LiveCursor): void {
     const locations = this.#byName.get(topic)?.liveCursors ?? this.#pendingCursors.get(topic);
@@ -213,14 +218,7 @@ export class LogState {
     if (topic.id === 0 || this.#byId.has(topic.id))
       return `topic "${topic.name}" has ID ${topic.id}, which is not free`;
     if (this.#byName.has(topic.name)) return `topic "${topic.name}" is declared twice`;
-    const index = new TopicIndex(
-      topic.id,
-      topic.name,
-      topic.first,
-      topic.next,
-      this.segments,
-      this.#pendingCursors.get(topic.name),
-    );
+    const index = new TopicIndex(topic, this.segments, this.#pendingCursors.get(topic.name));
     this.#pendingCursors.delete(topic.name);
     this.#byId.set(topic.id, index);
     this.#byName.set(topic.name, index);

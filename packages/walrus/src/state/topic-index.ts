@@ -1,4 +1,5 @@
 import { RecordType, recordHeaderBytes } from "../format/format.js";
+import type { TopicDeclaration } from "../format/record-codec.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import { EntryTable, type Run, recordBytes } from "./entry-table.js";
 import type { SegmentTable } from "./segment-table.js";
@@ -38,10 +39,7 @@ export class TopicIndex {
   #backTruncations = 0;
 
   constructor(
-    id: number,
-    name: string,
-    first: number,
-    next: number,
+    { id, name, first, next }: TopicDeclaration,
     segments: SegmentTable,
     liveCursors: Set<LiveCursor> = new Set(),
   ) {

@@ -1,11 +1,7 @@
-import { segmentSeed } from "../format/segment-header.js";
-import { IndexCache } from "../read/index-cache.js";
 import { batchLimits, LogReader } from "../read/log-reader.js";
 import { SegmentFiles } from "../read/segment-files.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import type { LogState } from "../state/log-state.js";
-
-const indexCacheBytes = 16 * 1024 * 1024;
 
 /** Reads the live entries of the given segments and rejects if one is corrupt. */
 export async function checkLiveEntries(
@@ -15,9 +11,7 @@ export async function checkLiveEntries(
   segments: ReadonlySet<number>,
 ): Promise<void> {
   const files = new SegmentFiles(fileSystem, directory);
-  const seed = (segment: number): bigint => segmentSeed(logId, segment, hasher);
-  const index = new IndexCache(files, hasher, seed, indexCacheBytes);
-  const reader = new LogReader(state, files, index, hasher, seed);
+  const reader = new LogReader(state, files, hasher, logId);
   try {
     for (const { name, runs } of state.topics()) {
       for (const { first, next } of runs.filter(({ table }) => segments.has(table.segment))) {

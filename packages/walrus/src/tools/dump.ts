@@ -1,8 +1,13 @@
-import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
+import { aFunction, checkArgument, checkOptions } from "@octopii/common";
 import { corruptionError } from "../errors.js";
 import type { LogDirectory } from "../recovery/directory.js";
-import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
-import { type Progress, readWithRetry, type ToolDependencies } from "./log-directory.js";
+import { type DumpedRecord, emitRecords, RecordReceiver } from "./dumped-record.js";
+import {
+  checkToolArguments,
+  type Progress,
+  readWithRetry,
+  type ToolDependencies,
+} from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** Options of {@link dumpWalrus}. */
@@ -39,12 +44,11 @@ export async function dumpWalrus(
   options: DumpOptions = {},
   dependencies: ToolDependencies = {},
 ): Promise<DumpReport> {
-  checkArgument("dumpWalrus()", "directory", directory, aPath);
+  checkToolArguments("dumpWalrus()", directory, dependencies);
   checkArgument("dumpWalrus()", "onRecord", onRecord, aFunction);
   checkOptions("dumpWalrus()", options, { onProgress: aFunction, ready: aFunction });
-  checkDependencies("dumpWalrus()", dependencies);
   const { onProgress, ready } = options;
-  const names = new TopicNames();
+  const names = new Map<number, string>();
   const receiver = new RecordReceiver(onRecord);
   // The last record emitted. If the log has to be reread, the dump resumes after it.
   let last = { segment: 0, offset: 0 };
@@ -69,10 +73,7 @@ export async function dumpWalrus(
     // the new ones.
     if ((segments[0] ?? 0) > newest) return { problem: null, deadCorruption: [] };
     return new Replayer(log, {
-      onFrame: (frame, segment, records) => {
-        names.learn(records);
-        emitRecords(frame, segment, records, names, emit);
-      },
+      onFrame: (frame, segment, records) => emitRecords(frame, segment, records, names, emit),
       onProgress,
       ready: async () => {
         await receiver.settle();

@@ -1,5 +1,5 @@
 import { isThenable } from "@octopii/common";
-import { isCursorType, RecordType } from "../format/format.js";
+import { firstFooterType, isCursorType, RecordType } from "../format/format.js";
 import type { FrameRecords } from "../write/frame-records.js";
 
 /** One record of a log, without its payload. */
@@ -69,62 +69,39 @@ export class RecordReceiver {
   }
 }
 
-const types: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries(
-  (
-    [
-      "append",
-      "truncateBack",
-      "truncateFront",
-      "topic",
-      "move",
-      "cursor",
-      "dropCursor",
-      "deleteTopic",
-      "ack",
-    ] as const
-  ).map((name) => [RecordType[name], name]),
-);
+/** The names of the record types in checkpoints and commits, by number. */
+const types = new Map<number, DumpedRecord["type"]>();
+for (const [name, type] of Object.entries(RecordType))
+  if (type < firstFooterType) types.set(type, name as DumpedRecord["type"]);
 
-/** Maps topic IDs to the names that topic records declare. */
-export class TopicNames {
-  readonly #names = new Map<number, string>();
-
-  learn(records: FrameRecords): void {
-    for (const { id, name } of records.declarations) this.#names.set(id, name);
-  }
-
-  forget(id: number): void {
-    this.#names.delete(id);
-  }
-
-  get(id: number): string {
-    return this.#names.get(id) ?? `(topic ${id})`;
-  }
-}
-
-/** Calls `emit` for each record of a frame. */
+/**
+ * Calls `emit` for each record of a frame.
+ * @param names - the topics by ID, which the frame's declarations and deletions update.
+ */
 export function emitRecords(
   frame: DumpedRecord["frame"],
   segment: number,
   records: FrameRecords,
-  names: TopicNames,
+  names: Map<number, string>,
   emit: (record: DumpedRecord) => void,
 ): void {
+  for (const { id, name } of records.declarations) names.set(id, name);
   let cursors = 0;
   for (let at = 0; at < records.count; at++) {
-    const type = types[records.types[at] ?? 0] ?? "unknown";
+    const id = records.topics[at] ?? 0;
+    const type = types.get(records.types[at] ?? 0) ?? "unknown";
     const cursor = isCursorType(records.types[at]) ? records.cursors[cursors++] : undefined;
     emit({
       segment,
       offset: records.offsets[at] ?? 0,
       frame,
       type,
-      topic: names.get(records.topics[at] ?? 0),
+      topic: names.get(id) ?? `(topic ${id})`,
       index: records.indexes[at] ?? 0,
       bytes: records.lengths[at] ?? 0,
       ...(cursor && { cursor: cursor.name }),
       ...(cursor && type === "ack" && { next: cursor.next }),
     });
-    if (type === "deleteTopic") names.forget(records.topics[at] ?? 0);
+    if (type === "deleteTopic") names.delete(id);
   }
 }

@@ -1,9 +1,9 @@
-import { aPath, checkArgument, checkDependencies, toHex } from "@octopii/common";
+import { toHex } from "@octopii/common";
 import { withFile } from "../files.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import { recover } from "../recovery/recovery.js";
-import { readHeader, readSegmentMetadata } from "../recovery/segment-metadata.js";
-import { readWithRetry, type ToolDependencies } from "./log-directory.js";
+import { readSegmentMetadata } from "../recovery/segment-metadata.js";
+import { checkToolArguments, readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { summarize, type TopicSummary } from "./verify.js";
 
 /** One segment of a log. */
@@ -40,8 +40,7 @@ export async function inspectWalrus(
   directory: string,
   dependencies: ToolDependencies = {},
 ): Promise<LogSummary | null> {
-  checkArgument("inspectWalrus()", "directory", directory, aPath);
-  checkDependencies("inspectWalrus()", dependencies);
+  checkToolArguments("inspectWalrus()", directory, dependencies);
   // `summarizeLog` throws on any problem, so every result that it returns is valid.
   return readWithRetry(directory, dependencies, summarizeLog, () => true);
 }
@@ -59,7 +58,6 @@ async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
         const runs = sealed
           ? (await readSegmentMetadata(file, handle, bytes, number, hasher)).runs.length
           : null;
-        if (!sealed) await readHeader(file, handle, bytes, number, hasher);
         return { number, file, bytes, sealed, runs };
       }),
     );

@@ -21,6 +21,16 @@ export interface Progress {
   readonly totalBytes: number;
 }
 
+/** Checks the arguments that every tool has. */
+export function checkToolArguments(
+  call: string,
+  directory: string,
+  dependencies: ToolDependencies,
+): void {
+  checkArgument(call, "directory", directory, aPath);
+  checkDependencies(call, dependencies);
+}
+
 /**
  * Whether a directory contains a log, valid or corrupt. Read-only.
  * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, also if the directory does not exist
@@ -29,8 +39,7 @@ export async function containsWalrus(
   directory: string,
   dependencies: ToolDependencies = {},
 ): Promise<boolean> {
-  checkArgument("containsWalrus()", "directory", directory, aPath);
-  checkDependencies("containsWalrus()", dependencies);
+  checkToolArguments("containsWalrus()", directory, dependencies);
   const { contents } = await listLog(directory, dependencies);
   return contents.hasShutdownMarker || contents.hasPendingRepair || contents.segments.length > 0;
 }

@@ -146,11 +146,14 @@ export class Replayer {
     }
     if (gap !== null) throw gap;
     if (markerProblem !== null) throw markerProblem;
-    if (this.#end === null) return;
-    await this.#checkCorrupt();
+    if (this.#end === null || this.#before === null) return;
+    const { logId } = this.#before;
+    // A skipped segment may have a corrupt live entry.
+    const skipped = new Set(this.#corruption.keys());
+    if (skipped.size > 0) await checkLiveEntries(this.#log, this.#state, logId, skipped);
     checkComplete(directory, numbers[0] ?? 0, this.#state);
-    if (this.#marker !== null && this.#before !== null)
-      checkShutdownMarker(path(this.#end.segment), this.#marker, this.#before.logId, this.#end);
+    if (this.#marker !== null)
+      checkShutdownMarker(path(this.#end.segment), this.#marker, logId, this.#end);
   }
 
   /**
@@ -176,17 +179,6 @@ export class Replayer {
     this.#bytes += metadata.size;
     this.#resumes = true;
     return true;
-  }
-
-  /** Throws if a skipped segment has a corrupt live entry. */
-  async #checkCorrupt(): Promise<void> {
-    if (this.#corruption.size === 0 || this.#before === null) return;
-    await checkLiveEntries(
-      this.#log,
-      this.#state,
-      this.#before.logId,
-      new Set(this.#corruption.keys()),
-    );
   }
 
   async #getTotalSize(numbers: readonly number[]): Promise<number> {

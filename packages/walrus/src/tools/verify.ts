@@ -1,9 +1,14 @@
-import { aFunction, aPath, checkArgument, checkDependencies, checkOptions } from "@octopii/common";
+import { aFunction, checkOptions } from "@octopii/common";
 import type { WalrusError } from "../errors.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import type { StoredCursors } from "../state/stored-cursors.js";
 import type { Corruption, IndexRange } from "../types.js";
-import { type Progress, readWithRetry, type ToolDependencies } from "./log-directory.js";
+import {
+  checkToolArguments,
+  type Progress,
+  readWithRetry,
+  type ToolDependencies,
+} from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** The bounds and cursor positions of one topic. */
@@ -60,9 +65,8 @@ export async function verifyWalrus(
   options: VerifyOptions = {},
   dependencies: ToolDependencies = {},
 ): Promise<VerifyReport> {
-  checkArgument("verifyWalrus()", "directory", directory, aPath);
+  checkToolArguments("verifyWalrus()", directory, dependencies);
   checkOptions("verifyWalrus()", options, { onProgress: aFunction });
-  checkDependencies("verifyWalrus()", dependencies);
 
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
     toReport(log, await new Replayer(log, options).run());

@@ -3,8 +3,8 @@ import { withFile } from "../../files.js";
 import { isSame } from "../../format/bytes.js";
 import { segmentName } from "../../format/format.js";
 import type { CleanShutdownMarker } from "../../format/marker.js";
-import { type SegmentHeader, segmentSeed } from "../../format/segment-header.js";
-import { IndexCache } from "../../read/index-cache.js";
+import type { SegmentHeader } from "../../format/segment-header.js";
+import { minSegmentBytes } from "../../options.js";
 import { LogReader } from "../../read/log-reader.js";
 import type { SegmentFiles } from "../../read/segment-files.js";
 import type { LogDirectory } from "../../recovery/directory.js";
@@ -16,9 +16,6 @@ import { findLogId } from "./find-log-id.js";
 import { readCorruptSegment, type SegmentEnd, type Unread } from "./read-corrupt-segment.js";
 import { replacingRecords, Salvage } from "./salvage.js";
 import type { LogContents, RepairReport } from "./types.js";
-
-const indexCacheBytes = 16 * 1024 * 1024;
-const minSegmentBytes = 4096;
 
 /** What remains of a log. */
 interface DamagedLog extends Pick<RepairReport, "lost" | "moved" | "otherLosses"> {
@@ -69,18 +66,16 @@ class DamageScan {
   readonly #log: LogDirectory;
   readonly #files: SegmentFiles;
   readonly #logId: Uint8Array;
-  readonly #index: IndexCache;
+  readonly #reader: LogReader;
   readonly #salvage = new Salvage();
   readonly #losses: string[] = [];
   #previous: (SegmentEnd & { readonly number: number }) | null = null;
-  readonly #getSeed = (segment: number): bigint =>
-    segmentSeed(this.#logId, segment, this.#log.hasher);
 
   constructor(log: LogDirectory, files: SegmentFiles, logId: Uint8Array) {
     this.#log = log;
     this.#files = files;
     this.#logId = logId;
-    this.#index = new IndexCache(files, log.hasher, this.#getSeed, indexCacheBytes);
+    this.#reader = new LogReader(this.#salvage.state, files, log.hasher, logId);
   }
 
   async readSegment(number: number, header: SegmentHeader | null): Promise<void> {
@@ -89,7 +84,7 @@ class DamageScan {
     const part = {
       path,
       hasher,
-      seed: this.#getSeed(number),
+      seed: this.#reader.getSeed(number),
       followsSeal: this.#checkFollows(number, header),
       mayBeTorn: !contents.hasShutdownMarker && number === contents.segments.at(-1),
     };
@@ -147,18 +142,11 @@ class DamageScan {
       this.#losses.length + lost.length === 0 && !this.#salvage.hasInferredTruncation;
     if (tornBytes > 0)
       this.#losses.push(`A torn write of ${tornBytes} bytes at the end of ${segmentName(number)}.`);
-    const reader = new LogReader(
-      this.#salvage.state,
-      this.#files,
-      this.#index,
-      this.#log.hasher,
-      this.#getSeed,
-    );
     const read: LogContents["read"] = async (name, from, options) => {
       const topic = topics.get(name);
       if (topic === undefined || from < topic.first || from >= topic.next) return [];
       const maxEntries = Math.min(options?.maxEntries ?? topic.next, topic.next - from);
-      return reader.read(topic.source, from, { ...options, maxEntries });
+      return this.#reader.read(topic.source, from, { ...options, maxEntries });
     };
     return {
       contents: { topics: [...topics.values()], read },
@@ -203,7 +191,7 @@ class DamageScan {
       for (const { topic, first, count, recordAt } of runs) {
         const table = new EntryTable(number, first, count, null);
         table.recordAt = recordAt;
-        located.push({ topic, first, locations: await this.#index.locations(table) });
+        located.push({ topic, first, locations: await this.#reader.index.locations(table) });
       }
     } finally {
       this.#files.release(number);

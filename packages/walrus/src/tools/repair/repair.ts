@@ -3,9 +3,7 @@ import {
   anObject,
   aPath,
   boolean,
-  checkArgument,
   checkDecision,
-  checkDependencies,
   checkOptions,
   toHex,
 } from "@octopii/common";
@@ -16,7 +14,7 @@ import { logIdBytes, unacceptedLossName } from "../../format/format.js";
 import { SegmentFiles } from "../../read/segment-files.js";
 import { checkNoPendingRepair, lockLog } from "../../recovery/directory.js";
 import { removeIfExists } from "../../write/atomic-file.js";
-import { listLog } from "../log-directory.js";
+import { checkToolArguments, listLog } from "../log-directory.js";
 import { Replayer } from "../replay.js";
 import { readDamagedLog } from "./read-damaged-log.js";
 import { replaceLog, resumeReplacement } from "./replace-log.js";
@@ -61,9 +59,8 @@ export async function repairWalrus(
   options: RepairOptions = {},
   dependencies: RepairDependencies = {},
 ): Promise<RepairReport> {
-  checkArgument("repairWalrus()", "directory", directory, aPath);
+  checkToolArguments("repairWalrus()", directory, dependencies);
   checkOptions("repairWalrus()", options, optionRules);
-  checkDependencies("repairWalrus()", dependencies);
   const { fileSystem } = await listLog(directory, dependencies);
   const lock = await lockLog(fileSystem, directory);
   try {
