@@ -91,7 +91,7 @@ export class BackupUploader {
   claim: { replaces?: number; displaced?: BackupHead | null } | null = null;
   /** The last error of each task that is being retried. */
   readonly failures: Map<"head" | "snapshot" | "prune", unknown> = new Map();
-  /** The last error of a request that kept failing since the head was written, even if retried. */
+  /** The error of the last failed request since the head was written, even if it is retried. */
   lastError: unknown;
   /** The old snapshots that have been copied into the destination. They suspend pruning. */
   copiedSnapshots: readonly string[] = [];

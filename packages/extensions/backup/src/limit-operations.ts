@@ -2,6 +2,7 @@ import {
   getBackoffMs,
   getErrorCode,
   getErrorMessage,
+  objectOrEmpty,
   onAbort,
   orAborted,
   sleep,
@@ -44,7 +45,6 @@ export function* sliceWithProgress(
 /**
  * Adds timeouts and retries to a destination, and verifies that it enforces conditions. Each
  * operation rejects with a {@link DestinationError}, or with the reason of `signal`.
- * @param onRetry - Receives the error of a request that has timed out, or has failed repeatedly.
  */
 export function limitOperations(
   destination: BackupDestination,
@@ -105,6 +105,9 @@ export function limitOperations(
   };
 }
 
+const isReset = (error: unknown): boolean =>
+  /^(ECONNRESET|EPIPE)$/.test(String(getErrorCode(objectOrEmpty(error).cause ?? error)));
+
 async function sendWithRetries<Result>(
   request: Request<Result>,
   scheduler: Scheduler,
@@ -138,8 +141,9 @@ async function sendWithRetries<Result>(
       )
         throw new DestinationError(getErrorMessage(cause), { cause });
       // A healthy server closes idle connections, and MinIO also one on which it has refused a
-      // write. The next request then fails once, which must not count as the cause of a delay.
-      if (retries > 0 || attempt.signal.aborted) onRetry?.(cause);
+      // write. The next request on it fails, which must not count as the cause of a delay.
+      if (retries === 0 && isReset(cause)) continue;
+      onRetry?.(cause);
     } finally {
       timer.cancel();
       timer = null;

@@ -96,7 +96,7 @@ it.for([
   let attempts = 0;
   cluster.destination.before = async (operation) => {
     if (operation !== "put") return;
-    if (++attempts <= resets) throw new Error("ECONNRESET");
+    if (++attempts <= resets) throw Object.assign(new Error("ECONNRESET"), { code: "ECONNRESET" });
     await sleep(scheduler, 20_000);
   };
   await cluster.write();

@@ -155,6 +155,20 @@ it("shares the connections of the global agent, which knows the proxy", async ()
   expect(new Set(requests.map(({ socket }) => socket)).size).toBe(1);
 });
 
+it("repeats a request on a closed connection without reporting a failure", async () => {
+  let count = 0;
+  const { destination } = await serve(({ socket }) => {
+    if (++count === 2) socket.destroy();
+    return false;
+  });
+  const onRetry = vi.fn();
+  const opened = await openDestination({ destination }, { onRetry });
+  await opened.put("a", Buffer.of(1));
+  expect(await opened.get("a")).toEqual(Uint8Array.of(1));
+  expect(count).toBe(3);
+  expect(onRetry).not.toHaveBeenCalled();
+});
+
 it("retries an outage of the credentials, but fails at once without any", async () => {
   let refusals = 0;
   const { endpoint, destination } = await serve(
