@@ -1,7 +1,7 @@
 import { type ConformanceCase, createCases } from "../case.js";
 import { type SnapshotStorageFactory, SnapshotsUnderTest } from "./harness.js";
 import { corruptionCases, retentionCases } from "./retention-cases.js";
-import { createWritingCases } from "./writing-cases.js";
+import { createSizeCases, writingCases } from "./writing-cases.js";
 
 /** Options of {@link testSnapshotStorage}. */
 export interface SnapshotStorageSuiteOptions {
@@ -24,7 +24,7 @@ export function testSnapshotStorage(
   options: SnapshotStorageSuiteOptions = {},
 ): readonly ConformanceCase[] {
   const { crashPoints = 12, largeBytes = 1024 * 1024, faults = [] } = options;
-  const tables = [createWritingCases(largeBytes), retentionCases];
+  const tables = [writingCases, createSizeCases(largeBytes), retentionCases];
   if (faults.includes("corrupt")) tables.push(corruptionCases);
   return createCases(name, tables, () => new SnapshotsUnderTest(factory, crashPoints));
 }

@@ -6,7 +6,7 @@ import { type SnapshotsUnderTest, sampleData } from "./harness.js";
 // The first argument of a storage method is the Raft group. Cases with a single group use 0.
 
 /** Writing, committing and aborting snapshots. */
-export const createWritingCases = (largeBytes: number): CaseTable<SnapshotsUnderTest> => ({
+export const writingCases: CaseTable<SnapshotsUnderTest> = {
   async "starts empty"(subject: SnapshotsUnderTest): Promise<void> {
     assert.deepEqual(await subject.list(), []);
     await subject.expectNone(1);
@@ -57,17 +57,6 @@ export const createWritingCases = (largeBytes: number): CaseTable<SnapshotsUnder
       await writer.commit();
       await subject.expectData(at + 1, data);
     }
-  },
-
-  async "supports large and empty snapshots"(subject: SnapshotsUnderTest): Promise<void> {
-    const large = sampleBytes(largeBytes, 3);
-    await subject.store(1, new Uint8Array(0));
-    const writer = await subject.write(2, large, 0, 100_000);
-    await writer.commit();
-    await subject.crash();
-    await subject.expectData(1, new Uint8Array(0));
-    await subject.expectData(2, large);
-    assert.deepEqual(await subject.list(), [1, 2]);
   },
 
   async "lets the caller reuse a chunk after write resolves"(
@@ -165,5 +154,19 @@ export const createWritingCases = (largeBytes: number): CaseTable<SnapshotsUnder
       if (listed.includes(8)) await subject.expectData(8);
       else await subject.expectNone(8);
     }
+  },
+};
+
+/** The smallest and the largest snapshot. */
+export const createSizeCases = (largeBytes: number): CaseTable<SnapshotsUnderTest> => ({
+  async "supports large and empty snapshots"(subject: SnapshotsUnderTest): Promise<void> {
+    const large = sampleBytes(largeBytes, 3);
+    await subject.store(1, new Uint8Array(0));
+    const writer = await subject.write(2, large, 0, 100_000);
+    await writer.commit();
+    await subject.crash();
+    await subject.expectData(1, new Uint8Array(0));
+    await subject.expectData(2, large);
+    assert.deepEqual(await subject.list(), [1, 2]);
   },
 });
