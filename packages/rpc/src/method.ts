@@ -5,6 +5,7 @@ import {
   boolean,
   checkArgument,
   checkOptions,
+  rule,
   withMethods,
 } from "@octopii/common";
 import type { Rule } from "@octopii/interfaces";
@@ -46,6 +47,25 @@ export function checkMethodName(name: string): void {
     );
   }
 }
+
+const isStreamMethod = (value: unknown): boolean =>
+  (value as StreamMethod<unknown, unknown> | null)?.streaming === true;
+
+/** Accepts the method of a streaming call. */
+export const aStreamMethod: Rule = rule("the result of defineStream()", isStreamMethod);
+
+/** Accepts the method of a call with one request and one response. */
+export const aUnaryMethod: Rule = rule(
+  "the result of defineMethod()",
+  (value) =>
+    (value as Method<unknown, unknown> | null)?.request !== undefined && !isStreamMethod(value),
+);
+
+/** Accepts the method of a one-way message. */
+export const aOneWayMethod: Rule = rule(
+  "the result of defineOneWay()",
+  (value) => (value as OneWayMethod<unknown> | null)?.message !== undefined,
+);
 
 /** The codecs of a method. */
 export interface MethodCodecs<Request, Response> {

@@ -146,9 +146,9 @@ class RpcEndpoint implements Rpc {
 
   client(connection: Connection): RpcClient {
     checkArgument("client()", "connection", connection, aConnection);
-    const client = new ConnectionClient(this.#endpoint, connection, (closed) =>
-      this.#clients.delete(closed),
-    );
+    const client = new ConnectionClient(this.#endpoint, connection, () => {
+      this.#clients.delete(client);
+    });
     this.#clients.add(client);
     setCodecLimits(client, this.#endpoint.config);
     // After close(), return a closed client instead of throwing, so that its calls reject normally.

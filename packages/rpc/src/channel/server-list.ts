@@ -6,6 +6,8 @@ const minRefreshMs = 1_000;
 /** The time between the lookups of {@link ServerList.poll}. A lookup does not report a TTL. */
 const pollIntervalMs = 10_000;
 
+type Dependencies = { readonly transport: Transport; readonly clock: Clock };
+
 /** Callbacks of a {@link ServerList}. */
 interface ServerListOwner {
   /** Called when DNS no longer has `record` for `name`. */
@@ -33,15 +35,11 @@ export class ServerList {
   /** `addresses` without the names that have records, so that each server appears once. */
   servers: readonly string[];
   readonly #names: readonly Name[];
-  readonly #dependencies: { readonly transport: Transport; readonly clock: Clock };
+  readonly #dependencies: Dependencies;
   readonly #owner: ServerListOwner;
   #pollAt = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    configured: readonly string[],
-    dependencies: { readonly transport: Transport; readonly clock: Clock },
-    owner: ServerListOwner,
-  ) {
+  constructor(configured: readonly string[], dependencies: Dependencies, owner: ServerListOwner) {
     this.addresses = configured;
     this.servers = configured;
     const refreshAt = Number.NEGATIVE_INFINITY;

@@ -47,25 +47,24 @@ function identityRejectedError(
   servers: readonly UnreachableServer[],
   rejections: readonly RejectingServer[],
 ): RpcError {
-  const groups = new Map<string, string[]>();
-  for (const { address, by, reason } of rejections) {
-    const group = `${by} ${reason}`;
-    groups.set(group, [...(groups.get(group) ?? []), address]);
+  const clauses = new Set<string>();
+  for (const { by, reason } of rejections) {
+    const alike = rejections.filter((other) => other.by === by && other.reason === reason);
+    const list = alike.map(({ address }) => address).join(", ");
+    clauses.add(
+      by === "local"
+        ? `this client rejected the identity of ${list}: ${reason}`
+        : `the identity of this client was rejected by ${list}: ${reason}`,
+    );
   }
-  const clauses = [...groups].map(([group, addresses]) => {
-    const list = addresses.join(", ");
-    return group.startsWith("local ")
-      ? `this client rejected the identity of ${list}: ${group.slice("local ".length)}`
-      : `the identity of this client was rejected by ${list}: ${group.slice("remote ".length)}`;
-  });
   const unreachable = servers
-    .filter(({ address }) => !rejections.some((rejection) => rejection.address === address))
+    .filter(({ failure }) => getIdentityRejection(failure) === null)
     .map(({ address }) => address);
-  if (unreachable.length > 0) clauses.push(`${unreachable.join(", ")} cannot be reached`);
-  clauses.push(
+  if (unreachable.length > 0) clauses.add(`${unreachable.join(", ")} cannot be reached`);
+  clauses.add(
     "check that the client's certificate, authorities and cluster name match the server's and are still valid",
   );
-  const text = clauses.join("; ");
+  const text = [...clauses].join("; ");
   return new RpcError("UNAUTHENTICATED", `${text.charAt(0).toUpperCase()}${text.slice(1)}.`, {
     outcome: "failed",
     details: { rejections },

@@ -32,10 +32,11 @@ export function runStreamHandler(
       callId: call.callId,
       uploads: null,
       maxMessageBytes: config.maxFrameBytes,
-      send: (frame) => frames.send(frame),
-      grow: (bytes) => frames.grow(bytes),
-      hold: (bytes) => memory.addPayload(bytes),
-      isCrowded: () => counters.runningHandlers > maxUncrowdedCalls,
+      frames,
+      server: {
+        hold: (bytes) => memory.addPayload(bytes),
+        isCrowded: () => counters.runningHandlers > maxUncrowdedCalls,
+      },
       admit: (bytes) => {
         if (headerBytes + bytes > config.maxFrameBytes) throw createTooLargeError();
         // Without memory, a large message fails the call. A small one is still sent, but the result

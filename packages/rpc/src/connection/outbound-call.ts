@@ -9,16 +9,17 @@ export interface OutboundCallOwner {
 }
 
 /** The fields of an {@link OutboundCall}. */
-export interface OutboundCallFields {
-  readonly method: string;
-  readonly flags: number;
-  readonly methodBytes: Uint8Array;
-  readonly metadataBytes: Uint8Array;
-  readonly payload: Uint8Array;
-  readonly timeoutMs: number;
-  readonly deadline: number;
-  readonly signal: AbortSignal | undefined;
-}
+type OutboundCallFields = Pick<
+  OutboundCall,
+  | "method"
+  | "flags"
+  | "methodBytes"
+  | "metadataBytes"
+  | "payload"
+  | "timeoutMs"
+  | "deadline"
+  | "signal"
+>;
 
 /**
  * A call awaiting its response. It also serves as its request frame and its deadline queue entry.

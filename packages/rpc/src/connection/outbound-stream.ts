@@ -93,11 +93,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
       {
         callId: call.callId,
         uploads: stream.uploads,
-        send: (frame) => stream.frames.send(frame),
-        grow: (bytes) => stream.frames.grow(bytes),
-        // Only a server counts unread messages against a memory budget.
-        hold: () => undefined,
-        isCrowded: () => false,
+        frames: stream.frames,
         admit: (bytes) => {
           if (headerBytes + bytes <= maxFrameBytes) return true;
           const message = `A message of ${bytes} bytes is too large (maxFrameBytes is ${maxFrameBytes}). Split it, or raise the limit on both ends.`;

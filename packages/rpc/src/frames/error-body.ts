@@ -1,5 +1,6 @@
-import { decodeCbor, defaultCborDepth, encodeCbor } from "../codecs/cbor-codec.js";
-import { readUint16 } from "./frame-format.js";
+import { concatBytes, isObject } from "@octopii/common";
+import { defaultCbor } from "../codecs/cbor-codec.js";
+import { noBytes, readUint16 } from "./frame-format.js";
 
 /** The body of an ERROR frame. */
 export interface ErrorBody {
@@ -26,11 +27,7 @@ export function encodeErrorBody(
   const text = new Uint8Array(Math.min(maxMessageBytes, 3 * body.message.length));
   // `encodeInto` writes only whole characters, so the truncated message is valid UTF-8.
   const { written } = encoder.encodeInto(body.message, text);
-  const bytes = new Uint8Array(messageLengthBytes + written + details.length);
-  new DataView(bytes.buffer).setUint16(0, written, true);
-  bytes.set(text.subarray(0, written), messageLengthBytes);
-  bytes.set(details, messageLengthBytes + written);
-  return bytes;
+  return concatBytes([Uint8Array.of(written, written >>> 8), text.subarray(0, written), details]);
 }
 
 /**
@@ -52,26 +49,23 @@ function encodeDetails(
   details: ErrorBody["details"],
   onDetailsLost: (reason: unknown) => void,
 ): Uint8Array {
-  if (details === undefined) return new Uint8Array(0);
+  if (details === undefined) return noBytes;
   try {
-    const encoded = encodeCbor(details, defaultCborDepth);
+    const encoded = defaultCbor.encode(details);
     if (encoded.length <= maxDetailsBytes) return encoded;
     onDetailsLost(`The details are ${encoded.length} bytes, but the limit is ${maxDetailsBytes}.`);
   } catch (error) {
     onDetailsLost(error);
   }
-  return new Uint8Array(0);
+  return noBytes;
 }
 
 function decodeDetails(bytes: Uint8Array): ErrorBody["details"] {
   if (bytes.length === 0 || bytes.length > maxDetailsBytes) return undefined;
   try {
-    const details = decodeCbor(bytes);
-    const isRecord =
-      typeof details === "object" &&
-      details !== null &&
-      Object.getPrototypeOf(details) === Object.prototype;
-    return isRecord ? (details as Record<string, unknown>) : undefined;
+    const details = defaultCbor.decode(bytes);
+    const isRecord = isObject(details) && Object.getPrototypeOf(details) === Object.prototype;
+    return isRecord ? details : undefined;
   } catch {
     return undefined;
   }

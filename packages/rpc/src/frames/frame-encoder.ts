@@ -1,5 +1,6 @@
 import { writeU32 } from "@octopii/common";
 import {
+  encodeCredit,
   formatVersion,
   frameFlags,
   frameTypes,
@@ -97,12 +98,10 @@ export class PlainFrame implements OutgoingFrame {
 }
 
 /** The fields of a {@link PlainFrame}. Numbers default to 0, and bytes to empty. */
-export interface PlainFrameFields {
-  readonly frameType: number;
-  readonly flags?: number;
-  readonly extra?: number;
-  readonly callId?: number;
-  readonly methodBytes?: Uint8Array;
-  readonly metadataBytes?: Uint8Array;
-  readonly payload?: Uint8Array;
+export type PlainFrameFields = Pick<OutgoingFrame, "frameType"> &
+  Partial<Omit<OutgoingFrame, "deadline" | "frameState" | "onWritten">>;
+
+/** Creates the CREDIT frame of a streaming call. */
+export function createCreditFrame(callId: number, bytes: number): PlainFrame {
+  return new PlainFrame({ frameType: frameTypes.credit, callId, payload: encodeCredit(bytes) });
 }

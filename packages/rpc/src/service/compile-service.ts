@@ -1,5 +1,5 @@
 import { anObject, checkArgument, checkOptions, isStandardSchema, rule } from "@octopii/common";
-import { cborCodec, cborLimitRules } from "../codecs/cbor-codec.js";
+import { cborLimitRules, defaultCbor } from "../codecs/cbor-codec.js";
 import type { Codec } from "../codecs/codec.js";
 import { applyCodecLimits, type CodecLimits } from "../codecs/service-codec.js";
 import type { MessageType, MethodKind, Service } from "./define-service.js";
@@ -17,6 +17,8 @@ export interface CompiledMethod {
   /** The name on the wire. */
   readonly name: string;
   readonly kind: MethodKind;
+  readonly hasOneRequest: boolean;
+  readonly hasOneResponse: boolean;
   readonly idempotent: boolean;
   readonly cancelOnClose: boolean;
   readonly codecs: { readonly request: Codec<unknown>; readonly response: Codec<unknown> };
@@ -24,14 +26,13 @@ export interface CompiledMethod {
   readonly validateResponse: Validator | null;
 }
 
-const cbor = cborCodec<unknown>();
 const aService = rule("the result of defineService()", (value) =>
   anObject.accepts((value as Service | null)?.methods),
 );
 
 // Test for a schema first: zod schemas also have `encode` and `decode`.
 const selectCodec = (type: MessageType | undefined): Codec<unknown> =>
-  type === undefined || isStandardSchema(type) ? cbor : type;
+  type === undefined || isStandardSchema(type) ? defaultCbor : type;
 
 /**
  * @param call - The public function, for error messages.
@@ -48,14 +49,17 @@ export function compileService(
   return Object.entries(service.methods).map(([key, method]) => {
     const { kind, request, response, idempotent = false, cancelOnClose = false } = method;
     const name = `${service.name}.${key}`;
+    const hasOneRequest = kind === "unary" || kind === "serverStream";
     // A single request is validated before its handler runs, so an invalid one has no effect. The
     // handler of a request stream may have acted on earlier messages, so its outcome is unknown.
-    const outcome = kind === "unary" || kind === "serverStream" ? "failed" : "unknown";
+    const outcome = hasOneRequest ? "failed" : "unknown";
     const responseCodec = applyCodecLimits(selectCodec(response), owner, limits);
     return {
       key,
       name,
       kind,
+      hasOneRequest,
+      hasOneResponse: kind === "unary" || kind === "clientStream",
       idempotent,
       cancelOnClose,
       codecs: {

@@ -20,6 +20,7 @@ import type { Received, Sent, Service, ServiceMethod } from "./define-service.js
 import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.js";
 import { readOnce } from "./read-once.js";
 import { validateRequests, validateResponses } from "./schema.js";
+import { done, type Messages, toIterable } from "./wrap-stream.js";
 
 /** The handler of one method. Write an `async function*` to return a stream. */
 export type MethodHandler<Method> =
@@ -51,7 +52,6 @@ type Handler<Request = unknown, Result = unknown> = (
   request: Request,
   context: RpcContext,
 ) => Result;
-type Messages = AsyncIterable<unknown>;
 
 /**
  * Adds a service to an existing router, such as that of a server from `serve()`.
@@ -83,11 +83,7 @@ function registerMethod(
   chain: InterceptorChain,
 ): void {
   const { name, kind, codecs, cancelOnClose, validateResponse } = method;
-  const guarded: Handler =
-    kind === "clientStream" || kind === "bidiStream"
-      ? (requests, context) => handler(readOnce(`${name}()`, requests as Messages), context)
-      : handler;
-  const validated = withRequestSchema(method, guarded);
+  const validated = withRequestChecks(method, handler);
   const checked: Handler =
     validateResponse === null
       ? validated
@@ -96,15 +92,12 @@ function registerMethod(
     chain.active
       ? chain.run(describeCall(method, context), () => checked(request, context))
       : checked(request, context);
-  if (kind === "unary") {
-    router.handle(defineMethod(name, codecs), respond);
-  } else if (kind === "clientStream") {
-    router.handleStream(
-      defineStream(name, { ...codecs, cancelOnClose }),
-      async function* (requests, context) {
-        yield respond(requests, context);
-      },
-    );
+  if (kind === "unary") return router.handle(defineMethod(name, codecs), respond);
+  const stream = defineStream(name, { ...codecs, cancelOnClose });
+  if (kind === "clientStream") {
+    router.handleStream(stream, async function* (requests, context) {
+      yield respond(requests, context);
+    });
   } else {
     const start: Handler<Messages> =
       kind === "bidiStream"
@@ -114,7 +107,7 @@ function registerMethod(
       const responses = deferStream(name, () => start(requests, context));
       return validateResponse === null ? responses : validateResponses(responses, validateResponse);
     };
-    router.handleStream(defineStream(name, { ...codecs, cancelOnClose }), (requests, context) =>
+    router.handleStream(stream, (requests, context) =>
       chain.active
         ? chain.stream(describeCall(method, context), () => open(requests, context))
         : open(requests, context),
@@ -122,11 +115,15 @@ function registerMethod(
   }
 }
 
-function withRequestSchema({ kind, validateRequest }: CompiledMethod, handler: Handler): Handler {
+function withRequestChecks(method: CompiledMethod, handler: Handler): Handler {
+  const { name, hasOneRequest, validateRequest } = method;
+  if (!hasOneRequest)
+    return (requests, context) => {
+      const messages = requests as Messages;
+      const valid = validateRequest ? validateRequests(messages, validateRequest) : messages;
+      return handler(readOnce(`${name}()`, valid), context);
+    };
   if (validateRequest === null) return handler;
-  if (kind === "clientStream" || kind === "bidiStream")
-    return (requests, context) =>
-      handler(validateRequests(requests as Messages, validateRequest), context);
   return (request, context) => {
     const valid = validateRequest(request);
     return isThenable(valid)
@@ -158,7 +155,6 @@ async function readRequest(method: string, requests: Messages): Promise<unknown>
 function deferStream(method: string, open: () => unknown): Messages {
   let iterator: AsyncIterator<unknown> | undefined;
   let isClosed = false;
-  const done = { done: true, value: undefined } as const;
   const attach = (responses: unknown): Promise<IteratorResult<unknown>> => {
     // Every reader awaits the results, so a synchronous iterator serves as well.
     iterator = iterateMessages(
@@ -173,7 +169,5 @@ function deferStream(method: string, open: () => unknown): Messages {
     await iterator?.return?.();
     return done;
   };
-  return {
-    [Symbol.asyncIterator]: () => ({ next: () => iterator?.next() ?? start(), return: close }),
-  };
+  return toIterable(() => iterator?.next() ?? start(), close);
 }

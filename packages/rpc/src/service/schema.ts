@@ -11,7 +11,7 @@ import type { Codec } from "../codecs/codec.js";
 import { isSizeError } from "../codecs/size-error.js";
 import { InvalidResponseError } from "../connection/handler-failure.js";
 import { RpcError } from "../errors.js";
-import { wrapStream } from "./wrap-stream.js";
+import { type Messages, toIterable, wrapStream } from "./wrap-stream.js";
 
 /** Returns the validated value. The result is a promise only if the schema is asynchronous. */
 export type Validator = (value: unknown) => unknown;
@@ -64,26 +64,17 @@ function createValidator(
  * Validates each request of a stream as it is read. A generator would end at the first invalid one,
  * so a handler that catches the error and reads on would take the rest for missing.
  */
-export function validateRequests(
-  requests: AsyncIterable<unknown>,
-  validate: Validator,
-): AsyncIterable<unknown> {
+export function validateRequests(requests: Messages, validate: Validator): Messages {
   const source = requests[Symbol.asyncIterator]();
-  const iterator: AsyncIterator<unknown> = {
-    async next() {
-      const step = await source.next();
-      return step.done ? step : { done: false, value: await validate(step.value) };
-    },
-    return: async () => source.return?.() ?? { done: true, value: undefined },
+  const next = async (): Promise<IteratorResult<unknown>> => {
+    const step = await source.next();
+    return step.done ? step : { done: false, value: await validate(step.value) };
   };
-  return { [Symbol.asyncIterator]: () => iterator };
+  return toIterable(next, () => source.return?.());
 }
 
 /** Validates each response of a stream as it is read, and closes the stream at an invalid one. */
-export function validateResponses(
-  messages: AsyncIterable<unknown>,
-  validate: Validator,
-): AsyncIterable<unknown> {
+export function validateResponses(messages: Messages, validate: Validator): Messages {
   return wrapStream(async function* (link) {
     for await (const message of link(() => messages)) yield validate(message);
   });

@@ -1,6 +1,23 @@
-type Messages = AsyncIterable<unknown>;
+export type Messages = AsyncIterable<unknown>;
 
-const done = { done: true, value: undefined } as const;
+export const done = { done: true, value: undefined } as const;
+
+/** Creates a stream from its two operations. Its `return()` waits for `close`. */
+export function toIterable(
+  next: () => Promise<IteratorResult<unknown>>,
+  close: () => unknown,
+): AsyncIterableIterator<unknown> {
+  return {
+    next,
+    async return() {
+      await close();
+      return done;
+    },
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
+}
 
 /**
  * Runs a generator that reads one source, and passes `return()` to that source immediately. A
@@ -25,20 +42,17 @@ export function wrapStream(
   const generator = generate((open) => {
     if (closed === undefined) source = open()[Symbol.asyncIterator]();
     const next = () => closed ?? (source as AsyncIterator<unknown>).next();
-    return { [Symbol.asyncIterator]: () => ({ next, return: close }) };
+    return toIterable(next, close);
   });
-  return {
-    next: () => generator.next(),
-    async return() {
+  return toIterable(
+    () => generator.next(),
+    async () => {
       // Closing the source ends a pending `next()`, so that the generator can return. The second
       // `close()` returns the same promise, and so reports the error that is ignored here.
       close().catch(() => undefined);
       onReturn?.();
       await generator.return();
-      return close();
+      await close();
     },
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-  };
+  );
 }

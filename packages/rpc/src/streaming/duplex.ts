@@ -23,9 +23,9 @@ export class Duplex<Sent = unknown, Received = unknown> {
   readonly #isServer: boolean;
 
   constructor(link: SenderLink & ReceiverLink, sent: Codec<Sent>, received: Codec<Received>) {
-    this.#isServer = link.uploads === null;
+    this.#isServer = link.server !== undefined;
     this.sender = new MessageSender(link, sent);
-    this.receiver = new MessageReceiver(link, received, this.#isServer);
+    this.receiver = new MessageReceiver(link, received);
   }
 
   /** Handles a MESSAGE, BATCH, CREDIT or END frame whose body is `bytes[start, end)`. */

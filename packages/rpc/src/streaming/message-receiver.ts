@@ -1,22 +1,19 @@
 import { readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
-import { PlainFrame } from "../frames/frame-encoder.js";
-import {
-  encodeCredit,
-  frameCostBytes,
-  frameTypes,
-  lengthBytes,
-  streamWindowBytes,
-} from "../frames/frame-format.js";
+import { createCreditFrame, type PlainFrame } from "../frames/frame-encoder.js";
+import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.js";
 
 /** Connects a {@link MessageReceiver} to its call. */
 export interface ReceiverLink {
   readonly callId: number;
-  send(frame: PlainFrame): void;
-  /** Reports a change of the buffered bytes. */
-  hold(bytes: number): void;
-  /** Whether this is a server that runs many calls. */
-  isCrowded(): boolean;
+  readonly frames: { send(frame: PlainFrame): void };
+  /** Only a server counts unread messages against a memory budget. */
+  readonly server?: {
+    /** Reports a change of the buffered bytes. */
+    hold(bytes: number): void;
+    /** Whether it runs many calls. */
+    isCrowded(): boolean;
+  };
   /** Ends the call because a message could not be decoded, and returns the reader's error. */
   onUndecodable(cause: unknown): Error;
 }
@@ -55,14 +52,12 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   #credit = streamWindowBytes;
   #consumed = 0;
   #isEnded = false;
-  readonly #isServer: boolean;
   /** The state of {@link reportDemand} for the peer's next frame. */
   #demand: "unrequested" | "requested" | "reported" = "unrequested";
   /** Thrown once, after the buffered messages. */
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(link: ReceiverLink, codec: Codec<Message>, isServer: boolean) {
-    this.#isServer = isServer;
+  constructor(link: ReceiverLink, codec: Codec<Message>) {
     this.#link = link;
     this.#codec = codec;
   }
@@ -160,8 +155,8 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     this.#hold(-cost);
     this.#consumed += cost;
     // A caller that has sent its last message still needs the credit for its `UploadBudget`.
-    if (this.#isEnded && !this.#isServer) return;
-    const isIdle = this.#frames.length === 0 && this.#link.isCrowded();
+    if (this.#isEnded && this.#link.server === undefined) return;
+    const isIdle = this.#frames.length === 0 && this.#link.server?.isCrowded();
     if (this.#consumed >= (isIdle ? idleCreditStepBytes : creditStepBytes)) this.#returnCredit();
   }
 
@@ -172,14 +167,12 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   }
 
   #sendCredit(bytes: number): void {
-    const payload = encodeCredit(bytes);
-    const { callId } = this.#link;
-    this.#link.send(new PlainFrame({ frameType: frameTypes.credit, callId, payload }));
+    this.#link.frames.send(createCreditFrame(this.#link.callId, bytes));
   }
 
   #hold(bytes: number): void {
     this.heldBytes += bytes;
-    this.#link.hold(bytes);
+    this.#link.server?.hold(bytes);
   }
 
   #serveReaders(): void {

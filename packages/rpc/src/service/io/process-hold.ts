@@ -1,9 +1,7 @@
-import { onAbort } from "@octopii/common";
+import { maxTimerMs, onAbort } from "@octopii/common";
 
 type Messages = AsyncIterableIterator<unknown>;
 type Caller = (request: unknown, options?: { signal?: AbortSignal }) => Promise<unknown> | Messages;
-
-const maxDelayMs = 2 ** 31 - 1;
 
 /**
  * Keeps the process alive while a client's calls run.
@@ -86,7 +84,7 @@ export class ProcessHold {
   #acquire(): void {
     this.#running += 1;
     if (this.#isClosed) return;
-    this.#timer ??= setInterval(() => undefined, maxDelayMs);
+    this.#timer ??= setInterval(() => undefined, maxTimerMs);
     this.#timer.ref();
   }
 
