@@ -72,17 +72,13 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   readonly #work = new PendingWork();
   #closing: Promise<CloseSummary> | null = null;
   #isClosed = false;
-  #isOwnerClosing = false;
+  isOwnerClosing = false;
 
   constructor(name: string, deps: TaskGroupDependencies) {
     this.name = name;
     this.#deps = deps;
     this.clock = deps.clock;
     this.scheduler = new TaskGroupScheduler(deps.scheduler);
-  }
-
-  get isOwnerClosing(): boolean {
-    return this.#isOwnerClosing;
   }
 
   get taskCount(): number {
@@ -108,13 +104,10 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
       onClose = "join",
     } = options;
     this.#admit(name);
-    const task = new FunctionTask<Value>(
-      { name, policy: onError, onClose, signal, scheduler: this.scheduler },
-      this,
-    );
+    const task = new FunctionTask<Value>(name, onError, onClose, this);
     this.#tasks.add(task);
     this.#work.begin();
-    task.start(run);
+    task.start(run, signal);
     return task;
   }
 
@@ -153,7 +146,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
    * locked. Never rejects.
    */
   async closeOwner(close: () => Promise<unknown>): Promise<void> {
-    this.#isOwnerClosing = true;
+    this.isOwnerClosing = true;
     try {
       await close();
     } catch (error) {
@@ -162,7 +155,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
         "Failed to close the owner of a task group",
       );
     }
-    this.#isOwnerClosing = false;
+    this.isOwnerClosing = false;
     if (this.#isClosed) this.scheduler.close();
   }
 
@@ -213,7 +206,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     const abandoned = [...this.#tasks];
     for (const task of abandoned) this.#abandon(task);
     this.#isClosed = true;
-    if (!this.#isOwnerClosing) this.scheduler.close();
+    if (!this.isOwnerClosing) this.scheduler.close();
     this.#deps.forget(this);
     return { cancelled, abandoned: abandoned.map(({ name }) => name) };
   }
@@ -270,8 +263,9 @@ const noopTimer: Timer = { cancel: () => undefined };
  */
 class TaskGroupScheduler implements Scheduler {
   readonly #base: Scheduler;
-  readonly #timers = new Set<GroupTimer>();
-  #turns = 0;
+  readonly #timers = new Set<Timer>();
+  /** The total number of `nextTurn` calls. */
+  turns = 0;
   #closed = false;
 
   constructor(base: Scheduler) {
@@ -287,46 +281,29 @@ class TaskGroupScheduler implements Scheduler {
     return this.#timers.size;
   }
 
-  /** The total number of `nextTurn` calls. */
-  get turns(): number {
-    return this.#turns;
-  }
-
   setTimer(delayMs: number, callback: () => void): Timer {
     if (this.#closed) return noopTimer;
-    const timer = new GroupTimer(this.#timers, callback);
-    timer.inner = this.#base.setTimer(delayMs, timer.fire);
+    const inner = this.#base.setTimer(delayMs, () => {
+      this.#timers.delete(timer);
+      callback();
+    });
+    const timer: Timer = {
+      cancel: () => {
+        this.#timers.delete(timer);
+        inner.cancel();
+      },
+    };
     this.#timers.add(timer);
     return timer;
   }
 
   nextTurn(callback: () => void): void {
-    this.#turns += 1;
+    this.turns += 1;
     this.#base.nextTurn(callback);
   }
 
   close(): void {
     this.#closed = true;
     for (const timer of [...this.#timers]) timer.cancel();
-  }
-}
-
-class GroupTimer implements Timer {
-  inner: Timer = noopTimer;
-  readonly #all: Set<GroupTimer>;
-  readonly #callback: () => void;
-  readonly fire = (): void => {
-    this.#all.delete(this);
-    this.#callback();
-  };
-
-  constructor(all: Set<GroupTimer>, callback: () => void) {
-    this.#all = all;
-    this.#callback = callback;
-  }
-
-  cancel(): void {
-    this.#all.delete(this);
-    this.inner.cancel();
   }
 }

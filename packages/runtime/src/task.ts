@@ -63,18 +63,10 @@ export interface Task<Value> {
 
 /** Notified once when a task ends, unless it was abandoned. */
 export interface TaskOwner {
+  readonly scheduler: Scheduler;
   settled(task: FunctionTask<unknown>): void;
   failed(task: FunctionTask<unknown>, error: unknown): void;
   timedOut(task: FunctionTask<unknown>): void;
-}
-
-/** The resolved options of a task. */
-export interface TaskSettings {
-  readonly name: string;
-  readonly policy: ErrorPolicy;
-  readonly onClose: "join" | "cancel";
-  readonly signal: AbortSignal | undefined;
-  readonly scheduler: Scheduler;
 }
 
 /**
@@ -86,8 +78,6 @@ export class FunctionTask<Value> implements Task<Value> {
   readonly policy: ErrorPolicy;
   readonly onClose: "join" | "cancel";
   readonly #owner: TaskOwner;
-  readonly #scheduler: Scheduler;
-  readonly #outerSignal: AbortSignal | undefined;
   readonly #abort = new AbortController();
   #stopListening: () => void = () => undefined;
   #status: TaskStatus = "running";
@@ -99,13 +89,11 @@ export class FunctionTask<Value> implements Task<Value> {
     this.#reject = reject;
   });
 
-  constructor(settings: TaskSettings, owner: TaskOwner) {
-    this.name = settings.name;
-    this.policy = settings.policy;
-    this.onClose = settings.onClose;
-    this.#scheduler = settings.scheduler;
+  constructor(name: string, policy: ErrorPolicy, onClose: "join" | "cancel", owner: TaskOwner) {
+    this.name = name;
+    this.policy = policy;
+    this.onClose = onClose;
     this.#owner = owner;
-    this.#outerSignal = settings.signal;
     // The error policy reports failures. An unjoined task must not cause an unhandled rejection.
     this.#settled.catch(() => undefined);
   }
@@ -118,16 +106,18 @@ export class FunctionTask<Value> implements Task<Value> {
     return this.#abort.signal.aborted;
   }
 
-  start(run: (context: TaskContext) => Value | PromiseLike<Value>): void {
+  start(
+    run: (context: TaskContext) => Value | PromiseLike<Value>,
+    outerSignal?: AbortSignal,
+  ): void {
     const { signal } = this.#abort;
-    if (this.#outerSignal?.aborted === true)
-      return this.#cancelBeforeStart(this.#outerSignal.reason);
-    this.#stopListening = onAbort(this.#outerSignal, (reason) => this.cancel(reason));
+    if (outerSignal?.aborted) return this.#cancelBeforeStart(outerSignal.reason);
+    this.#stopListening = onAbort(outerSignal, (reason) => this.cancel(reason));
     const context = {
       name: this.name,
       signal,
       sleep: async (delayMs: number) => {
-        await sleep(this.#scheduler, delayMs, signal);
+        await sleep(this.#owner.scheduler, delayMs, signal);
         signal.throwIfAborted();
       },
     };
@@ -144,7 +134,7 @@ export class FunctionTask<Value> implements Task<Value> {
   }
 
   cancel(reason?: unknown): void {
-    if (this.#status === "running" && !this.#abort.signal.aborted) this.#abort.abort(reason);
+    if (this.#status === "running") this.#abort.abort(reason);
   }
 
   /** Stops waiting for the task. `join` rejects with an unknown outcome. */
