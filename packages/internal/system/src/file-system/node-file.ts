@@ -10,7 +10,6 @@ import {
   futimes,
   open,
   read,
-  type Stats,
   write,
   writev,
 } from "node:fs";
@@ -24,7 +23,7 @@ import { callAsync, createSystemError } from "./callbacks.js";
  * On other platforms `O_DSYNC` is missing or does not reach the drive, so an fsync follows each
  * write.
  */
-export const supportsDsync: boolean = process.platform === "linux";
+const supportsDsync: boolean = process.platform === "linux";
 
 /** The number of buffers that one `writev` accepts (`IOV_MAX` on Linux and macOS). */
 const maxVectors = 1024;
@@ -54,17 +53,59 @@ export const accessFlags: Readonly<Record<OpenOptions["mode"], number>> = {
 };
 
 /** The additional `open(2)` flags for `durableWrites`. */
-export const durableFlags: number = supportsDsync ? constants.O_DSYNC : 0;
+const durableFlags: number = supportsDsync ? constants.O_DSYNC : 0;
+
+export type Done<Value = void> = (error: Error | null, value?: Value) => void;
+
+/** The system calls of a file, in the callback form of `node:fs`. */
+export interface FileCalls {
+  open(path: string, flags: number, mode: number, done: Done<number>): void;
+  write(
+    fd: number,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    position: number,
+    done: Done<number>,
+  ): void;
+  writev(fd: number, buffers: readonly Uint8Array[], position: number, done: Done<number>): void;
+  read: FileCalls["write"];
+  fsync(fd: number, done: Done): void;
+  fdatasync: FileCalls["fsync"];
+  close: FileCalls["fsync"];
+  ftruncate(fd: number, size: number, done: Done): void;
+  fchmod(fd: number, mode: number, done: Done): void;
+  futimes(fd: number, accessedAt: Date, modifiedAt: string, done: Done): void;
+  fstat(fd: number, options: { bigint: true }, done: Done<BigIntStats>): void;
+}
+
+const poolCalls: FileCalls = {
+  open,
+  write,
+  writev,
+  read,
+  fsync,
+  fdatasync,
+  close,
+  ftruncate,
+  fchmod,
+  futimes,
+  fstat,
+};
 
 /** Implements `FileSystem.open()`. */
-export async function openNodeFile(path: string, options: OpenOptions): Promise<File> {
+export async function openNodeFile(
+  path: string,
+  options: OpenOptions,
+  calls: FileCalls = poolCalls,
+): Promise<File> {
   const durable = options.durableWrites === true && options.mode !== "read";
   const flags = accessFlags[options.mode] | (durable ? durableFlags : 0);
   const descriptor = await callAsync<number>((done) =>
-    open(path, flags, options.permissions ?? 0o644, done),
+    calls.open(path, flags, options.permissions ?? 0o644, done),
   );
   if (!durable && options.mode !== "read") bufferedFiles.add(descriptor);
-  return new NodeFile(path, descriptor, durable && !supportsDsync);
+  return new NodeFile(calls, path, descriptor, durable && !supportsDsync);
 }
 
 /** Returns `buffers` without its first `written` bytes. */
@@ -81,7 +122,7 @@ export function skipBytes(buffers: readonly Uint8Array[], written: number): Uint
 }
 
 /** Creates the error for a write that succeeds with zero bytes. Retrying it could loop forever. */
-export function createZeroWriteError(path: string): NodeJS.ErrnoException {
+function createZeroWriteError(path: string): NodeJS.ErrnoException {
   return createSystemError(
     "EIO",
     `a write to ${path} wrote 0 bytes. Check the disk and its free space.`,
@@ -92,12 +133,14 @@ export function createZeroWriteError(path: string): NodeJS.ErrnoException {
  * Node.js ignores a non-integer position and writes at the current offset, which would overwrite
  * data.
  */
-export function checkPosition(position: number): void {
+function checkPosition(position: number): void {
   if (!Number.isSafeInteger(position) || position < 0)
     throw new RangeError(`File position must be a non-negative integer, not ${position}.`);
 }
 
-class NodeFile implements File {
+/** An open file descriptor. */
+export class NodeFile implements File {
+  readonly #calls: FileCalls;
   readonly #path: string;
   readonly #descriptor: number;
   readonly #syncAfterWrite: boolean;
@@ -107,7 +150,8 @@ class NodeFile implements File {
   /** The kernel reports lost writes to one fsync only, so later calls repeat its error. */
   #syncError: Error | null = null;
 
-  constructor(path: string, descriptor: number, syncAfterWrite: boolean) {
+  constructor(calls: FileCalls, path: string, descriptor: number, syncAfterWrite: boolean) {
+    this.#calls = calls;
     this.#path = path;
     this.#descriptor = descriptor;
     this.#syncAfterWrite = syncAfterWrite;
@@ -117,7 +161,7 @@ class NodeFile implements File {
     const written = trackFileCallback((done) => {
       if (this.#rejectIfClosed(done)) return;
       checkPosition(position);
-      this.#writeFrom(buffers, position, done, done);
+      this.#writeFrom(buffers, position, done);
     });
     return this.#syncAfterWrite ? written.then(() => this.sync()) : written;
   }
@@ -138,22 +182,22 @@ class NodeFile implements File {
   #writeFrom(
     buffers: readonly Uint8Array[],
     position: number,
-    resolve: () => void,
-    reject: (error: Error) => void,
+    done: (error?: Error) => void,
   ): void {
     const part = takeWritablePrefix(buffers);
     let wanted = 0;
     for (const buffer of part) wanted += buffer.length;
-    const onWritten = (error: Error | null, count: number): void => {
-      if (error !== null && error !== undefined) reject(error);
-      else if (count === 0 && wanted > 0) reject(createZeroWriteError(this.#path));
-      else if (count === wanted && part === buffers) resolve();
-      else this.#writeFrom(skipBytes(buffers, count), position + count, resolve, reject);
+    const onWritten = (error: Error | null, count = 0): void => {
+      if (error) done(error);
+      else if (count === 0 && wanted > 0) done(createZeroWriteError(this.#path));
+      else if (count === wanted && part === buffers) done();
+      else this.#writeFrom(skipBytes(buffers, count), position + count, done);
     };
     const only = part[0];
-    if (only === undefined) resolve();
-    else if (part.length === 1) write(this.#descriptor, only, 0, only.length, position, onWritten);
-    else writev(this.#descriptor, part, position, onWritten);
+    if (only === undefined) done();
+    else if (part.length === 1)
+      this.#calls.write(this.#descriptor, only, 0, only.length, position, onWritten);
+    else this.#calls.writev(this.#descriptor, part, position, onWritten);
   }
 
   read(buffer: Uint8Array, position: number): Promise<number> {
@@ -161,13 +205,13 @@ class NodeFile implements File {
       if (this.#rejectIfClosed(reject)) return;
       checkPosition(position);
       const readFrom = (filled: number): void => {
-        read(
+        this.#calls.read(
           this.#descriptor,
           buffer,
           filled,
           buffer.length - filled,
           position + filled,
-          (error, count) => {
+          (error, count = 0) => {
             if (error !== null) reject(error);
             else if (count === 0 || filled + count === buffer.length) resolve(filled + count);
             else readFrom(filled + count);
@@ -179,7 +223,7 @@ class NodeFile implements File {
   }
 
   sync(): Promise<void> {
-    const flush = this.#needsFullSync ? fsync : fdatasync;
+    const flush = this.#needsFullSync ? this.#calls.fsync : this.#calls.fdatasync;
     return this.#call((done) =>
       flush(this.#descriptor, (error) => {
         this.#syncError ??= error;
@@ -189,36 +233,40 @@ class NodeFile implements File {
   }
 
   truncate(size: number): Promise<void> {
-    return this.#call((done) => ftruncate(this.#descriptor, size, done));
+    return this.#call((done) => this.#calls.ftruncate(this.#descriptor, size, done));
   }
 
   async size(): Promise<number> {
-    return (await this.#call<Stats>((done) => fstat(this.#descriptor, done))).size;
+    return Number((await this.#stat()).size);
   }
 
   async stat(): Promise<FileStats> {
-    const stats = await this.#call<BigIntStats>((done) =>
-      fstat(this.#descriptor, { bigint: true }, done),
-    );
+    const stats = await this.#stat();
     await waitForNextTimestamp(stats);
     return toFileStats(stats);
+  }
+
+  #stat(): Promise<BigIntStats> {
+    return this.#call((done) => this.#calls.fstat(this.#descriptor, { bigint: true }, done));
   }
 
   async setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
     this.#needsFullSync = true;
 
     if (permissions !== undefined)
-      await this.#call((done) => fchmod(this.#descriptor, permissions & 0o777, done));
+      await this.#call((done) => this.#calls.fchmod(this.#descriptor, permissions & 0o777, done));
     if (modifiedAtMs !== undefined)
       await this.#call((done) =>
-        futimes(this.#descriptor, new Date(), toUnixTime(modifiedAtMs), done),
+        this.#calls.futimes(this.#descriptor, new Date(), toUnixTime(modifiedAtMs), done),
       );
   }
 
   close(): Promise<void> {
     if (this.#closed !== null) return this.#closed;
     bufferedFiles.delete(this.#descriptor);
-    this.#closed = trackFileOperation(() => callAsync((done) => close(this.#descriptor, done)));
+    this.#closed = trackFileOperation(() =>
+      callAsync((done) => this.#calls.close(this.#descriptor, done)),
+    );
     return this.#closed;
   }
 }
