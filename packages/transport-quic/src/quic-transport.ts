@@ -66,8 +66,6 @@ class QuicTransport
   readonly #links = new LocalLinks(this.context.clock);
   /** Dial-only sockets that are being opened, by IP family. Concurrent dials share one. */
   readonly #opening = new Map<4 | 6, Promise<Endpoint>>();
-  /** All sockets that are being opened. */
-  readonly #pending = new Set<Promise<Endpoint>>();
   /** Unused sockets, and the timers that will close them. */
   readonly #lingering = new Map<Endpoint, Timer>();
   #engine: Promise<EngineContext> | null = null;
@@ -99,7 +97,7 @@ class QuicTransport
       const kept = [...this.#endpoints].find(
         (one) => one.isBoundTo(local.host, port) && !one.isListening,
       );
-      return kept ?? this.#openEndpoint(local, port);
+      return kept ?? this.trackOpening(this.#open(local, port));
     });
     this.checkOpen();
     endpoint.listen(options.onConnection);
@@ -144,7 +142,7 @@ class QuicTransport
   protected async closeSockets(): Promise<void> {
     for (const timer of this.#lingering.values()) timer.cancel();
     this.#lingering.clear();
-    await Promise.allSettled(this.#pending);
+    await Promise.allSettled(this.openings);
     await Promise.all(Array.from(this.#endpoints, (endpoint) => endpoint.close()));
     this.#endpoints.clear();
   }
@@ -218,18 +216,11 @@ class QuicTransport
     const opening = this.#opening.get(remote.family);
     if (opening !== undefined) return opening;
     const wildcard = { host: remote.family === 6 ? "::" : "0.0.0.0", family: remote.family };
-    const opened = this.#openEndpoint(wildcard, 0).finally(() =>
+    const opened = this.trackOpening(this.#open(wildcard, 0)).finally(() =>
       this.#opening.delete(remote.family),
     );
     this.#opening.set(remote.family, opened);
     return opened;
-  }
-
-  /** Opens a socket. {@link close} waits for it. */
-  #openEndpoint(resolved: ResolvedHost, port: number): Promise<Endpoint> {
-    const opening = this.#open(resolved, port).finally(() => this.#pending.delete(opening));
-    this.#pending.add(opening);
-    return opening;
   }
 
   async #open({ host, family }: ResolvedHost, port: number): Promise<Endpoint> {

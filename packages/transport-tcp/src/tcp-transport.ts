@@ -50,8 +50,6 @@ export class TcpTransport
   readonly rejections: RejectionLog;
   readonly #sockets: TlsSockets;
   readonly #servers = new Set<TlsServer>();
-  /** Servers that are being opened. */
-  readonly #binding = new Set<Promise<TlsServer>>();
   /** Every connection, with the dial or listener that created it. */
   readonly #connections = new Map<TcpConnection, Dial<TcpConnection> | ListenerState>();
   #outgoingCount = 0;
@@ -76,7 +74,7 @@ export class TcpTransport
       onConnection: options.onConnection,
     };
     const server = await this.bind(options.address, ({ host }, port) =>
-      this.#register(this.#openServer(host, port, listener)),
+      this.trackOpening(this.#openServer(host, port, listener)),
     );
     return {
       address: formatAddress(server.host, server.port),
@@ -90,27 +88,6 @@ export class TcpTransport
     };
   }
 
-  /**
-   * Registers a server once it is bound. If the transport has been closed by then, closes the
-   * server, and `close()` waits for that.
-   */
-  async #register(binding: Promise<TlsServer>): Promise<TlsServer> {
-    const registered = binding.then(async (server) => {
-      if (!this.isClosed) {
-        this.#servers.add(server);
-        return server;
-      }
-      await server.close();
-      throw this.createClosedError();
-    });
-    this.#binding.add(registered);
-    try {
-      return await registered;
-    } finally {
-      this.#binding.delete(registered);
-    }
-  }
-
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     this.checkOpen();
     this.#tlsContext = this.#createTlsContext(credentials);
@@ -121,7 +98,7 @@ export class TcpTransport
     const closed = [...this.#servers].map((server) => server.close());
     for (const connection of this.#connections.keys()) connection.closeWith(closes.transportClosed);
     await Promise.all(closed);
-    await Promise.allSettled(this.#binding);
+    await Promise.allSettled(this.openings);
     if (this.#connections.size === 0) return;
     await new Promise<void>((resolve) => {
       this.#onIdle = resolve;
@@ -152,11 +129,17 @@ export class TcpTransport
   async #openServer(host: string, port: number, listener: ListenerState): Promise<TlsServer> {
     const onSocket = (socket: TlsSocket): void => this.#accept(socket, listener);
     const context = (): TlsContext => this.#getTlsContext();
-    try {
-      return await this.#sockets.listen({ host, port, context, onSocket });
-    } catch (cause) {
-      throw this.createBindError(host, port, cause);
+    const server = await this.#sockets
+      .listen({ host, port, context, onSocket })
+      .catch((cause: unknown) => {
+        throw this.createBindError(host, port, cause);
+      });
+    if (this.isClosed) {
+      await server.close();
+      throw this.createClosedError();
     }
+    this.#servers.add(server);
+    return server;
   }
 
   #accept(socket: TlsSocket, listener: ListenerState): void {

@@ -44,6 +44,8 @@ const maxSocketPathBytes = 103;
 /** Implements `connect()` and `close()` for both transports. Subclasses manage the sockets. */
 export abstract class BaseTransport<Config extends TlsTransportConfig, C extends BaseConnection> {
   readonly context: TransportContext<Config>;
+  /** The sockets that are being opened. `closeSockets` waits for them. */
+  protected readonly openings: Set<Promise<unknown>> = new Set();
   readonly #dials = new Set<Dial<C>>();
   readonly #resolveHost: ResolveHost;
   /** Retries share a pending lookup instead of queueing behind it. */
@@ -130,8 +132,9 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     const remotes = await this.#resolve(host);
     dial.isResolving = false;
     dial.tryEach(remotes, async (remote) => {
-      this.#checkDialable(dial.address, remote.host);
-      await this.startAttempt(dial, remote, port);
+      if (!isWildcard(remote.host)) return this.startAttempt(dial, remote, port);
+      const message = `Cannot connect to the wildcard address '${dial.address}'. Use the address of a specific interface.`;
+      throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message);
     });
   }
 
@@ -163,6 +166,12 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
       }
     }
     throw failure;
+  }
+
+  /** Keeps `opening` in {@link openings} until it settles. */
+  protected trackOpening<T>(opening: Promise<T>): Promise<T> {
+    this.openings.add(opening);
+    return opening.finally(() => this.openings.delete(opening));
   }
 
   async #resolve(host: string): ReturnType<ResolveHost> {
@@ -213,13 +222,6 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   /** @throws `CLOSED` after {@link close}. */
   protected checkOpen(): void {
     if (this.isClosed) throw this.createClosedError();
-  }
-
-  /** @throws `INVALID_CONFIGURATION` if `host`, the host of `address`, is a wildcard. */
-  #checkDialable(address: string, host: string): void {
-    if (!isWildcard(host)) return;
-    const message = `Cannot connect to the wildcard address '${address}'. Use the address of a specific interface.`;
-    throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message);
   }
 
   /**

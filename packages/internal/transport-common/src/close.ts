@@ -42,14 +42,26 @@ export function toRemoteClose(code: number, reason: string): ConnectionClose {
   return { by: isDeliberate ? "remote" : "error", code, reason };
 }
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
 /** Truncates `reason` to {@link maxReasonBytes} without splitting a character. */
 export function truncateReason(reason: string): string {
-  const bytes = encoder.encode(reason);
-  if (bytes.length <= maxReasonBytes) return reason;
-  let end = maxReasonBytes;
-  while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
-  return decoder.decode(bytes.subarray(0, end));
+  // `encodeInto` writes only whole characters.
+  return reason.slice(0, new TextEncoder().encodeInto(reason, new Uint8Array(maxReasonBytes)).read);
 }
+
+/** Closes that either transport can initiate. */
+export const closes: Readonly<
+  Record<"transportClosed" | "dialAborted" | "idleTimeout" | "handshakeTimeout", ConnectionClose>
+> = {
+  transportClosed: {
+    by: "local",
+    code: transportCodes.transportClosed,
+    reason: "transport closed",
+  },
+  dialAborted: { by: "local", code: transportCodes.transportClosed, reason: "dial aborted" },
+  idleTimeout: { by: "timeout", code: transportCodes.idleTimeout, reason: "idle timeout" },
+  handshakeTimeout: {
+    by: "timeout",
+    code: transportCodes.idleTimeout,
+    reason: "handshake timeout",
+  },
+};

@@ -1,4 +1,4 @@
-import { HappyEyeballs, TransportError } from "@octopii/common";
+import { HappyEyeballs, onAbort, TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -7,8 +7,7 @@ import type {
   Timer,
 } from "@octopii/interfaces";
 import type { BaseConnection } from "./base-connection.js";
-import { transportCodes } from "./close.js";
-import { closes } from "./closes.js";
+import { closes, transportCodes } from "./close.js";
 import type { TransportContext } from "./context.js";
 
 /**
@@ -23,7 +22,7 @@ export class Dial<C extends BaseConnection> {
   isResolving = false;
   readonly #context: TransportContext;
   readonly #timer: Timer;
-  readonly #signal: AbortSignal | undefined;
+  readonly #stopListening: () => void;
   readonly #onSettled: () => void;
   #resolve: (connection: Connection) => void = () => undefined;
   #reject: (error: unknown) => void = () => undefined;
@@ -40,14 +39,13 @@ export class Dial<C extends BaseConnection> {
   ) {
     this.address = address;
     this.#context = context;
-    this.#signal = signal;
     this.#onSettled = onSettled;
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
     });
     this.#timer = context.scheduler.setTimer(timeoutMs, () => this.#onTimeout(timeoutMs));
-    signal?.addEventListener("abort", this.#onAbort);
+    this.#stopListening = onAbort(signal, (reason) => this.fail(reason));
   }
 
   /**
@@ -110,15 +108,11 @@ export class Dial<C extends BaseConnection> {
     this.fail(new TransportError("OCTOPII_TRANSPORT_UNREACHABLE", message, options));
   }
 
-  readonly #onAbort = (): void => {
-    this.fail(this.#signal?.reason);
-  };
-
   #settle(winner: C | null): void {
     this.isSettled = true;
     this.#timer.cancel();
     this.#race?.stop();
-    this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.#stopListening();
     this.#onSettled();
     for (const attempt of this.#attempts)
       if (attempt !== winner) attempt.closeWith(closes.dialAborted);

@@ -19,6 +19,7 @@ export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-t
 export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.js";
 export { callIdentify } from "./call-identify.js";
 export {
+  closes,
   maxApplicationCode,
   maxReasonBytes,
   toRemoteClose,
@@ -26,7 +27,6 @@ export {
   truncateReason,
   validateApplicationCode,
 } from "./close.js";
-export { closes } from "./closes.js";
 export type { TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";

@@ -27,10 +27,19 @@ const quietMs = 75;
  */
 export class ConnectionTimers {
   readonly #clock: Clock;
-  readonly #timer: EarliestTimer;
+  readonly #scheduler: Scheduler;
+  readonly #onTimer: (isDue: boolean) => void;
   readonly #keepAliveMs: number;
   readonly #idleTimeoutMs: number;
   readonly #handshakeDeadline: number;
+  /**
+   * One timer for deadlines that move with every packet. It is rescheduled only for an earlier
+   * deadline, so it can fire early. It then sets itself again, and `isDue` is false.
+   */
+  #timer: Timer | null = null;
+  #dueAt = 0;
+  #firesAt = 0;
+  #firedAt = Number.NEGATIVE_INFINITY;
   #lastActivityAt: number;
   /** Whether a datagram has arrived since `#lastActivityAt` was updated. */
   #hasActivity = false;
@@ -50,7 +59,8 @@ export class ConnectionTimers {
     onTimer: (isDue: boolean) => void,
   ) {
     this.#clock = clock;
-    this.#timer = new EarliestTimer(clock, scheduler, onTimer);
+    this.#scheduler = scheduler;
+    this.#onTimer = onTimer;
     const now = clock.now();
     // The dialer's keep-alive comes first, so that only one side of an idle connection sends any.
     this.#keepAliveMs = config.idleTimeoutMs * (accepted ? 0.6 : 0.5);
@@ -90,10 +100,29 @@ export class ConnectionTimers {
     // In a quiet exchange (see `quietMs`), cancel the timer so that it moves to the later deadline.
     // Regular heartbeats could postpone it forever, but it also rechecks the peer's certificate. It
     // is therefore moved only if it has fired recently.
-    if (now < this.#quietUntil && now - this.#timer.firedAt < this.#idleTimeoutMs / 10)
-      this.#timer.cancel();
-    this.#timer.setBy(Math.min(engineAt, own, this.#ackAt), now);
+    if (now < this.#quietUntil && now - this.#firedAt < this.#idleTimeoutMs / 10) this.cancel();
+    this.#dueAt = Math.min(engineAt, own, this.#ackAt);
+    this.#arm(now);
   }
+
+  /** Makes the timer fire no later than `#dueAt`. Infinity sets no timer. */
+  #arm(now: number): void {
+    const at = this.#dueAt;
+    if (this.#timer !== null && this.#firesAt <= at) return;
+    this.cancel();
+    if (at === Number.POSITIVE_INFINITY) return;
+    this.#firesAt = at;
+    this.#timer = this.#scheduler.setTimer(Math.max(0, Math.ceil(at - now)), this.#fire);
+  }
+
+  readonly #fire = (): void => {
+    this.#timer = null;
+    this.#firedAt = this.#clock.now();
+    // Node.js counts whole milliseconds, so its timers can fire up to one early.
+    const isDue = this.#dueAt - this.#firedAt < 1;
+    if (!isDue) this.#arm(this.#firedAt);
+    this.#onTimer(isDue);
+  };
 
   /** Starts the delay of an acknowledgement, unless it is running. Returns false once it is due. */
   delayAck(): boolean {
@@ -107,7 +136,8 @@ export class ConnectionTimers {
   }
 
   cancel(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
+    this.#timer = null;
   }
 
   get isHandshakeExpired(): boolean {
@@ -157,50 +187,5 @@ export class ConnectionTimers {
   /** Whether the close timeout is running and has not expired. */
   get canDelayClose(): boolean {
     return this.#closeDeadline !== null && this.#clock.now() < this.#closeDeadline;
-  }
-}
-
-/**
- * One timer for deadlines that move with every packet. It is rescheduled only for an earlier
- * deadline, so it can fire early. It then sets itself again, and `isDue` is false.
- */
-class EarliestTimer {
-  firedAt = Number.NEGATIVE_INFINITY;
-  readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
-  readonly #onTimer: (isDue: boolean) => void;
-  #timer: Timer | null = null;
-  #firesAt = 0;
-  #dueAt = 0;
-
-  constructor(clock: Clock, scheduler: Scheduler, onTimer: (isDue: boolean) => void) {
-    this.#clock = clock;
-    this.#scheduler = scheduler;
-    this.#onTimer = onTimer;
-  }
-
-  /** Makes the timer fire no later than the clock time `at`. Infinity sets no timer. */
-  setBy(at: number, now: number): void {
-    this.#dueAt = at;
-    if (this.#timer !== null && this.#firesAt <= at) return;
-    this.cancel();
-    if (at === Number.POSITIVE_INFINITY) return;
-    this.#firesAt = at;
-    this.#timer = this.#scheduler.setTimer(Math.max(0, Math.ceil(at - now)), this.#fire);
-  }
-
-  readonly #fire = (): void => {
-    this.#timer = null;
-    const now = this.#clock.now();
-    this.firedAt = now;
-    // Node.js counts whole milliseconds, so its timers can fire up to one early.
-    const isDue = this.#dueAt - now < 1;
-    if (!isDue) this.setBy(this.#dueAt, now);
-    this.#onTimer(isDue);
-  };
-
-  cancel(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
   }
 }

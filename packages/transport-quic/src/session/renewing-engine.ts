@@ -1,6 +1,5 @@
 import {
   type EngineConnection,
-  type EngineError,
   type EngineStats,
   engineGone,
   engineNone,
@@ -20,7 +19,7 @@ import { Renewal, type RenewalSettings } from "./renewal.js";
  * packets that it has not seen because they were lost, and for those that are sent during the
  * renewal.
  */
-export class RenewingEngine implements EngineConnection {
+export class RenewingEngine {
   finished = false;
   readonly #settings: RenewalSettings;
   #writer: Generation;
@@ -36,6 +35,11 @@ export class RenewingEngine implements EngineConnection {
     this.#settings = settings;
     this.#writer = new Generation(0, first, settings.accepted);
     this.#reader = this.#writer;
+  }
+
+  /** The connection that this side writes to. Its state is that of the whole connection. */
+  get current(): EngineConnection {
+    return this.#writer.engine;
   }
 
   /** Whether data in the engine delays the new generation's data for all streams. */
@@ -213,37 +217,5 @@ export class RenewingEngine implements EngineConnection {
     let { lostBytes } = this.#past;
     for (const { engine } of this.#listGenerations()) lostBytes += engine.lostBytes();
     return lostBytes;
-  }
-
-  isEstablished(): boolean {
-    return this.#writer.engine.isEstablished();
-  }
-
-  isResumed(): boolean {
-    return this.#writer.engine.isResumed();
-  }
-
-  isDraining(): boolean {
-    return this.#writer.engine.isDraining();
-  }
-
-  isClosed(): boolean {
-    return this.#writer.engine.isClosed();
-  }
-
-  isTimedOut(): boolean {
-    return this.#writer.engine.isTimedOut();
-  }
-
-  peerChain(): readonly Uint8Array[] {
-    return this.#writer.engine.peerChain();
-  }
-
-  peerError(): EngineError | null {
-    return this.#writer.engine.peerError();
-  }
-
-  localError(): EngineError | null {
-    return this.#writer.engine.localError();
   }
 }

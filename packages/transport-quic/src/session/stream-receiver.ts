@@ -1,11 +1,13 @@
 import { concatBytes } from "@octopii/common";
 import { transportCodes } from "@octopii/transport-common";
-import { type EngineConnection, engineNone } from "../dependencies.js";
+import { engineNone } from "../dependencies.js";
 import { ControlDecoder, type ControlMessage } from "../wire/control.js";
 import { abortMark, decodePreamble, endMark, maxPreambleBytes } from "../wire/preamble.js";
 import type { QuicStream } from "./quic-stream.js";
 import { ReceiveBuffer } from "./receive-buffer.js";
-import type { StreamTable } from "./stream-table.js";
+import type { RenewingEngine } from "./renewing-engine.js";
+import type { StreamSender } from "./stream-sender.js";
+import type { PeerAbort, StreamTable } from "./stream-table.js";
 
 /** The operations that the receiver calls on its connection. */
 export interface ReceiverOwner {
@@ -13,9 +15,7 @@ export interface ReceiverOwner {
   createIncoming(unidirectional: boolean): QuicStream;
   /** Passes a stream whose preamble is complete to the application, or rejects it. */
   deliver(stream: QuicStream): void;
-  onControl(message: ControlMessage): void;
-  /** Applies a stop or reset that arrived before the stream did. */
-  applyEarlyAbort(stream: QuicStream, stop: number | undefined, reset: number | undefined): void;
+  readonly sender: StreamSender;
   /** Schedules `bufferIdleStreams` if the engine holds unread data. */
   watchUnread(): void;
   /** Closes the connection because the peer violated the protocol. */
@@ -40,12 +40,14 @@ const shared = new ReceiveBuffer();
 
 /** Reads a connection's streams from the engine and notifies the application. */
 export class StreamReceiver {
-  readonly #engine: EngineConnection;
+  /** The peer has sent its first control message, which means that it accepts this side. */
+  isConfirmed = false;
+  readonly #engine: RenewingEngine;
   readonly #table: StreamTable;
   readonly #owner: ReceiverOwner;
   readonly #control = new ControlDecoder();
 
-  constructor(engine: EngineConnection, table: StreamTable, owner: ReceiverOwner) {
+  constructor(engine: RenewingEngine, table: StreamTable, owner: ReceiverOwner) {
     this.#engine = engine;
     this.#table = table;
     this.#owner = owner;
@@ -55,18 +57,34 @@ export class StreamReceiver {
   processControl(): void {
     while (this.#engine.streamReadable(this.#table.controlIn)) {
       const length = this.#engine.streamReceive(this.#table.controlIn, scratch);
-      if (length < 0 || this.#engine.finished) {
-        this.#owner.failProtocol("the peer closed the control stream");
-        return;
-      }
+      if (length < 0 || this.#engine.finished)
+        return this.#owner.failProtocol("the peer closed the control stream");
       const problem = this.#control.push(scratch.subarray(0, length), (message) =>
-        this.#owner.onControl(message),
+        this.#onControl(message),
       );
-      if (problem !== null) {
-        this.#owner.failProtocol(problem);
-        return;
-      }
+      if (problem !== null) return this.#owner.failProtocol(problem);
     }
+  }
+
+  #onControl(message: ControlMessage): void {
+    this.isConfirmed = true;
+    if (message.type === "credit")
+      return this.#table.addCredit(message.bidirectional, message.unidirectional);
+    const stream = this.#table.get(message.streamId);
+    if (message.type === "pause") return stream?.receivePause(message.isPaused);
+    const abort = { [message.type]: message.code };
+    if (stream === undefined) this.#table.recordEarlyAbort(message.streamId, abort);
+    else this.#applyAbort(stream, abort);
+  }
+
+  #applyAbort(stream: QuicStream, { stop, reset }: PeerAbort): void {
+    if (stop !== undefined) this.#owner.sender.stopStream(stream, stop);
+    if (reset === undefined) return;
+    // A stream reaches the application once its preamble, which names its protocol, is complete.
+    const wasDelivered = stream.partialPreamble === null;
+    stream.receiveReset(reset);
+    // The application will never see this stream, so close the other direction too.
+    if (!wasDelivered) stream.abortSend(reset);
   }
 
   /** Processes all readable streams and calls the application. */
@@ -179,14 +197,8 @@ export class StreamReceiver {
     for (;;) {
       const length = this.#engine.streamReceive(stream.id, scratch);
       if (length === engineNone) return;
-      if (length < 0) {
-        this.#owner.failProtocol(unexpectedAbort);
-        return;
-      }
-      if (this.#engine.finished) {
-        stream.receiveAbort();
-        return;
-      }
+      if (length < 0) return this.#owner.failProtocol(unexpectedAbort);
+      if (this.#engine.finished) return stream.receiveAbort();
     }
   }
 
@@ -201,7 +213,7 @@ export class StreamReceiver {
     }
     stream.partialPreamble = empty;
     const early = this.#table.takeEarlyAbort(id);
-    if (early !== undefined) this.#owner.applyEarlyAbort(stream, early.stop, early.reset);
+    if (early !== undefined) this.#applyAbort(stream, early);
     this.#onReadable(stream);
   }
 
@@ -211,10 +223,8 @@ export class StreamReceiver {
     if (length === engineNone) return;
     const { finished } = this.#engine;
     const mark = finished ? firstRead[length - 1] : undefined;
-    if (length < 0 || (finished && mark !== endMark && mark !== abortMark)) {
-      this.#owner.failProtocol(length < 0 ? unexpectedAbort : missingMark);
-      return;
-    }
+    if (length < 0 || (finished && mark !== endMark && mark !== abortMark))
+      return this.#owner.failProtocol(length < 0 ? unexpectedAbort : missingMark);
     if (mark === abortMark) {
       // The peer reset the stream immediately, so it is not delivered. The code arrives separately.
       stream.receiveAbort();

@@ -1,8 +1,8 @@
 import { BaseStreamTable, getStreamKind, type StreamKind } from "@octopii/transport-common";
 import type { QuicStream } from "./quic-stream.js";
 
-/** The codes of a stop or reset message that arrived before the first data of its stream. */
-interface EarlyAbort {
+/** The codes of the peer's stop and reset messages for one stream. */
+export interface PeerAbort {
   readonly stop?: number;
   readonly reset?: number;
 }
@@ -16,7 +16,8 @@ export class StreamTable extends BaseStreamTable<QuicStream> {
   readonly controlIn: number;
   /** IDs that the peer has skipped because their first data is still in flight, by kind. */
   readonly #skipped = [new Set<number>(), new Set<number>()] as const;
-  readonly #earlyAborts = new Map<number, EarlyAbort>();
+  /** The aborts that arrived before the first data of their stream. */
+  readonly #earlyAborts = new Map<number, PeerAbort>();
 
   constructor(accepted: boolean, maxIncoming: number) {
     // Each side's first unidirectional stream is its control stream.
@@ -69,13 +70,13 @@ export class StreamTable extends BaseStreamTable<QuicStream> {
   }
 
   /** Stores an abort for a stream of the peer that has yet to arrive. Ignores any other ID. */
-  recordEarlyAbort(id: number, abort: EarlyAbort): void {
+  recordEarlyAbort(id: number, abort: PeerAbort): void {
     if (!this.isNew(id) || !this.#isWithinCredit(id)) return;
     this.#earlyAborts.set(id, { ...this.#earlyAborts.get(id), ...abort });
   }
 
   /** Removes and returns the abort stored for a stream. */
-  takeEarlyAbort(id: number): EarlyAbort | undefined {
+  takeEarlyAbort(id: number): PeerAbort | undefined {
     const abort = this.#earlyAborts.get(id);
     if (abort !== undefined) this.#earlyAborts.delete(id);
     return abort;

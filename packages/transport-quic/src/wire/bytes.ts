@@ -3,28 +3,29 @@
  * must be a safe integer.
  */
 export function writeVarint(out: Uint8Array, offset: number, value: number): number {
-  let at = offset;
-  if (value < 2 ** 6) {
-    out[at++] = value;
-  } else if (value < 2 ** 14) {
-    out[at++] = 0x40 | (value >>> 8);
-    out[at++] = value & 0xff;
-  } else if (value < 2 ** 30) {
-    out[at++] = 0x80 | (value >>> 24);
-    out[at++] = (value >>> 16) & 0xff;
-    out[at++] = (value >>> 8) & 0xff;
-    out[at++] = value & 0xff;
-  } else {
-    const high = Math.floor(value / 2 ** 32);
-    out[at++] = 0xc0 | (high >>> 24);
-    for (const shift of [16, 8, 0]) out[at++] = (high >>> shift) & 0xff;
-    for (const shift of [24, 16, 8, 0]) out[at++] = (value >>> shift) & 0xff;
+  // The two highest bits select a length of 1, 2, 4 or 8 bytes.
+  const prefix = value < 2 ** 6 ? 0 : value < 2 ** 14 ? 1 : value < 2 ** 30 ? 2 : 3;
+  const end = offset + (1 << prefix);
+  let rest = value;
+  for (let at = end - 1; at > offset; at -= 1) {
+    out[at] = rest % 256;
+    rest = Math.floor(rest / 256);
   }
-  return at;
+  out[offset] = (prefix << 6) | rest;
+  return end;
 }
 
 /** The largest encoding of a variable-length integer. */
 export const maxVarintBytes = 8;
+
+/** Encodes a type byte that is followed by variable-length integers. */
+export function encodeMessage(type: number, ...values: number[]): Uint8Array {
+  const out = new Uint8Array(1 + values.length * maxVarintBytes);
+  out[0] = type;
+  let end = 1;
+  for (const value of values) end = writeVarint(out, end, value);
+  return out.subarray(0, end);
+}
 
 /**
  * Reads bytes sequentially. Reading past the end sets `failed` and returns 0 or an empty view, so

@@ -1,5 +1,5 @@
 import { concatBytes } from "@octopii/common";
-import { maxVarintBytes, Reader, writeVarint } from "./bytes.js";
+import { encodeMessage, maxVarintBytes, Reader } from "./bytes.js";
 
 /**
  * The first byte of the control stream, which is each side's first unidirectional stream. Messages
@@ -28,19 +28,17 @@ const resetType = 3;
 const pauseType = 4;
 const maxMessageBytes = 1 + 2 * maxVarintBytes;
 
-function encode(type: number, first: number, second: number): Uint8Array {
-  const out = new Uint8Array(maxMessageBytes);
-  out[0] = type;
-  return out.subarray(0, writeVarint(out, writeVarint(out, 1, first), second));
-}
-
 /** Encodes one message. */
 export function encodeControl(message: ControlMessage): Uint8Array {
   if (message.type === "credit")
-    return encode(creditType, message.bidirectional, message.unidirectional);
+    return encodeMessage(creditType, message.bidirectional, message.unidirectional);
   if (message.type === "pause")
-    return encode(pauseType, message.streamId, Number(message.isPaused));
-  return encode(message.type === "stop" ? stopType : resetType, message.streamId, message.code);
+    return encodeMessage(pauseType, message.streamId, Number(message.isPaused));
+  return encodeMessage(
+    message.type === "stop" ? stopType : resetType,
+    message.streamId,
+    message.code,
+  );
 }
 
 function decode(type: number, first: number, second: number): ControlMessage {

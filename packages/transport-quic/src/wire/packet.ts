@@ -127,14 +127,7 @@ export function measureHandshakePackets(datagram: Uint8Array): number {
  */
 export function encodeVersionNegotiation(header: LongHeader, unused: number): Uint8Array {
   const { destinationId, sourceId } = header;
-  const out = new Uint8Array(7 + destinationId.length + sourceId.length + 4);
-  out[0] = 0x80 | (unused & 0x7f);
-  let at = 5;
-  out[at++] = sourceId.length;
-  out.set(sourceId, at);
-  at += sourceId.length;
-  out[at++] = destinationId.length;
-  out.set(destinationId, at);
-  out[out.length - 1] = quicVersion;
-  return out;
+  const ids = [sourceId.length, ...sourceId, destinationId.length, ...destinationId];
+  // The packet's own version is 0.
+  return Uint8Array.of(0x80 | (unused & 0x7f), 0, 0, 0, 0, ...ids, 0, 0, 0, quicVersion);
 }

@@ -39,35 +39,19 @@ export type PreambleResult =
   | { readonly kind: "invalid"; readonly problem: string };
 
 const partial: PreambleResult = { kind: "partial" };
-/**
- * Interns protocol names so that streams share one string. Bounded because the peer chooses them.
- */
-const knownNames = new Map<string, string>();
-const maxKnownNames = 64;
+const invalid = (problem: string): PreambleResult => ({ kind: "invalid", problem });
 
 /** Reads a preamble from the start of `bytes`. */
 export function decodePreamble(bytes: Uint8Array): PreambleResult {
   const [version, length] = bytes;
   if (version === undefined) return partial;
-  if (version !== preambleVersion) {
-    return {
-      kind: "invalid",
-      problem: `unsupported stream preamble version ${version} (expected ${preambleVersion})`,
-    };
-  }
+  if (version !== preambleVersion)
+    return invalid(`unsupported stream preamble version ${version} (expected ${preambleVersion})`);
   if (length === undefined) return partial;
-  if (length === 0 || length > maxProtocolNameBytes) {
-    return {
-      kind: "invalid",
-      problem: `a protocol name has ${length} bytes (expected 1 to ${maxProtocolNameBytes})`,
-    };
-  }
+  if (length === 0 || length > maxProtocolNameBytes)
+    return invalid(`a protocol name has ${length} bytes (expected 1 to ${maxProtocolNameBytes})`);
   if (bytes.length < 2 + length) return partial;
   const name = String.fromCharCode(...bytes.subarray(2, 2 + length));
-  const known = knownNames.get(name);
-  if (known !== undefined) return { kind: "complete", protocol: known, length: 2 + length };
-  if (!isProtocolName(name))
-    return { kind: "invalid", problem: "a stream's protocol name is not printable ASCII" };
-  if (knownNames.size < maxKnownNames) knownNames.set(name, name);
+  if (!isProtocolName(name)) return invalid("a stream's protocol name is not printable ASCII");
   return { kind: "complete", protocol: name, length: 2 + length };
 }

@@ -1,5 +1,5 @@
 import { concatBytes } from "@octopii/common";
-import { maxVarintBytes, Reader, writeVarint } from "./bytes.js";
+import { encodeMessage, Reader } from "./bytes.js";
 
 /** The ALPN name of a peer that can renew a connection. It otherwise speaks `octopii/1`. */
 export const renewalProtocol = "octopii/2";
@@ -17,14 +17,9 @@ const types = { handshake: 1, switch: 2, drained: 3 } as const;
 
 /** Encodes one message. */
 export function encodeRenewal(message: RenewalMessage): Uint8Array {
-  const head = new Uint8Array(1 + maxVarintBytes);
-  head[0] = types[message.type];
-  if (message.type === "handshake") {
-    const { datagram } = message;
-    return concatBytes([head.subarray(0, writeVarint(head, 1, datagram.length)), datagram]);
-  }
-  const value = message.type === "switch" ? message.writtenBytes : 0;
-  return head.subarray(0, writeVarint(head, 1, value));
+  if (message.type === "handshake")
+    return concatBytes([encodeMessage(types.handshake, message.datagram.length), message.datagram]);
+  return encodeMessage(types[message.type], message.type === "switch" ? message.writtenBytes : 0);
 }
 
 /** Decodes the first message in `bytes`, and returns it with its length. */

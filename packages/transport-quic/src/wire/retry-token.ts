@@ -1,4 +1,5 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
+import { concatBytes } from "@octopii/common";
 import { Reader } from "./bytes.js";
 import { maxConnectionIdBytes } from "./packet.js";
 
@@ -33,19 +34,10 @@ export class RetryTokens {
 
   /** @param nowMs - from the same monotonic clock as in {@link check}. */
   mint(binding: TokenBinding, originalId: Uint8Array, nowMs: number): Uint8Array {
-    const body = new Uint8Array(2 + expiryBytes + originalId.length);
-    body[0] = tokenVersion;
-    let rest = Math.ceil(nowMs + this.#lifetimeMs);
-    for (let at = expiryBytes; at >= 1; at -= 1) {
-      body[at] = rest % 256;
-      rest = Math.floor(rest / 256);
-    }
-    body[1 + expiryBytes] = originalId.length;
-    body.set(originalId, 2 + expiryBytes);
-    const token = new Uint8Array(body.length + macBytes);
-    token.set(body);
-    token.set(this.#mac(body, binding), body.length);
-    return token;
+    const expiry = Buffer.alloc(expiryBytes);
+    expiry.writeUIntBE(Math.ceil(nowMs + this.#lifetimeMs), 0, expiryBytes);
+    const body = Uint8Array.of(tokenVersion, ...expiry, originalId.length, ...originalId);
+    return concatBytes([body, this.#mac(body, binding)]);
   }
 
   /**

@@ -5,6 +5,7 @@ import { ClosedConnections } from "../../src/session/closed-connections.js";
 import { getEngineClose } from "../../src/session/quic-connection.js";
 import { QuicStream, type QuicStreamOwner } from "../../src/session/quic-stream.js";
 import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
+import type { RenewingEngine } from "../../src/session/renewing-engine.js";
 import { StreamReceiver } from "../../src/session/stream-receiver.js";
 import { StreamSender } from "../../src/session/stream-sender.js";
 import { StreamTable } from "../../src/session/stream-table.js";
@@ -202,7 +203,7 @@ describe("the control stream", () => {
     };
     const problems: string[] = [];
     const table = new StreamTable(true, 10);
-    const sender = new StreamSender(engine as unknown as EngineConnection, table, 100, (problem) =>
+    const sender = new StreamSender(engine as unknown as RenewingEngine, table, 100, (problem) =>
       problems.push(problem),
     );
     sender.openControl();

@@ -16,12 +16,6 @@ const minBackpressureBytes = 64 * 1024;
 const joinBelowBytes = 2 * 1024;
 const maxChain = 10;
 
-/** Constructor options of {@link NodeTlsSocket}. */
-export interface SocketOptions {
-  readonly remoteAddress: string;
-  readonly applicationProtocol: string;
-}
-
 /**
  * A {@link TlsSocket} based on `node:tls`. An incoming connection has only its TCP socket until the
  * handshake completes.
@@ -33,7 +27,7 @@ export class NodeTlsSocket implements TlsSocket {
   onData: ((bytes: Uint8Array) => void) | null = null;
   isForOneStream?: (length: number) => boolean;
   onClose: ((failure: TlsFailure | null) => void) | null = null;
-  readonly #options: SocketOptions;
+  readonly #applicationProtocol: string;
   #tcp: RawSocket;
   #tls: TLSSocket | null = null;
   #writes = 0;
@@ -41,10 +35,10 @@ export class NodeTlsSocket implements TlsSocket {
   #failure: TlsFailure | null = null;
 
   /** @param socket - the TCP socket of an accepted connection, or the TLS socket of a dial. */
-  constructor(socket: RawSocket, options: SocketOptions) {
-    this.#options = options;
+  constructor(socket: RawSocket, remoteAddress: string, applicationProtocol: string) {
+    this.#applicationProtocol = applicationProtocol;
     this.#tcp = socket;
-    this.remoteAddress = options.remoteAddress;
+    this.remoteAddress = remoteAddress;
     socket.on("error", (error) => this.fail(error));
     socket.on("close", () => this.#closed());
   }
@@ -66,13 +60,12 @@ export class NodeTlsSocket implements TlsSocket {
       tls.on("close", () => this.#tcp.destroy());
     }
     // A resumed session is refused too, because its handshake verifies no certificate.
-    const { applicationProtocol } = this.#options;
     if (
-      tls.alpnProtocol !== applicationProtocol ||
+      tls.alpnProtocol !== this.#applicationProtocol ||
       tls.getProtocol() !== "TLSv1.3" ||
       tls.isSessionReused()
     ) {
-      this.fail(new Error(`the peer does not support ${applicationProtocol} over TLS 1.3`));
+      this.fail(new Error(`the peer does not support ${this.#applicationProtocol} over TLS 1.3`));
       this.destroy();
       return;
     }

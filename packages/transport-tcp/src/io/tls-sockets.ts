@@ -46,24 +46,9 @@ const listenTimeoutMs = 15_000;
  */
 const closeTimeoutMs = 1_000;
 
-class NodeTlsContext implements TlsContext {
-  readonly settings: TlsSettings;
+interface NodeTlsContext extends TlsContext {
   readonly secure: SecureContext;
   readonly logKey: ((line: Buffer) => void) | null;
-
-  constructor(settings: TlsSettings) {
-    const { certificate, privateKey, authorities, keyLogFile } = settings;
-    this.settings = settings;
-    // `ca` replaces the built-in root certificates, so no other authority is trusted.
-    this.secure = createSecureContext({
-      cert: certificate,
-      key: privateKey,
-      ca: authorities,
-      minVersion: "TLSv1.3",
-      maxVersion: "TLSv1.3",
-    });
-    this.logKey = keyLogFile === null ? null : openKeyLog(keyLogFile);
-  }
 }
 
 /** @throws the system error if the file is not writable. */
@@ -96,8 +81,17 @@ export class NodeTlsSockets implements TlsSockets {
     this.#isBackground = isBackground;
   }
 
-  createContext(settings: TlsSettings): TlsContext {
-    return new NodeTlsContext(settings);
+  createContext(settings: TlsSettings): NodeTlsContext {
+    const { certificate: cert, privateKey: key, authorities: ca, keyLogFile } = settings;
+    // `ca` replaces the built-in root certificates, so no other authority is trusted.
+    const secure = createSecureContext({
+      cert,
+      key,
+      ca,
+      minVersion: "TLSv1.3",
+      maxVersion: "TLSv1.3",
+    });
+    return { settings, secure, logKey: keyLogFile === null ? null : openKeyLog(keyLogFile) };
   }
 
   connect({ host, port, context }: TlsDial): TlsSocket {
@@ -124,7 +118,7 @@ export class NodeTlsSockets implements TlsSockets {
     if (this.#isBackground && !custom) tls.unref();
     tls.on("close", () => stream?.destroy());
     if (logKey !== null) tls.on("keylog", logKey);
-    const socket = new NodeTlsSocket(tls, { remoteAddress: address, applicationProtocol });
+    const socket = new NodeTlsSocket(tls, address, applicationProtocol);
     tls.on("secureConnect", () => socket.completeHandshake(tls));
     return socket;
   }
@@ -205,8 +199,7 @@ class TlsAcceptor {
       this.#context = context;
       this.#tls = this.#createTls(context);
     }
-    const { applicationProtocol } = context.settings;
-    const socket = new NodeTlsSocket(tcp, { remoteAddress, applicationProtocol });
+    const socket = new NodeTlsSocket(tcp, remoteAddress, context.settings.applicationProtocol);
     if (remoteAddress === "") tcp.destroy();
     this.#listen.onSocket(socket);
     if (tcp.destroyed) return;
