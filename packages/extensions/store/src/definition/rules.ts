@@ -35,3 +35,15 @@ export const aKey: Rule = rule(
 /** The name of a table, an index, a handler or a job type. */
 export const namePattern: RegExp = /^[a-zA-Z][\w.-]{0,63}$/;
 export const aTableName: Rule = text("the name of a table without $", namePattern);
+
+/** Accepts an object whose fields satisfy `rules`. It ignores others, which newer code may send. */
+export function objectWith(expected: string, rules: Readonly<Record<string, Rule>>): Rule {
+  const fields = Object.entries(rules);
+  return rule(
+    expected,
+    (value) => isObject(value) && fields.every(([name, { accepts }]) => accepts(value[name])),
+  );
+}
+
+export const textUpTo = (maxChars: number): Rule =>
+  rule("a short string", (value) => typeof value === "string" && value.length <= maxChars);

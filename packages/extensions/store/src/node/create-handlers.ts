@@ -1,15 +1,14 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
-import type { Random } from "@octopii/interfaces";
 import { maxReadRows } from "../data/tables/row-range.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy } from "../definition/job-settings.js";
 import { type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
 import { getRecoveryRevision } from "../features/feed/recovery.js";
-import { Enqueuer, JobCommands, type JobHost, JobQueries } from "../features/jobs/job-table.js";
+import type { JobHost } from "../features/jobs/job-rows.js";
+import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.js";
 import { cancelTimer } from "../features/timers/queue.js";
-import { retryTimer, scheduleTimer } from "../features/timers/schedule.js";
+import { scheduleTimer } from "../features/timers/schedule.js";
 import { readSettings } from "../schema/manifest.js";
-import type { ReleaseGate } from "../schema/release-gate.js";
 
 /** How much one call of a worker may write, which keeps its transaction short. */
 const maxJobCallBytes = 128 * 1024;
@@ -17,30 +16,19 @@ const maxJobCallBytes = 128 * 1024;
 /** Binds a definition's handlers to contexts with randomness, timers and jobs. */
 export function createHandlers(
   definition: StoreDefinition,
-  {
-    random,
-    releaseGate,
-    maxEntryBytes,
-    recordStacks = false,
-  }: { random: Random; releaseGate: ReleaseGate; maxEntryBytes: number; recordStacks?: boolean },
+  settings: Omit<JobHost, "jobs" | "release" | "policies" | "maxCallBytes"> & {
+    readonly maxEntryBytes: number;
+  },
   guard: GuardDependencies,
-  { onClaimable, onDeadLetter }: Pick<JobHost, "onClaimable" | "onDeadLetter"> = {},
 ): { handlers: Handlers; jobHost: JobHost } {
   const { jobs } = definition;
+  const { random, releaseGate, maxEntryBytes } = settings;
   const jobHost: JobHost = {
+    ...settings,
     jobs,
+    release: releaseGate.release,
     policies: new Map(Object.entries(jobs).map(([name, job]) => [name, getPolicy(job)])),
-    random,
-    retryTimer,
-    // The command may have crashed leaders. With 1 attempt, its first run is counted and guarded.
-    startTimer: (tx, key, command, input) =>
-      scheduleTimer(tx, random, { key, afterMs: 0 }, command, input, 1),
-    cancelTimer,
-    recordStacks,
     maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),
-    releaseGate,
-    onClaimable,
-    onDeadLetter,
   };
   const handlers: Handlers = new Handlers(
     definition,

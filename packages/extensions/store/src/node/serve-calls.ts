@@ -1,17 +1,8 @@
 import { boundsMs } from "@octopii/common";
-import type { Node } from "@octopii/core";
-import {
-  type Codec,
-  defineService,
-  type RpcRouter,
-  type Service,
-  type ServiceMethod,
-  unary,
-} from "@octopii/rpc";
+import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
 import { isOverloadRefusal, StoreError } from "../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../definition/operations.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
-import type { Handlers } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { maxGuardedMs } from "../execution/executor/watchdog.js";
 import { Admission } from "../execution/requests/admission.js";
@@ -25,12 +16,12 @@ import {
   type Sharing,
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
-import { findJobName, isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
+import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
 import type { LongPolls } from "../features/jobs/long-polls.js";
 import type { Link } from "../remote/client/connect.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import { type BatchRequest, handlerStatsMethod } from "../remote/rpc/protocol.js";
-import { serveFeed } from "../remote/rpc/serve-feed.js";
+import { forwardLiveQueries, serveFeed } from "../remote/rpc/serve-feed.js";
 import { hasIndexes } from "../schema/derive-schema.js";
 import type { CallerRelease } from "../schema/release.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
@@ -215,29 +206,21 @@ function createExecute(
 }
 
 /** Serves the calls of clients and other members, and returns the link for this node's own. */
-export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "open"> {
+export function serveCalls(parts: StoreParts, services: Services): Link {
   const { leadership, schema, feed } = services;
-  const { cluster, executor, handlers, reads, releaseGate, machine } = parts;
-  const { name, tables, commands } = parts.definition;
+  const { cluster, releaseGate, machine, definition } = parts;
   const { runCommand, runQuery } = createRunners(parts);
   const overload = new OverloadMonitor(parts);
   // During a deploy, this node's code may declare an index that the leader has not added yet, or
   // has removed. A query that uses it would fail here, so the node forwards its queries.
   const canQuery = (caller: CallerRelease): boolean =>
-    releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables);
+    releaseGate.canQuery(caller) && hasIndexes(machine.catalog, definition.tables);
   const local: LocalStore = {
-    name,
-    cluster,
-    commands,
-    maxEntryBytes: executor.maxEntryBytes,
-    findJobName: (id) => reads.readIfIntact((view) => findJobName(view, id)),
-    closed: leadership.closed,
-    isExecuting: () => leadership.isExecuting,
-    waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
+    leadership,
     execute: createExecute(parts, services, runCommand, overload),
-    getPosition: () => machine.head,
+
     recordWait: (queuedAt, slices) => overload.check(queuedAt, slices),
-    barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
+
     getQueryRunner(caller, isSuspect) {
       if (canQuery(caller)) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
       if (cluster.isLeader)
@@ -245,11 +228,13 @@ export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "o
       return null;
     },
   };
-  const gateway = new Gateway(local, parts.router, parts);
-  serveFeed(parts.router, feed.open, local);
-  serveHandlerStats(parts.router, cluster, handlers);
+  const gateway = new Gateway(parts, local);
+  const open = forwardLiveQueries(feed.open, parts);
+  serveFeed(open, parts);
+  serveHandlerStats(parts);
   const { release } = releaseGate;
   return {
+    open,
     send: (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs),
     reader: new DirectQueries(parts, runQuery, () => canQuery(release)),
   };
@@ -266,7 +251,7 @@ export const totalsService: Service<{
 });
 
 /** Collects the totals from the members, because a client may be unable to reach them all. */
-function serveHandlerStats(router: RpcRouter, cluster: Node, handlers: Handlers): void {
+function serveHandlerStats({ router, cluster, handlers }: StoreParts): void {
   const readOwn = () => handlers.readTotals().filter(({ calls }) => calls > 0);
   cluster.serve(totalsService, { "handler-totals": readOwn });
   router.handle(handlerStatsMethod, async (_request, context): Promise<HandlerStats> => {

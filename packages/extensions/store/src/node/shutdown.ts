@@ -10,13 +10,15 @@ import type { Leadership } from "./leadership.js";
 /** Equals the default of core's option `closeTimeoutMs`. */
 export const defaultCloseTimeoutMs = 8_000;
 
-interface Parts extends Pick<StoreParts, "cluster" | "executor" | "clock" | "scheduler"> {
+interface Parts extends StoreParts {
   readonly caller: Caller;
   readonly jobs: JobService;
   readonly leadership: Leadership;
   readonly schema: { close(): void };
   readonly feed: { close(): void };
   readonly engine: Engine;
+  /** Called last, even if closing has failed. */
+  readonly onClosed: () => void;
 }
 
 /** Closes the components of a store node in an order that lets pending calls finish. */
@@ -32,7 +34,7 @@ export class Shutdown {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#close().finally(this.#parts.onClosed);
     return this.#closing;
   }
 

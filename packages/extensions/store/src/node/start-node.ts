@@ -17,7 +17,7 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import { aDefinition } from "../definition/rules.js";
-import type { CertificateOptions } from "../remote/client/certificate-options.js";
+import type { CertificateOptions } from "../remote/client/connect.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { createStoreNode } from "./create-store-node.js";
 import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";
@@ -31,8 +31,7 @@ import {
   withDevelopmentRelease,
 } from "./io/environment.js";
 import { findUserConflict, markIfProduction } from "./io/production-mark.js";
-import { serveDirectory } from "./io/serve-directory.js";
-import { issueRunCredentials, type RunCredentials } from "./issue-run-credentials.js";
+import { issueRunCredentials, type RunCredentials, serveDirectory } from "./io/serve-directory.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /** Options of {@link startNode}. */

@@ -20,7 +20,7 @@ it.each([
     now += computeMs;
     started++;
   };
-  for (let i = 0; i < 4; i++) starter.start({ run } as unknown as JobAttempt, null);
+  for (let i = 0; i < 4; i++) starter.start({ run } as unknown as JobAttempt);
   const counts = [started];
   while (started < 4) {
     timers.shift()?.();

@@ -1,20 +1,19 @@
-import type { RpcRouter } from "@octopii/rpc";
 import { createManualTime } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
 import { Gateway, type LocalStore } from "../../src/remote/rpc/gateway.js";
 import type { BatchRequest } from "../../src/remote/rpc/protocol.js";
+import type { StoreParts } from "../../src/schema/store-parts.js";
 
 it("forwards a node's own batch again only after the earlier attempt has ended", async () => {
   const runOnLeader = vi.fn(() => Promise.reject(new Error("The leader changed.")));
-  const local = {
-    name: "app",
+  const parts = {
+    ...createManualTime(),
+    definition: { name: "app", commands: {} },
     cluster: { runOnLeader },
-    commands: {},
-    closed: new AbortController().signal,
-    isExecuting: () => false,
-  } as unknown as LocalStore;
-  const router = { handle: () => undefined } as unknown as RpcRouter;
-  const gateway = new Gateway(local, router, createManualTime());
+    router: { handle: () => undefined },
+  } as unknown as StoreParts;
+  const leadership = { closed: new AbortController().signal, isExecuting: false };
+  const gateway = new Gateway(parts, { leadership } as LocalStore);
   const send = (id: string, isSuspect: boolean) => {
     const batch: BatchRequest = { id, time: 1, calls: [["save", null]], store: "app", isSuspect };
     return expect(gateway.send(batch, 10_000)).rejects.toThrow("The leader changed.");

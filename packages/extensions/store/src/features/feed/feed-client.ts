@@ -3,7 +3,9 @@ import {
   type LiveBudget,
   type LiveOutcome,
   type LiveQuerySource,
+  linkSignals,
   onAbort,
+  orAborted,
   sleep,
 } from "@octopii/common";
 import { isRetryable } from "@octopii/core/client";
@@ -39,6 +41,8 @@ export interface FeedClientDependencies {
   /** Connects to the local node, or to any node of a remote cluster. */
   readonly open: OpenSession;
   readonly release: CallerRelease;
+  /** Aborts when the node or client closes. Its reason ends every watch. */
+  readonly closed: AbortSignal;
 }
 
 interface OpenGroup {
@@ -63,6 +67,7 @@ interface OpenWatch {
   result: RawResult | null;
   failure: { readonly error: unknown } | null;
   failingSince: number | undefined;
+  readonly stopListening: () => void;
   /** Set while the consumer waits. */
   wake: (() => void) | undefined;
 }
@@ -79,7 +84,7 @@ const maxPages = 4;
  */
 export class FeedClient implements LiveQuerySource {
   readonly #dependencies: FeedClientDependencies;
-  readonly #closed = new AbortController();
+
   readonly #watches = new Map<number, OpenWatch>();
   #sequence = 0;
   /** Null while there are no watches. */
@@ -93,11 +98,7 @@ export class FeedClient implements LiveQuerySource {
 
   /** Aborted when the node or client closes. */
   get closed(): AbortSignal {
-    return this.#closed.signal;
-  }
-
-  close(message: string): void {
-    this.#closed.abort(new StoreError("OCTOPII_CLOSED", message));
+    return this.#dependencies.closed;
   }
 
   /**
@@ -110,9 +111,7 @@ export class FeedClient implements LiveQuerySource {
     reportsProgress: boolean,
     signal: AbortSignal,
   ): AsyncGenerator<readonly RawChange[] | number> {
-    signal.throwIfAborted();
-    const watch = this.#add(request, reportsProgress);
-    const stopListening = onAbort(signal, (reason) => this.#end(watch, reason));
+    const watch = this.#add(request, signal, reportsProgress);
     let reported = request.after?.revision ?? -1;
     try {
       for (;;) {
@@ -131,7 +130,6 @@ export class FeedClient implements LiveQuerySource {
         } else await waitForMessage(watch);
       }
     } finally {
-      stopListening();
       this.#end(watch, undefined);
     }
   }
@@ -141,9 +139,7 @@ export class FeedClient implements LiveQuerySource {
    * @throws the reason of `signal`, or as `Store.live`.
    */
   async *follow(request: LiveRequest, signal: AbortSignal): AsyncGenerator<RawResult> {
-    signal.throwIfAborted();
-    const watch = this.#add(request, false);
-    const stopListening = onAbort(signal, (reason) => this.#end(watch, reason));
+    const watch = this.#add(request, signal, false);
     let previous: Uint8Array | undefined;
     try {
       for (;;) {
@@ -157,7 +153,6 @@ export class FeedClient implements LiveQuerySource {
         else await waitForMessage(watch);
       }
     } finally {
-      stopListening();
       this.#end(watch, undefined);
     }
   }
@@ -167,13 +162,12 @@ export class FeedClient implements LiveQuerySource {
     budget: LiveBudget,
     signal: AbortSignal,
   ): AsyncGenerator<LiveOutcome[]> {
-    const signals = [signal, this.closed];
-    for (const one of signals) one.throwIfAborted();
+    this.closed.throwIfAborted();
     const { name, input } = queries[0] as LiveRequest;
     const request = { name, input, group: { ...budget, size: queries.length } };
     const unread = new Map<number, GroupMessage>();
-    const watch = this.#add(request, false, { queries, partial: [], unread });
-    const listeners = signals.map((one) => onAbort(one, (reason) => this.#end(watch, reason)));
+    const watch = this.#add(request, signal, false, { queries, partial: [], unread });
+    const stopListening = onAbort(this.closed, (reason) => this.#end(watch, reason));
     try {
       for (;;) {
         if (watch.failure !== null) throw watch.failure.error;
@@ -183,12 +177,18 @@ export class FeedClient implements LiveQuerySource {
         else await waitForMessage(watch);
       }
     } finally {
-      for (const remove of listeners) remove();
+      stopListening();
       this.#end(watch, undefined);
     }
   }
 
-  #add(request: OpenWatch["request"], reportsProgress: boolean, group?: OpenGroup): OpenWatch {
+  #add(
+    request: OpenWatch["request"],
+    signal: AbortSignal,
+    reportsProgress: boolean,
+    group?: OpenGroup,
+  ): OpenWatch {
+    signal.throwIfAborted();
     if (this.#watches.size >= maxSessionWatches) {
       const message = `${maxSessionWatches} watches or live queries are open. End some, or let one serve several consumers.`;
       throw new StoreError("OCTOPII_BUSY", message);
@@ -203,6 +203,7 @@ export class FeedClient implements LiveQuerySource {
       result: null,
       failure: null,
       failingSince: undefined,
+      stopListening: onAbort(signal, (reason) => this.#end(watch, reason)),
       wake: undefined,
     };
     this.#watches.set(watch.id, watch);
@@ -216,6 +217,7 @@ export class FeedClient implements LiveQuerySource {
 
   #end(watch: OpenWatch, error: unknown): void {
     if (!this.#watches.delete(watch.id)) return;
+    watch.stopListening();
     watch.failure = { error };
     watch.wake?.();
     this.#commands?.push({ type: "close", id: watch.id });
@@ -239,21 +241,26 @@ export class FeedClient implements LiveQuerySource {
   async #runSession(signal: AbortSignal): Promise<unknown> {
     const { open, scheduler } = this.#dependencies;
     const attempt = new AbortController();
-    const stopListening = onAbort(signal, (reason) => attempt.abort(reason));
+    const unlink = linkSignals(attempt, signal);
+    const onSilence = (): void =>
+      attempt.abort(createUnavailableError(`The node sent nothing for ${maxSilenceMs} ms.`));
     for (const { group } of this.#watches.values()) group?.partial.splice(0);
     this.#commands = new CommandQueue([...this.#watches.values()].flatMap(toOpenCommands));
     const commands = this.#commands.read(attempt.signal);
     const messages = open(commands, attempt.signal)[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const message = await nextMessage(messages, scheduler, attempt.signal);
+        attempt.signal.throwIfAborted();
+        const timer = scheduler.setTimer(maxSilenceMs, onSilence);
+        const next = await orAborted(messages.next(), attempt.signal).finally(() => timer.cancel());
         signal.throwIfAborted();
-        this.#receive(message);
+        if (next.done) throw createUnavailableError("The node ended the feed.");
+        this.#receive(next.value);
       }
     } catch (error) {
       return error;
     } finally {
-      stopListening();
+      unlink();
       attempt.abort();
       messages.return?.().catch(() => undefined);
     }
@@ -372,27 +379,4 @@ class CommandQueue {
         });
     }
   }
-}
-
-function nextMessage(
-  messages: AsyncIterator<FeedMessage>,
-  scheduler: Scheduler,
-  signal: AbortSignal,
-): Promise<FeedMessage> {
-  signal.throwIfAborted();
-  let cleanUp: () => void;
-  return new Promise<FeedMessage>((resolve, reject) => {
-    const fail = (message: string): void => reject(createUnavailableError(message));
-    const timer = scheduler.setTimer(maxSilenceMs, () =>
-      fail(`The node sent nothing for ${maxSilenceMs} ms.`),
-    );
-    const stopListening = onAbort(signal, reject);
-    cleanUp = () => {
-      timer.cancel();
-      stopListening();
-    };
-    messages
-      .next()
-      .then((next) => (next.done ? fail("The node ended the feed.") : resolve(next.value)), reject);
-  }).finally(() => cleanUp());
 }

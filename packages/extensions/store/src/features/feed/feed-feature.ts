@@ -1,4 +1,5 @@
 import { writesAny } from "../../data/machine/entry.js";
+import { StoreError } from "../../definition/errors.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { purgeCommand } from "../../execution/requests/batch.js";
 import { listManifests } from "../../schema/manifest.js";
@@ -6,7 +7,6 @@ import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { expireHistory } from "./expire-history.js";
 import { Feed } from "./feed.js";
-import { FeedClient } from "./feed-client.js";
 import { FeedSession } from "./feed-session.js";
 import { dropHistory, recordChanges, setHistoryLimit } from "./history.js";
 import { LiveQueryRunner } from "./live-queries.js";
@@ -18,23 +18,14 @@ const maxLiveBytes = 512 * 1024 * 1024;
 /** Serves the watches and live queries of a node and of its clients. */
 export interface FeedFeature extends Feature {
   readonly open: OpenSession;
-  /** The clients for the node's own `watch` and `live` calls. */
-  readonly watches: FeedClient;
-  readonly live: FeedClient;
+  /** Aborts in {@link close}, which ends the node's own watches and refuses new sessions. */
+  readonly closed: AbortSignal;
   close(): void;
 }
 
-/**
- * Records the history of a node's tables, and serves watches and live queries.
- * @param timeoutMs - How long the node's own watches and live queries wait during an outage.
- * @param route - Wraps the sessions of this node, so that another node can serve some of them.
- */
-export function createFeedFeature(
-  parts: StoreParts,
-  timeoutMs: number,
-  route: (open: OpenSession, parts: StoreParts) => OpenSession,
-): FeedFeature {
-  const { definition, cluster, machine, executor, reads, clock, scheduler, releaseGate } = parts;
+/** Records the history of a node's tables, and serves watches and live queries. */
+export function createFeedFeature(parts: StoreParts): FeedFeature {
+  const { definition, cluster, machine, executor, reads } = parts;
   const feed = new Feed(parts);
   machine.subscribe({
     onApplied(entry, encoded) {
@@ -46,35 +37,22 @@ export function createFeedFeature(
     onRestored: () => feed.reset(),
   });
   const runner = new LiveQueryRunner({
-    machine,
-    reads,
-    releaseGate,
-    clock,
-    scheduler,
-    handlers: parts.handlers,
-    logFailure: parts.logFailure,
+    ...parts,
     maxResultBytes: executor.maxEntryBytes,
     maxTotalBytes: maxLiveBytes,
   });
-  const open = route(async function* (commands, signal) {
-    watches.closed.throwIfAborted();
-    yield* new FeedSession(feed, runner, parts).run(commands, signal);
-  }, parts);
-  const { release } = releaseGate;
-  const isRestoring = (): boolean => machine.rows.isPartial;
-  const createClient = () =>
-    new FeedClient({ clock, scheduler, timeoutMs, open, release, isRestoring });
-  const watches: FeedClient = createClient();
-  const live = createClient();
+  const closing = new AbortController();
   /** Keeps the longest history that a member declares, so that a canary cannot shorten it. */
   const updateHistoryLimit = (tx: Transaction): void => {
     const limits = listManifests(tx).map((one) => one.maxHistoryBytes);
     setHistoryLimit(tx, Math.max(definition.maxHistoryBytes, ...limits));
   };
   return {
-    open,
-    watches,
-    live,
+    async *open(commands, signal) {
+      closing.signal.throwIfAborted();
+      yield* new FeedSession(feed, runner, parts).run(commands, signal);
+    },
+    closed: closing.signal,
     commands: {
       [purgeCommand](tx) {
         // The applied revision is the end of an entry, so no history row spans it.
@@ -92,8 +70,6 @@ export function createFeedFeature(
     lead: (signal) => expireHistory(parts, signal),
     // If this fails, the leadership has ended, and the next leader sets the limit.
     onMembersChanged: () => void executor.submit(updateHistoryLimit).catch(() => undefined),
-    close() {
-      for (const client of [watches, live]) client.close("The node is closed.");
-    },
+    close: () => closing.abort(new StoreError("OCTOPII_CLOSED", "The node is closed.")),
   };
 }

@@ -1,5 +1,4 @@
 import { getErrorCode, type LiveBudget, onAbort } from "@octopii/common";
-import type { Clock, Scheduler } from "@octopii/interfaces";
 import { createInputError, isStoreError } from "../../definition/errors.js";
 import { isRejection } from "../../definition/store.js";
 import { copyError, encodeError } from "../../execution/requests/wire-error.js";
@@ -40,8 +39,7 @@ const maxTurnMs = 5;
 export class FeedSession {
   readonly #feed: Feed;
   readonly #live: LiveQueryRunner;
-  readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
+  readonly #parts: StoreParts;
   readonly #watches = new Map<number, ServedWatch>();
   /** The watches that have a message to send, in the order of their turns. */
   readonly #ready = new Set<ServedWatch>();
@@ -54,11 +52,10 @@ export class FeedSession {
   #failure: { readonly error: unknown } | null = null;
   #wake: (() => void) | undefined;
 
-  constructor(feed: Feed, live: LiveQueryRunner, { clock, scheduler }: StoreParts) {
+  constructor(feed: Feed, live: LiveQueryRunner, parts: StoreParts) {
     this.#feed = feed;
     this.#live = live;
-    this.#clock = clock;
-    this.#scheduler = scheduler;
+    this.#parts = parts;
   }
 
   /**
@@ -69,8 +66,9 @@ export class FeedSession {
     commands: AsyncIterable<FeedCommand>,
     signal: AbortSignal,
   ): AsyncGenerator<FeedMessage> {
+    const { clock, scheduler } = this.#parts;
     const startTimer = () =>
-      this.#scheduler.setTimer(heartbeatMs, () => {
+      scheduler.setTimer(heartbeatMs, () => {
         this.#isHeartbeatDue = true;
         this.#wake?.();
       });
@@ -93,12 +91,12 @@ export class FeedSession {
             this.#wake = resolve;
           });
         } else if (busyMs >= maxTurnMs) {
-          await new Promise<void>((resolve) => this.#scheduler.nextTurn(resolve));
+          await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
           busyMs = 0;
         } else {
-          const startedAt = this.#clock.now();
+          const startedAt = clock.now();
           const message = this.#read(watch);
-          busyMs += this.#clock.now() - startedAt;
+          busyMs += clock.now() - startedAt;
           yield message;
         }
       }

@@ -1,6 +1,5 @@
-import type { Clock } from "@octopii/interfaces";
+import type { Clock, Scheduler } from "@octopii/interfaces";
 import { createTooLargeError, StoreError } from "../../definition/errors.js";
-import type { GroupCaller } from "./group-caller.js";
 import { measureRequest, type Outcome, type SharedQuery } from "./shared-query.js";
 
 /** What a group needs from the runner. */
@@ -33,7 +32,7 @@ export class LiveGroup {
   readonly unread: Map<number, Outcome> = new Map();
   /** A revision at which all published outcomes were current. */
   revision = 0;
-  readonly #caller: GroupCaller<LiveGroup>;
+  readonly #caller: GroupCaller;
   readonly #owner: LiveGroupOwner;
   readonly #members = new Set<Member>();
   /** In the order in which they became stale. */
@@ -45,7 +44,7 @@ export class LiveGroup {
   #uninterruptedMs = 0;
 
   /** @param revision - The revision that the node has applied. */
-  constructor(caller: GroupCaller<LiveGroup>, revision: number, owner: LiveGroupOwner) {
+  constructor(caller: GroupCaller, revision: number, owner: LiveGroupOwner) {
     this.#caller = caller;
     this.#newestRevision = revision;
     this.#owner = owner;
@@ -164,3 +163,48 @@ export class LiveGroup {
 const exceedBudget = (message: string): Outcome => ({
   error: new StoreError("OCTOPII_BUSY", message, { details: { reason: "budget" } }),
 });
+
+/** What a caller needs from the runner. */
+interface GroupCallerOwner {
+  readonly scheduler: Scheduler;
+  readonly enqueue: () => void;
+  /** Called when the caller has no groups and owes no rest. */
+  readonly forget: () => void;
+}
+
+/** The groups that share a budget of memory, and one turn among the node's stale queries. */
+export class GroupCaller {
+  readonly maxBytes: number;
+  /** The groups that have stale queries, in the order of their turns. */
+  readonly waiting: Set<LiveGroup> = new Set();
+  bytes = 0;
+  readonly #owner: GroupCallerOwner;
+  #groups = 0;
+  #rests = 0;
+
+  constructor(maxBytes: number, owner: GroupCallerOwner) {
+    this.maxBytes = maxBytes;
+    this.#owner = owner;
+  }
+
+  retain(): void {
+    this.#groups++;
+  }
+
+  release(): void {
+    if (--this.#groups + this.#rests === 0) this.#owner.forget();
+  }
+
+  requestTurn(): void {
+    if (this.#rests === 0 && this.waiting.size > 0) this.#owner.enqueue();
+  }
+
+  /** Takes no turn for `durationMs`. */
+  rest(durationMs: number): void {
+    this.#rests++;
+    this.#owner.scheduler.setTimer(durationMs, () => {
+      if (--this.#rests + this.#groups === 0) this.#owner.forget();
+      else this.requestTurn();
+    });
+  }
+}

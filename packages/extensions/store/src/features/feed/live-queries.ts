@@ -7,16 +7,15 @@ import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
 import { createHandlerError, mustWait, StoreError } from "../../definition/errors.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
-import { GroupCaller } from "./group-caller.js";
-import { LiveGroup } from "./live-group.js";
+import { GroupCaller, LiveGroup } from "./live-group.js";
 import type { LiveRequest, RawResult } from "./messages.js";
 import { RangeIndex } from "./range-index.js";
-import { createEmptyReads, type ReadDependencies } from "./read-set.js";
+import type { ReadSet } from "./read-set.js";
 import {
   checkRelease,
   createBehindError,
-  type Run,
   type RunDependencies,
+  type RunOutcome,
   runLiveQuery,
 } from "./run-live-query.js";
 import {
@@ -35,8 +34,6 @@ interface LiveQueryDependencies
   /** The limit of the memory that all subscriptions of the node hold. */
   readonly maxTotalBytes: number;
 }
-
-type Caller = GroupCaller<LiveGroup>;
 
 /** A group's outcomes, for the session that sends them. */
 interface GroupSubscription {
@@ -73,8 +70,8 @@ export class LiveQueryRunner {
   /** The catalog of the last run, or of a later entry. */
   #catalog: Catalog | undefined;
   /** The stale queries with subscriptions and the callers with stale groups, in turns. */
-  readonly #due = new Set<SharedQuery | Caller>();
-  readonly #callers = new Map<string, Caller>();
+  readonly #due = new Set<SharedQuery | GroupCaller>();
+  readonly #callers = new Map<string, GroupCaller>();
   /**
    * The current results that no group uses any more, with the time since when. A browser replaces
    * its group to add a query, which must not rerun the others.
@@ -174,8 +171,8 @@ export class LiveQueryRunner {
     return { revision, result: outcome.result };
   }
 
-  #getCaller({ caller: id, maxBytes }: LiveBudget): Caller {
-    const caller: Caller =
+  #getCaller({ caller: id, maxBytes }: LiveBudget): GroupCaller {
+    const caller: GroupCaller =
       this.#callers.get(id) ??
       new GroupCaller(maxBytes, {
         scheduler: this.#dependencies.scheduler,
@@ -292,7 +289,7 @@ export class LiveQueryRunner {
     if (query.subscriptions.size > 0) this.#enqueue(query);
   }
 
-  #enqueue(due: SharedQuery | Caller): void {
+  #enqueue(due: SharedQuery | GroupCaller): void {
     this.#due.add(due);
     this.#schedule();
   }
@@ -327,7 +324,7 @@ export class LiveQueryRunner {
       this.#finish(due, this.#execute(due));
       if (this.#due.size === 0 || isOver()) return;
     }
-    const runs = new Map<SharedQuery, Run | { readonly error: unknown } | null>();
+    const runs = new Map<SharedQuery, RunOutcome | null>();
     const runOnce = (query: SharedQuery): void => {
       if (runs.has(query)) return;
       runs.set(query, null);
@@ -336,9 +333,9 @@ export class LiveQueryRunner {
     // Queries under one watchdog share an async context, so a query that changes it ends the turn.
     let hasContextChanged: () => boolean;
     const isTurnOver = (): boolean => runs.size > 0 && (isOver() || hasContextChanged());
-    const callers: Caller[] = [];
+    const callers: GroupCaller[] = [];
     const groups: LiveGroup[] = [];
-    const runGroups = (caller: Caller): void => {
+    const runGroups = (caller: GroupCaller): void => {
       callers.push(caller);
       for (const group of caller.waiting) {
         groups.push(group);
@@ -369,7 +366,7 @@ export class LiveQueryRunner {
     }
   }
 
-  #finish(query: SharedQuery, run: Run | { readonly error: unknown }): void {
+  #finish(query: SharedQuery, run: RunOutcome): void {
     const previous = query.outcome;
     this.#due.delete(query);
     query.isStale = false;
@@ -410,7 +407,7 @@ export class LiveQueryRunner {
     }
   }
 
-  #execute(query: SharedQuery): Run | { readonly error: unknown } {
+  #execute(query: SharedQuery): RunOutcome {
     const { clock } = this.#dependencies;
     const startedAt = clock.now();
     const run = runLiveQuery(this.#dependencies, query, (catalog) => {
@@ -423,8 +420,8 @@ export class LiveQueryRunner {
   }
 
   /** Replaces what makes a query stale: a write to what it read, or the log time `deadline`. */
-  #track(query: SharedQuery, recorded: ReadDependencies | null, deadline: number): void {
-    const { keys, ranges } = recorded ?? createEmptyReads();
+  #track(query: SharedQuery, recorded: ReadSet | null, deadline: number): void {
+    const { keys, ranges } = recorded ?? { keys: new Set<string>(), ranges: [] };
     for (const key of keys) if (!query.keys.has(key)) this.#index.addKey(key, query);
     for (const key of query.keys) if (!keys.has(key)) this.#index.deleteKey(key, query);
     query.keys = keys;

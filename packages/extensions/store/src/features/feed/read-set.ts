@@ -1,25 +1,14 @@
 import { countRows, type EngineReader } from "../../data/engine/engine.js";
 import type { Catalog } from "../../data/machine/catalog.js";
 
-/** Everything whose change could alter the result of a run. */
-export interface ReadDependencies {
-  /** The single keys, including those that were absent. */
-  readonly keys: Set<string>;
-  /** The ranges `from <= key < to`. */
-  readonly ranges: [from: string, to: string][];
-  /** The tables whose records in the catalog were read. */
-  readonly tables: Set<string>;
-}
-
-export const createEmptyReads = (): ReadDependencies => ({
-  keys: new Set(),
-  ranges: [],
-  tables: new Set(),
-});
-
 /** Passes reads on, and records the keys whose change could alter their results. */
 export class ReadSet implements EngineReader {
-  readonly recorded: ReadDependencies = createEmptyReads();
+  /** The single keys, including those that were absent. */
+  readonly keys: Set<string> = new Set();
+  /** The ranges `from <= key < to`. */
+  readonly ranges: [from: string, to: string][] = [];
+  /** The tables whose records in the catalog were read. */
+  readonly tables: Set<string> = new Set();
   readonly #rows: EngineReader;
 
   constructor(rows: EngineReader) {
@@ -30,14 +19,14 @@ export class ReadSet implements EngineReader {
   observe(catalog: Catalog): Catalog {
     const tables = new Map(catalog.tables);
     tables.get = (name) => {
-      this.recorded.tables.add(name);
+      this.tables.add(name);
       return catalog.tables.get(name);
     };
     return { ...catalog, tables };
   }
 
   get(key: string, borrow?: boolean): Uint8Array | undefined {
-    this.recorded.keys.add(key);
+    this.keys.add(key);
     return this.#rows.get(key, borrow);
   }
 
@@ -45,7 +34,7 @@ export class ReadSet implements EngineReader {
   count(from: string, to: string, limit: number): number {
     const count = countRows(this.#rows, from, to, limit);
     let left = limit;
-    if (count < limit) this.recorded.ranges.push([from, to]);
+    if (count < limit) this.ranges.push([from, to]);
     else for (const _row of this.range(from, to, false, true)) if (--left === 0) break;
     return count;
   }
@@ -65,7 +54,7 @@ export class ReadSet implements EngineReader {
       }
       last = undefined;
     } finally {
-      this.recorded.ranges.push(
+      this.ranges.push(
         last === undefined ? [from, to] : reverse ? [last, to] : [from, `${last}\0`],
       );
     }

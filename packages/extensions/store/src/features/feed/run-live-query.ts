@@ -11,7 +11,7 @@ import { createResultSizeError } from "../../execution/requests/batch.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import type { LiveRequest, RawResult } from "./messages.js";
-import { type ReadDependencies, ReadSet } from "./read-set.js";
+import { ReadSet } from "./read-set.js";
 import type { SharedQuery } from "./shared-query.js";
 
 /** The dependencies of {@link runLiveQuery}. */
@@ -21,10 +21,12 @@ export interface RunDependencies
 }
 
 /** The result of one run of a query, and what would change it. */
-export interface Run extends RawResult {
-  readonly recorded: ReadDependencies;
+interface Run extends RawResult {
+  readonly recorded: ReadSet;
   readonly validUntil: number;
 }
+
+export type RunOutcome = Run | { readonly error: unknown };
 
 /** No budget counts a rejection, and one that exceeded an RPC message would fail its session. */
 const maxRejectionBytes = 16 * 1024;
@@ -34,7 +36,7 @@ export function runLiveQuery(
   dependencies: RunDependencies,
   { name, input, revision }: SharedQuery,
   onCatalog: (catalog: Catalog) => void,
-): Run | { readonly error: unknown } {
+): RunOutcome {
   const { machine, reads, handlers, releaseGate, maxResultBytes } = dependencies;
   const rows = new ReadSet(machine.rows);
   const run = (view: ReadTransaction): Run => {
@@ -49,7 +51,7 @@ export function runLiveQuery(
       return {
         result,
         revision: view.revision,
-        recorded: rows.recorded,
+        recorded: rows,
         validUntil: view.validUntil,
       };
     throw createResultSizeError(name, result.length, maxResultBytes);

@@ -1,5 +1,5 @@
 import type { LiveRequest } from "./messages.js";
-import type { ReadDependencies } from "./read-set.js";
+import type { ReadSet } from "./read-set.js";
 
 /** The result of a run as CBOR, or its error. */
 export type Outcome = { readonly result: Uint8Array } | { readonly error: unknown };
@@ -77,7 +77,7 @@ const keyOverheadBytes = 128;
 export const measureRequest = ({ name, input }: LiveRequest): number =>
   overheadBytes + 2 * (name.length + input.length);
 
-export function measureReads({ keys, ranges }: ReadDependencies): number {
+export function measureReads({ keys, ranges }: ReadSet): number {
   let bytes = 0;
   for (const key of keys) bytes += keyOverheadBytes + 2 * key.length;
   for (const [from, to] of ranges) bytes += overheadBytes + 2 * (from.length + to.length);

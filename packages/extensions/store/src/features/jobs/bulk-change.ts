@@ -1,10 +1,11 @@
-import { aString, checkArgument, integer, isObject, oneOf, optional, rule } from "@octopii/common";
+import { aString, checkArgument, integer, oneOf, optional, rule } from "@octopii/common";
 import type { JobState } from "../../definition/jobs.js";
+import { objectWith } from "../../definition/rules.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { type JobAction, jobChanges } from "./job-changes.js";
 import { createUnknownJobError } from "./job-input.js";
-import { JobReader, type JobRow, JobWriter } from "./job-rows.js";
-import { aCursor, type JobHost, scanQueue } from "./job-table.js";
+import { type JobHost, JobReader, type JobRow, JobWriter } from "./job-rows.js";
+import { aCursor, scanQueue } from "./job-table.js";
 
 // A change to all jobs of a type is a series of bounded commands. The caller passes the progress
 // from each to the next, so the leader keeps no state, and the series continues across a failover.
@@ -47,11 +48,11 @@ const maxScannedJobs = 1_000;
 const maxPageJobs = 128;
 
 const anAction = oneOf(...Object.keys(actionStates));
-const aProgress = rule("the progress of a bulk change", (value) => {
-  if (!isObject(value)) return false;
-  const { endSequence, id, queue, cursor } = value;
-  const numbers: unknown[] = [endSequence, id, queue];
-  return numbers.every((one) => integer(0).accepts(one)) && optional(aCursor).accepts(cursor);
+const aProgress = objectWith("the progress of a bulk change", {
+  endSequence: integer(0),
+  id: integer(0),
+  queue: integer(0),
+  cursor: optional(aCursor),
 });
 
 /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` */
@@ -97,7 +98,7 @@ export function runBulkStep(tx: Transaction, host: JobHost, request: BulkRequest
         const job = writer.get(id) as JobRow;
         if (job.state !== state || !isSelected(action, job, progress)) continue;
         if (action === "promote") job.promotedBy = progress.id;
-        if (!jobChanges[action](writer, id, job, host)) continue;
+        if (!jobChanges[action](writer, id, job)) continue;
         progress.hasChanged = true;
         count++;
       }

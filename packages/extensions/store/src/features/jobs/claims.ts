@@ -1,8 +1,13 @@
 import { defaultPolicy, type JobPolicy, maxRetryDelayMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import { findJobInputError, getInputBytes, type StoredInput } from "./job-input.js";
-import { countClaimable, type JobReader, type JobRow, type JobWriter } from "./job-rows.js";
-import type { JobHost } from "./job-table.js";
+import {
+  countClaimable,
+  type JobHost,
+  type JobReader,
+  type JobRow,
+  type JobWriter,
+} from "./job-rows.js";
 import {
   type Claim,
   createResultError,
@@ -39,8 +44,8 @@ export const findPolicy = ({ policies }: JobHost, name: string): JobPolicy =>
   policies.get(name) ?? defaultPolicy;
 
 /** Returns a function that is true after `maxCallBytes` more bytes, or {@link maxCommandMs}. */
-export function createBudget(writer: JobWriter, { maxCallBytes }: JobHost): () => boolean {
-  const end = writer.bytes + maxCallBytes;
+export function createBudget(writer: JobWriter): () => boolean {
+  const end = writer.bytes + writer.host.maxCallBytes;
   return () => writer.bytes >= end || writer.commandMs >= maxCommandMs;
 }
 
@@ -50,12 +55,12 @@ export function createBudget(writer: JobWriter, { maxCallBytes }: JobHost): () =
  */
 export function claimJobs(
   writer: JobWriter,
-  host: JobHost,
   name: string,
   count: number,
   idleWorkers: number,
   isFull: () => boolean,
 ): Claim {
+  const { host } = writer;
   const { now } = writer.tx;
   const policy = findPolicy(host, name);
   const { leaseMs, timeoutMs } = policy;
@@ -113,17 +118,17 @@ export function findLeased(reader: JobReader, { id, token }: Lease): JobRow | un
   return job?.state === "active" && job.token === token ? job : undefined;
 }
 
-export function renewLease(writer: JobWriter, host: JobHost, lease: Lease): Renewal {
+export function renewLease(writer: JobWriter, lease: Lease): Renewal {
   const job = findLeased(writer, lease);
   if (job === undefined) return "lost";
   const { id, progress } = lease;
-  const at = writer.tx.now + Math.ceil(findPolicy(host, job.name).leaseMs);
+  const at = writer.tx.now + Math.ceil(findPolicy(writer.host, job.name).leaseMs);
   writer.update(id, job, { at, ...(progress && !job.isCancelled && { progress }) });
   return job.isCancelled ? "cancelled" : "renewed";
 }
 
 /** Ends an attempt. Returns the job's new state, or null if the lease was lost. */
-export function endAttempt(writer: JobWriter, host: JobHost, report: Report): JobState | null {
+export function endAttempt(writer: JobWriter, report: Report): JobState | null {
   const { id, token, outcome, progress } = report;
   const job = findLeased(writer, report);
   if (job === undefined) {
@@ -135,26 +140,23 @@ export function endAttempt(writer: JobWriter, host: JobHost, report: Report): Jo
   if (progress !== undefined && !job.isCancelled) job.progress = progress;
   if (job.isCancelled) writer.finish(id, job, "cancelled");
   else if (outcome === "postponed") postpone(writer, job, report);
-  else if (
-    outcome === "released" ||
-    (outcome === "invalid" && mayFitOtherRelease(writer, host, id))
-  ) {
+  else if (outcome === "released" || (outcome === "invalid" && mayFitOtherRelease(writer, id))) {
     job.attempts--;
     if (outcome === "invalid" && report.error !== undefined) job.error = report.error;
     if (outcome === "released") putBack(writer, id, job);
     else writer.requeue(id, job, now + otherReleaseDelayMs);
   } else {
     if (job.interruptions !== undefined) job.interruptions = 0;
-    if (outcome === "completed") complete(writer, host, job, report);
-    else fail(writer, host, job, report);
+    if (outcome === "completed") complete(writer, job, report);
+    else fail(writer, job, report);
   }
-  if (job.state === "failed") host.onDeadLetter?.(writer, id, job);
+  if (job.state === "failed") writer.host.onDeadLetter?.(writer, id, job);
   return job.state;
 }
 
-function complete(writer: JobWriter, host: JobHost, job: JobRow, report: Report): void {
+function complete(writer: JobWriter, job: JobRow, report: Report): void {
   const { result } = report;
-  const isKept = result !== undefined && result.length <= host.maxCallBytes;
+  const isKept = result !== undefined && result.length <= writer.host.maxCallBytes;
   const error =
     result && !isKept ? describeFailure(createResultError(result.length)) : report.error;
   if (isKept) job.result = result;
@@ -164,14 +166,15 @@ function complete(writer: JobWriter, host: JobHost, job: JobRow, report: Report)
   writer.finish(report.id, job, "completed");
 }
 
-function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): void {
+function fail(writer: JobWriter, job: JobRow, report: Report): void {
+  const { host } = writer;
   const { maxAttempts, retryDelayMs } = findPolicy(host, job.name);
   const { error, stack, outcome } = report;
   const retryAfterMs =
     report.retryAfterMs === undefined
       ? undefined
       : Math.max(Math.ceil(report.retryAfterMs), minRetryAfterMs);
-  const isWaiting = retryAfterMs !== undefined && slowDown(writer, host, job, retryAfterMs);
+  const isWaiting = retryAfterMs !== undefined && slowDown(writer, job, retryAfterMs);
   if (isWaiting) job.attempts--;
   const isFinal = !isWaiting && (outcome !== "failed" || job.attempts >= maxAttempts);
   if (error !== undefined) job.error = isFinal ? addStack(error, stack, host.maxCallBytes) : error;
@@ -185,13 +188,13 @@ function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): vo
  * Handles a `RetryAfterError`: holds back the job's group, or else its type, whose other jobs would
  * hit the same limit. Returns whether the job may still wait without using an attempt.
  */
-function slowDown(writer: JobWriter, host: JobHost, job: JobRow, delayMs: number): boolean {
+function slowDown(writer: JobWriter, job: JobRow, delayMs: number): boolean {
   const { now } = writer.tx;
   const rate = job.group ? writer.groups.edit(job.group[0]) : writer.editType(job.name);
   // One response with an absurd delay must not stop the other jobs for days.
   rate.limitedUntil = Math.max(rate.limitedUntil ?? 0, now + Math.min(delayMs, maxRetryDelayMs));
   job.postponedAt ??= now;
-  return now + delayMs - job.postponedAt <= findPolicy(host, job.name).maxRetryAfterMs;
+  return now + delayMs - job.postponedAt <= findPolicy(writer.host, job.name).maxRetryAfterMs;
 }
 
 /**
@@ -207,10 +210,10 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 }
 
 /** Whether an input that a worker's schema rejected may be valid for another release. */
-function mayFitOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
+function mayFitOtherRelease(writer: JobWriter, id: string): boolean {
   const { name } = writer.get(id) as JobRow;
-  const code = { jobs: host.jobs, release: host.releaseGate.release };
-  const error = findJobInputError(code, name, writer.getInput(id) as StoredInput);
+  const { host } = writer;
+  const error = findJobInputError(host, name, writer.getInput(id) as StoredInput);
   return error === undefined || host.releaseGate.hasOtherJob(name);
 }
 
@@ -221,9 +224,9 @@ const leaseExpired: JobFailure = {
 };
 
 /** Ends an attempt whose worker stopped renewing its lease. Returns the job. */
-export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRow {
+export function expireLease(writer: JobWriter, id: string): JobRow {
   const job = writer.get(id) as JobRow;
-  const policy = findPolicy(host, job.name);
+  const policy = findPolicy(writer.host, job.name);
   const isFinal = isLastChance(job, policy, 0);
   const interruptions = (job.interruptions ?? 0) + 1;
   Object.assign(job, { interruptions, error: leaseExpired, token: -1 });
@@ -232,10 +235,10 @@ export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRo
   else if (isFinal) writer.finish(id, job, "failed");
   else if (interruptions === 1) putBack(writer, id, job);
   else {
-    const delayMs = getRetryDelayMs(policy.retryDelayMs, interruptions - 1, host.random);
+    const delayMs = getRetryDelayMs(policy.retryDelayMs, interruptions - 1, writer.host.random);
     writer.requeue(id, job, writer.tx.now + delayMs);
   }
-  if (job.state === "failed") host.onDeadLetter?.(writer, id, job);
+  if (job.state === "failed") writer.host.onDeadLetter?.(writer, id, job);
   return job;
 }
 

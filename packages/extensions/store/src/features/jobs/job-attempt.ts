@@ -1,5 +1,5 @@
 import { runDetached } from "@octopii/common";
-import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
+import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import { encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import {
@@ -10,6 +10,7 @@ import {
   StoreError,
 } from "../../definition/errors.js";
 import type { JobDefinition, JobState } from "../../definition/jobs.js";
+import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { CommandOptions } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import type { CallLease } from "../../execution/requests/batch.js";
@@ -30,20 +31,27 @@ import { describeFailure, describeStack } from "./shared.js";
 
 type Call = (name: string, input: unknown, options?: CommandOptions) => Promise<unknown>;
 
-/** What an attempt needs from its worker. */
-export interface AttemptHost {
-  readonly jobs: ModuleDefinition["jobs"];
-  readonly release: CallerRelease;
+/** The node or client through which jobs are used. */
+export interface JobConnection {
   readonly command: (...args: [...Parameters<Call>, lease?: CallLease]) => Promise<unknown>;
   readonly query: Call;
+  readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly recordStacks: boolean;
+  readonly tracing?: Tracing | undefined;
+}
+
+/** What an attempt needs from its worker. */
+export interface AttemptHost extends JobConnection {
+  readonly jobs: ModuleDefinition["jobs"];
+  readonly release: CallerRelease;
   /** The `queries` of a handler's context. */
   readonly queries: object;
   /** Returns an object with a function for each command. */
   readonly bindCommands: (call: Call) => object;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-  readonly recordStacks: boolean;
-  readonly tracing?: Tracing | undefined;
   readonly onProgress: () => void;
   /** Called once, when the attempt no longer occupies a slot. */
   readonly onEnded: (attempt: JobAttempt) => void;
@@ -70,6 +78,8 @@ export class JobAttempt {
   isSettled = false;
   readonly #host: AttemptHost;
   readonly #number: number;
+  /** Null if it is too large for a claim. */
+  readonly #input: StoredInput | null;
   readonly #traceContext: string | undefined;
   readonly #controller = new AbortController();
   #timer: Timer | undefined;
@@ -79,19 +89,10 @@ export class JobAttempt {
   #isRevoked = false;
   #hasRefused = false;
 
-  constructor(
-    host: AttemptHost,
-    claim: Claim,
-    id: string,
-    number: number,
-    sentAt: number,
-    traceContext?: string,
-  ) {
+  constructor(host: AttemptHost, claim: Claim, job: Claim["jobs"][number], sentAt: number) {
     this.#host = host;
     this.claim = claim;
-    this.id = id;
-    this.#number = number;
-    this.#traceContext = traceContext;
+    [this.id, this.#number, this.#input, this.#traceContext] = job;
     this.renewedAt = sentAt;
   }
 
@@ -105,7 +106,7 @@ export class JobAttempt {
   }
 
   /** Ends at the timeout even if the handler ignores its signal. Never rejects. */
-  async run(inlineInput: StoredInput | null): Promise<void> {
+  async run(): Promise<void> {
     const { jobs, query, scheduler } = this.#host;
     const { name, timeoutMs } = this.claim;
     // The attempt may have ended, or lost its lease, while it waited for its start.
@@ -116,8 +117,8 @@ export class JobAttempt {
     });
     let outcome: Ending["outcome"] = "released";
     try {
-      const stored = inlineInput ?? ((await query("$jobs.input", this.id)) as StoredInput);
-      if (inlineInput === null) this.#controller.signal.throwIfAborted();
+      const stored = this.#input ?? ((await query("$jobs.input", this.id)) as StoredInput);
+      if (this.#input === null) this.#controller.signal.throwIfAborted();
       outcome = "invalid";
       const input = readJobInput(this.#host, name, stored);
       outcome = "failed";
@@ -212,7 +213,7 @@ export class JobAttempt {
       this.#hasEnded
         ? this.#refuse(name)
         : this.#watchLease(name, this.#complete(name, input, options));
-    const command: Call = (name, input, options) => this.#send(name, input, options);
+    const command = this.#send.bind(this);
     let commands: object | undefined;
     return {
       id: this.id,

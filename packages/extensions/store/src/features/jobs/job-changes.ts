@@ -1,22 +1,11 @@
-import type { Transaction } from "../../execution/executor/transaction.js";
+import { cancelTimer, retryTimer } from "../timers/queue.js";
 import type { GroupRow } from "./job-groups.js";
 import { isFinished, type JobRow, type JobWriter } from "./job-rows.js";
 import { countStartsLeft } from "./rate-limit.js";
 import { deadLetterKeyPrefix, timerPrefix } from "./shared.js";
 
-export interface TimerHost {
-  /** Queues the dead letter of a timer as a timer again. Its input still exists. */
-  readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
-  /**
-   * Stores a timer that is due at once. This node need not have its command. The timer starts with
-   * one failed attempt, so that a command that the guard has just stopped stays under the guard.
-   */
-  readonly startTimer: (tx: Transaction, key: string, command: string, input: unknown) => void;
-  readonly cancelTimer: (tx: Transaction, key: string) => void;
-}
-
 /** Changes one job. Returns false if the change does not apply to its state. */
-type JobChange = (writer: JobWriter, id: string, job: JobRow, host: TimerHost) => boolean;
+type JobChange = (writer: JobWriter, id: string, job: JobRow) => boolean;
 
 export type JobAction = "cancel" | "retry" | "promote" | "delete";
 
@@ -27,7 +16,7 @@ const cancelJob: JobChange = (writer, id, job) => {
   return true;
 };
 
-const retryJob: JobChange = (writer, id, job, host) => {
+const retryJob: JobChange = (writer, id, job) => {
   if (job.state !== "failed") return false;
   const { name, priority, key, traceContext, dueAt = 0 } = job;
   const [group, , limits] = job.group ?? [];
@@ -39,10 +28,10 @@ const retryJob: JobChange = (writer, id, job, host) => {
     ...(traceContext && { traceContext }),
   };
   if (name.startsWith(timerPrefix))
-    host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
+    retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
   else {
     // A pending `onDeadLetter` command could otherwise record a failure after the job succeeds.
-    host.cancelTimer(tx, deadLetterKeyPrefix + id);
+    cancelTimer(tx, deadLetterKeyPrefix + id);
     if (group !== undefined && limits !== undefined && !writer.groups.get(group))
       writer.setLimits(group, limits);
     writer.add(id, { name, at: Math.max(tx.now, dueAt), attempts: 0, ...kept }, group);

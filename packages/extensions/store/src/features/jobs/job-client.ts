@@ -7,7 +7,8 @@ import type { LiveOptions } from "../../definition/live.js";
 import type { CallOptions, CommandOptions, JobClient } from "../../definition/store.js";
 import type { CallerRelease } from "../../schema/release.js";
 import { type BulkRequest, type BulkResponse, checkBulkRequest } from "./bulk-change.js";
-import { type JobConnection, JobWorker } from "./job-worker.js";
+import type { JobConnection } from "./job-attempt.js";
+import { JobWorker } from "./job-worker.js";
 import { expectDeduplicationMode } from "./shared.js";
 
 /** The result of the query `$jobs.ending` for a finished job. */
@@ -18,7 +19,7 @@ interface Finished {
 }
 
 /** What the workers of a node share. A client's worker states the release of its definition. */
-interface NodeSettings {
+export interface NodeSettings {
   readonly release: CallerRelease;
   readonly closeTimeoutMs: number;
 }

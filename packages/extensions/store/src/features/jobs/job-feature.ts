@@ -7,9 +7,16 @@ import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { type BulkRequest, runBulkStep } from "./bulk-change.js";
 import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
 import type { JobAction } from "./job-changes.js";
-import { getCount, isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
+import {
+  getCount,
+  isFinished,
+  type JobHost,
+  JobReader,
+  type JobRow,
+  JobWriter,
+} from "./job-rows.js";
 import { JobScheduler } from "./job-scheduler.js";
-import { Enqueuer, JobCommands, type JobHost, JobQueries } from "./job-table.js";
+import { Enqueuer, JobCommands, JobQueries } from "./job-table.js";
 import type { LongPolls } from "./long-polls.js";
 import {
   aLease,
@@ -78,7 +85,7 @@ export function createJobFeature(
       "$jobs.renew"(tx, leases: Lease[]) {
         checkArgument("renew", "input", leases, leaseList);
         return JobWriter.run(tx, host, (writer) =>
-          mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
+          mapUntil(leases, createBudget(writer), (lease) => renewLease(writer, lease)),
         );
       },
       [checkLeaseCommand]: (tx, [id, token]: CallLease) => checkLease(tx, { id, token }),
@@ -154,12 +161,12 @@ function sync(
 ): SyncResponse {
   checkArgument("sync", "input", request, aSyncRequest);
   return JobWriter.run(tx, host, (writer) => {
-    const isFull = createBudget(writer, host);
-    const states = mapUntil(request.reports, isFull, (report) => endAttempt(writer, host, report));
+    const isFull = createBudget(writer);
+    const states = mapUntil(request.reports, isFull, (report) => endAttempt(writer, report));
     const claim = ([name, count]: SyncRequest["claims"][number]) =>
       getCount(writer.getType(name), "waiting") > 0 &&
       (host.releaseGate.mayClaim(request.release, name, isRunHere(name))
-        ? claimJobs(writer, host, name, count, polls.count(name), isFull)
+        ? claimJobs(writer, name, count, polls.count(name), isFull)
         : null);
     return { states, claims: request.claims.map(claim) };
   });
@@ -185,7 +192,7 @@ function complete(
   const { id, token, progress, command, input } = completion;
   checkLease(tx, completion);
   JobWriter.run(tx, host, (writer) => {
-    endAttempt(writer, host, { id, token, progress, outcome: "completed" });
+    endAttempt(writer, { id, token, progress, outcome: "completed" });
   });
   const value = handlers.runOwnCommand(tx, command, input);
   const { result, error } = toCompleted(value, Math.min(maxResultBytes, host.maxCallBytes));

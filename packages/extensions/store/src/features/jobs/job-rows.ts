@@ -1,10 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
+import type { Random } from "@octopii/interfaces";
 import { encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue, readValue } from "../../data/encoding/values.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
 import type { JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import type { ReadonlyTable } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+import type { CallerRelease } from "../../schema/release.js";
+import type { ReleaseGate } from "../../schema/release-gate.js";
 import {
   countFreeSlots,
   findNextStart,
@@ -129,11 +133,25 @@ export interface TypeRow extends RateState {
 type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
 export type MemberKey = [group: string, section: number, position: number, id: string];
 
-export interface WriterHost {
+/** The job types and settings of a node, for the transactions that read or change jobs. */
+export interface JobHost {
+  readonly jobs: ModuleDefinition["jobs"];
+  readonly release: CallerRelease;
   /** On the leader, it also has the types that only other members declare. */
   readonly policies: Map<string, JobPolicy>;
+  readonly random: Random;
+  /**
+   * How many bytes one call of a worker may write. The worker sends the rest in its next call. It
+   * also limits the trace contexts in the jobs of one command.
+   */
+  readonly maxCallBytes: number;
+  /** Whether the dead letters of timers get a stack. */
+  readonly recordStacks?: boolean;
+  readonly releaseGate: ReleaseGate;
   /** Called when a type has a job to claim. The transaction may still be rolled back. */
-  readonly onClaimable?: ((name: string) => void) | undefined;
+  readonly onClaimable?: (name: string) => void;
+  /** Called in the transaction in which an attempt has ended as a dead letter. */
+  readonly onDeadLetter?: (writer: JobWriter, id: string, job: JobRow) => void;
 }
 
 /** Roughly the size of the rows of a finished job, without its values. */
@@ -239,6 +257,7 @@ export class JobReader {
 /** Changes jobs, and keeps their queues, groups, keys and types consistent with them. */
 export class JobWriter extends JobReader {
   readonly tx: Transaction;
+  readonly host: JobHost;
   readonly groups: JobGroups;
   /** The time that the commands of this writer's dead letters have taken. */
   commandMs = 0;
@@ -250,25 +269,26 @@ export class JobWriter extends JobReader {
   #entered: Batch | undefined;
   #left: Batch | undefined;
 
-  private constructor(tx: Transaction) {
+  private constructor(tx: Transaction, host: JobHost) {
     super(tx);
+    this.host = host;
     this.tx = tx;
     this.groups = new JobGroups(tx);
   }
 
   /** Runs `work` atomically, and then writes each type that it has passed to {@link editType}. */
-  static run<T>(tx: Transaction, host: WriterHost, work: (jobs: JobWriter) => T): T {
-    const jobs = new JobWriter(tx);
+  static run<T>(tx: Transaction, host: JobHost, work: (jobs: JobWriter) => T): T {
+    const jobs = new JobWriter(tx, host);
     return tx.attempt(() => {
       const result = work(jobs);
-      jobs.flush(host);
+      jobs.flush();
       return result;
     });
   }
 
   /** Writes and forgets the buffered rows, so that another writer can change the same jobs. */
-  flush(host: WriterHost): void {
-    const { tx } = this;
+  flush(): void {
+    const { tx, host } = this;
     this.#writeBatches();
     this.groups.flush();
     for (const [name, type] of this.#types) {

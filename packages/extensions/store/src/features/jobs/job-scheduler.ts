@@ -7,13 +7,13 @@ import { createBudget, expireLease, findPolicy } from "./claims.js";
 import {
   countClaimable,
   getCount,
+  type JobHost,
   JobReader,
   type JobRow,
   JobWriter,
   type TypeRow,
   typesTable,
 } from "./job-rows.js";
-import type { JobHost } from "./job-table.js";
 import { listOpenings } from "./rate-limit.js";
 
 const maxRetainedBytes = 64 * 1024 * 1024;
@@ -144,8 +144,9 @@ export class JobScheduler {
       const remedy = "Start a worker that has this job type, or cancel its jobs.";
       logger.warn({ job: name, waiting, remedy }, "Jobs are waiting, but no worker claims them");
     }
-    this.#warnings.set(name, warnAt > now ? warnAt : Infinity);
-    return warnAt > now ? warnAt : Infinity;
+    const nextAt = warnAt > now ? warnAt : Infinity;
+    this.#warnings.set(name, nextAt);
+    return nextAt;
   }
 
   async #advance(name: string): Promise<void> {
@@ -176,7 +177,7 @@ export class JobScheduler {
     const { now } = tx;
     this.#detectPause(now);
     return JobWriter.run(tx, this.#host, (writer) => {
-      const isFull = createBudget(writer, this.#host);
+      const isFull = createBudget(writer);
       const forEach = (
         state: JobRow["state"],
         until: number | undefined,
@@ -188,7 +189,7 @@ export class JobScheduler {
       const read = (id: string) => writer.get(id) as JobRow;
       const expired: [string, JobRow][] = [];
       if (this.#availableSince + leaseMs <= now)
-        forEach("active", now, (id) => expired.push([id, expireLease(writer, this.#host, id)]));
+        forEach("active", now, (id) => expired.push([id, expireLease(writer, id)]));
       for (const state of this.#isUndeclared(name) ? queuedStates : [])
         forEach(state, undefined, (id) => expired.push([id, failUndeclared(writer, id)]));
       forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));

@@ -1,6 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { JobAttempt } from "./job-attempt.js";
-import type { StoredInput } from "./job-input.js";
 
 /** How long handlers may compute in a row before the next one has to wait. */
 const maxBlockedMs = 50;
@@ -11,7 +10,7 @@ const pauseMs = 10;
 export class JobStarter {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
-  readonly #queue: [JobAttempt, StoredInput | null][] = [];
+  readonly #queue: JobAttempt[] = [];
   #blockedMs = 0;
   /** When the last handler that was started returned to the worker. */
   #returnedAt = 0;
@@ -22,18 +21,18 @@ export class JobStarter {
   }
 
   /** The attempt's timeout begins when its handler does. Its lease is renewed while it waits. */
-  start(attempt: JobAttempt, input: StoredInput | null): void {
-    this.#queue.push([attempt, input]);
+  start(attempt: JobAttempt): void {
+    this.#queue.push(attempt);
     this.#startQueued();
   }
 
   #startQueued(): void {
     while (this.#blockedMs < maxBlockedMs && this.#queue.length > 0) {
-      const [attempt, input] = this.#queue.shift() as [JobAttempt, StoredInput | null];
+      const attempt = this.#queue.shift() as JobAttempt;
       const startedAt = this.#clock.now();
       // A gap shows that the process has had time for other work.
       if (startedAt - this.#returnedAt >= 1) this.#blockedMs = 0;
-      void attempt.run(input);
+      void attempt.run();
       this.#returnedAt = this.#clock.now();
       this.#blockedMs += this.#returnedAt - startedAt;
       if (this.#blockedMs < maxBlockedMs) continue;

@@ -4,6 +4,7 @@ import {
   between,
   checkArgument,
   checkOptions,
+  getBackoffMs,
   integer,
   maxTimerMs,
   oneOf,
@@ -11,17 +12,15 @@ import {
   settlesWithin,
   sleep,
 } from "@octopii/common";
-import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
-import { bindAll } from "../../definition/bind-all.js";
+import type { Timer } from "@octopii/interfaces";
+import { bindAll } from "../../definition/callers.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { createUnavailableError, isStoreError, StoreError } from "../../definition/errors.js";
 import { getPolicy } from "../../definition/job-settings.js";
 import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs.js";
-import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import { pollCommand } from "../../execution/requests/batch.js";
 import type { CallerRelease } from "../../schema/release.js";
-import { type AttemptHost, JobAttempt } from "./job-attempt.js";
-import type { StoredInput } from "./job-input.js";
+import { type AttemptHost, JobAttempt, type JobConnection } from "./job-attempt.js";
 import { JobStarter } from "./job-starter.js";
 import {
   type Claim,
@@ -33,16 +32,6 @@ import {
   type SyncResponse,
 } from "./protocol.js";
 import { describeFailure } from "./shared.js";
-
-/** The node or client through which jobs are used. */
-export interface JobConnection
-  extends Pick<AttemptHost, "command" | "query" | "recordStacks" | "tracing"> {
-  readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly random: Random;
-  readonly logger: Logger;
-}
 
 /** What a worker knows about one job type. */
 interface Slots {
@@ -84,7 +73,6 @@ const optionRules = {
  * Two overlapping calls were measured to be no faster than one.
  */
 export class JobWorker implements Worker {
-  readonly #connection: JobConnection;
   readonly #host: AttemptHost;
   readonly #types = new Map<string, Slots>();
   /** The attempts whose leases it renews: from their claim until the leader has their report. */
@@ -108,10 +96,10 @@ export class JobWorker implements Worker {
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
   /**
-   * When each loop began to fail. They are tracked separately, because an outdated worker's reports
-   * succeed while its claims fail.
+   * The retries of each loop that is failing, and when to log that. They are tracked separately,
+   * because an outdated worker's reports succeed while its claims fail.
    */
-  readonly #failingSince = new Map<Loop, number>();
+  readonly #failures = new Map<Loop, { retries: number; warnAt: number }>();
 
   /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`. */
   constructor(
@@ -131,7 +119,7 @@ export class JobWorker implements Worker {
       const free = options.concurrency ?? Math.min(byDefault, maxConcurrency);
       this.#types.set(name, { name, free, hasMore: false, isRefused: false });
     }
-    this.#connection = connection;
+
     this.#starter = new JobStarter(connection);
     this.#id = connection.random.uint32();
     this.#closeTimeoutMs = closeTimeoutMs;
@@ -181,7 +169,7 @@ export class JobWorker implements Worker {
   }
 
   async #close(): Promise<void> {
-    const { clock, scheduler } = this.#connection;
+    const { clock, scheduler } = this.#host;
     const waitFor = async (work: PendingWork, timeoutMs: number) =>
       work.isIdle || settlesWithin(work.waitUntilIdle(), Math.max(0, timeoutMs), scheduler);
     const deadline = clock.now() + this.#closeTimeoutMs;
@@ -229,25 +217,27 @@ export class JobWorker implements Worker {
   }
 
   async #backOff(loop: Loop, error: unknown, signal: AbortSignal): Promise<void> {
-    const { clock, scheduler, logger } = this.#connection;
+    const { clock, scheduler, logger } = this.#host;
     if (signal.aborted) return;
     const now = clock.now();
-    const since = this.#failingSince.get(loop) ?? now;
-    const failingMs = now - since;
-    this.#failingSince.set(loop, since);
-    if (failingMs >= quietFailureMs) {
+    const failure = this.#failures.get(loop) ?? { retries: 0, warnAt: now + quietFailureMs };
+    this.#failures.set(loop, failure);
+    if (now >= failure.warnAt) {
       logger.warn({ error }, "Worker cannot claim or report jobs; retrying");
-      this.#failingSince.set(loop, now + 3 * quietFailureMs);
+      failure.warnAt = now + 4 * quietFailureMs;
     }
-    const delayMs = Math.min(Math.max(Math.abs(failingMs), minRetryDelayMs), maxRetryDelayMs);
-    await sleep(scheduler, delayMs, signal);
+    await sleep(
+      scheduler,
+      getBackoffMs(failure.retries++, minRetryDelayMs, maxRetryDelayMs),
+      signal,
+    );
   }
 
   /** Waits for the next turn, so that the reports of short jobs share a call. */
   #wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;
-    this.#connection.scheduler.nextTurn(() => {
+    this.#host.scheduler.nextTurn(() => {
       this.#isAwake = false;
       if (!this.isStopped) this.#startCalls();
     });
@@ -309,7 +299,7 @@ export class JobWorker implements Worker {
   }
 
   async #sync(loop: Loop, attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
-    const { clock, command } = this.#connection;
+    const { clock, command } = this.#host;
     const request: SyncRequest = {
       release: this.#host.release,
       worker: this.#id,
@@ -327,7 +317,7 @@ export class JobWorker implements Worker {
         ? command(pollCommand, request, { signal: this.#stopped.signal })
         : command("$jobs.sync", request);
     const response = (await call.finally(() => addSlots(1))) as SyncResponse | null;
-    this.#failingSince.delete(loop);
+    this.#failures.delete(loop);
     if (response === null) return;
     for (const [index, state] of response.states.entries()) {
       attempts[index]?.logReport(state);
@@ -341,7 +331,7 @@ export class JobWorker implements Worker {
       else if (claim !== false) refused.push(type);
     }
     if (refused.length > 0) void this.#claimLater(refused);
-    else if (types.length > 0) this.#failingSince.delete("claim");
+    else if (types.length > 0) this.#failures.delete("claim");
   }
 
   /** Suspends the claims of some types, without delaying reports or the other types. */
@@ -359,18 +349,18 @@ export class JobWorker implements Worker {
     // starve the last types.
     this.#types.delete(type.name);
     this.#types.set(type.name, type);
-    const now = this.#connection.clock.now();
+    const now = this.#host.clock.now();
     // The lease may have started as soon as the call was sent.
     this.#renewWithin(Math.max(0, sentAt + claim.leaseMs / renewalsPerLease - now));
-    for (const [id, number, input, traceContext] of claim.jobs) {
-      const attempt = new JobAttempt(this.#host, claim, id, number, sentAt, traceContext);
+    for (const job of claim.jobs) {
+      const attempt = new JobAttempt(this.#host, claim, job, sentAt);
       type.free--;
       this.#running.begin();
       this.#attempts.add(attempt);
       this.#work.begin();
       if (this.#stopping.signal.aborted) attempt.stop("released", null);
-      else if (now - sentAt < claim.leaseMs) this.#starter.start(attempt, input);
-      else void this.#runIfLeased(attempt, input);
+      else if (now - sentAt < claim.leaseMs) this.#starter.start(attempt);
+      else void this.#runIfLeased(attempt);
     }
   }
 
@@ -378,11 +368,11 @@ export class JobWorker implements Worker {
    * Renews the lease before running a job whose claim took longer than the lease. Another worker
    * may already have run the job and the later jobs of its group.
    */
-  async #runIfLeased(attempt: JobAttempt, input: StoredInput | null): Promise<void> {
-    const renewal = this.#connection.command("$jobs.renew", [attempt.lease], { reserved: true });
+  async #runIfLeased(attempt: JobAttempt): Promise<void> {
+    const renewal = this.#host.command("$jobs.renew", [attempt.lease], { reserved: true });
     const [state] = (await renewal.catch(() => [])) as Renewal[];
     if (state !== "renewed") attempt.stop("released", null);
-    else this.#starter.start(attempt, input);
+    else this.#starter.start(attempt);
   }
 
   #onEnded(attempt: JobAttempt): void {
@@ -399,7 +389,7 @@ export class JobWorker implements Worker {
   }
 
   #renewWithin(delayMs: number): void {
-    const { clock, scheduler } = this.#connection;
+    const { clock, scheduler } = this.#host;
     const at = clock.now() + delayMs;
     if (at >= (this.#renewal?.at ?? Infinity) || this.#stopped.signal.aborted) return;
     this.#renewal?.timer.cancel();
@@ -411,7 +401,7 @@ export class JobWorker implements Worker {
    * failed leader.
    */
   #renewDue(): void {
-    const now = this.#connection.clock.now();
+    const now = this.#host.clock.now();
     const due: JobAttempt[] = [];
     let delayMs = Infinity;
     this.#renewal = null;
@@ -429,7 +419,7 @@ export class JobWorker implements Worker {
   }
 
   async #renew(attempts: readonly JobAttempt[]): Promise<void> {
-    const { command, logger } = this.#connection;
+    const { command, logger } = this.#host;
     const leases = attempts.map(({ lease }) => lease);
     try {
       const renewals = (await command("$jobs.renew", leases, { reserved: true })) as Renewal[];

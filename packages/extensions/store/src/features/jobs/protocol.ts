@@ -1,10 +1,12 @@
 import {
-  anObject,
+  aNumber,
   arrayOf,
   aString,
   between,
   integer,
-  isObject,
+  objectOrEmpty,
+  oneOf,
+  optional,
   type Rule,
   rule,
 } from "@octopii/common";
@@ -12,7 +14,8 @@ import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { createTooLargeError, StoreError } from "../../definition/errors.js";
 import { yearMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
-import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
+import { objectWith, textUpTo } from "../../definition/rules.js";
+import { aCallerRelease, type CallerRelease } from "../../schema/release.js";
 import type { StoredInput } from "./job-input.js";
 import { describeFailure, maxMessageChars, maxStackBytes } from "./shared.js";
 
@@ -95,24 +98,22 @@ export interface Completion extends Lease {
 export const aRetryDelay: Rule = between(0, yearMs);
 
 /** Accepts only valid CBOR, because `jobs.list` would fail on a job with an undecodable value. */
-function isEncoded(value: unknown, maxBytes: number): boolean {
-  if (value === undefined) return true;
-  if (!(value instanceof Uint8Array) || value.length > maxBytes) return false;
-  try {
-    decodeValue(value);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const encodedUpTo = (maxBytes: number): Rule =>
+  rule("an encoded value", (value) => {
+    if (!(value instanceof Uint8Array) || value.length > maxBytes) return false;
+    try {
+      decodeValue(value);
+      return true;
+    } catch {
+      return false;
+    }
+  });
 
 /** A failure is stored outside the quota, so it must be small. */
-function isFailure(value: unknown): boolean {
-  if (!isObject(value)) return false;
-  const { message, code = "", ...rest } = value;
-  const isShort = (text: unknown) => typeof text === "string" && text.length <= maxMessageChars;
-  return isShort(message) && isShort(code) && Object.keys(rest).length === 0;
-}
+const aFailure = rule("a failure", (value) => {
+  const { message, code = "", ...rest } = objectOrEmpty(value);
+  return [message, code].every(textUpTo(maxMessageChars).accepts) && Object.keys(rest).length === 0;
+});
 
 /** Returns a rule for an array of limited length, which bounds the leader's work for one call. */
 export const listOf = (item: Rule, maxLength: number = maxJobsPerCall): Rule => {
@@ -122,28 +123,24 @@ export const listOf = (item: Rule, maxLength: number = maxJobsPerCall): Rule => 
   return rule(`an array of at most ${maxLength} valid items`, accepts);
 };
 
-export const aLease: Rule = rule("a lease", (value) => {
-  if (!isObject(value)) return false;
-  const { id, token, progress } = value;
-  return (
-    typeof id === "string" && typeof token === "number" && isEncoded(progress, maxProgressBytes)
-  );
-});
+const leaseRules = {
+  id: aString,
+  token: aNumber,
+  progress: optional(encodedUpTo(maxProgressBytes)),
+};
+export const aLease: Rule = objectWith("a lease", leaseRules);
 
-const outcomes = ["completed", "failed", "unrecoverable", "invalid", "released", "postponed"];
-const aReport = rule("a report", (value) => {
-  if (!isObject(value)) return false;
-  const { outcome, result, error = { message: "" }, stack = "", retryAfterMs = 0 } = value;
-  return (
-    aLease.accepts(value) &&
-    typeof outcome === "string" &&
-    outcomes.includes(outcome) &&
-    isEncoded(result, maxResultBytes) &&
-    isFailure(error) &&
-    typeof stack === "string" &&
-    Buffer.byteLength(stack) <= maxStackBytes &&
-    aRetryDelay.accepts(retryAfterMs)
-  );
+const aStack = rule(
+  "a stack",
+  (stack) => typeof stack === "string" && Buffer.byteLength(stack) <= maxStackBytes,
+);
+const aReport = objectWith("a report", {
+  ...leaseRules,
+  outcome: oneOf("completed", "failed", "unrecoverable", "invalid", "released", "postponed"),
+  result: optional(encodedUpTo(maxResultBytes)),
+  error: optional(aFailure),
+  stack: optional(aStack),
+  retryAfterMs: optional(aRetryDelay),
 });
 
 const aCount = integer(1, maxJobsPerCall);
@@ -151,18 +148,11 @@ const aClaim = rule(
   "a claim",
   (claim) => Array.isArray(claim) && aString.accepts(claim[0]) && aCount.accepts(claim[1]),
 );
-const reportList = listOf(aReport);
-const claimList = listOf(aClaim, maxTypesPerCall);
 
-export const aSyncRequest: Rule = rule("a worker's request", (value) => {
-  if (!isObject(value)) return false;
-  const { release, reports, claims } = value;
-  return (
-    anObject.accepts(release) &&
-    isCallerRelease(release) &&
-    reportList.accepts(reports) &&
-    claimList.accepts(claims)
-  );
+export const aSyncRequest: Rule = objectWith("a worker's request", {
+  release: aCallerRelease,
+  reports: listOf(aReport),
+  claims: listOf(aClaim, maxTypesPerCall),
 });
 
 /**

@@ -1,20 +1,21 @@
 import { encodeKey } from "../../data/encoding/keys.js";
 import { encodeValue, readValue } from "../../data/encoding/values.js";
+import type { EngineReader } from "../../data/engine/engine.js";
 import type { DeadLetter } from "../../definition/jobs.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { listManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { isMatching, readSchema } from "../../schema/stored-schema.js";
+import { scheduleTimer } from "../timers/schedule.js";
 import { decodeJobInput, type StoredInput } from "./job-input.js";
-import type { JobRow, JobWriter } from "./job-rows.js";
-import type { JobHost } from "./job-table.js";
+import type { JobHost, JobRow, JobWriter } from "./job-rows.js";
 import { deadLetterKeyPrefix } from "./shared.js";
-
-type Reader = Pick<Transaction["reader"], "get">;
 
 /** The log times at which the last {@link maxInterruptions} leaders started, oldest first. */
 const leaderStartsKey = encodeKey("$settings", "leaderStarts");
+
+type Reader = Pick<EngineReader, "get">;
 
 const readLeaderStarts = (reader: Reader): number[] => readValue(reader, leaderStartsKey) ?? [];
 
@@ -52,15 +53,15 @@ export function mayHaveStoppedLeaders(
  */
 export function runDeadLetterCommand(
   parts: StoreParts,
-  host: JobHost,
   writer: JobWriter,
   id: string,
   job: JobRow,
 ): void {
+  const { tx, host } = writer;
   const command = host.policies.get(job.name)?.onDeadLetter;
   if (command === undefined) return;
   const { clock, logger } = parts;
-  const { tx } = writer;
+
   const startedAt = clock.now();
   const stored = writer.getInput(id) as StoredInput;
   // Decode for each use, because a command may change its input before it throws.
@@ -69,11 +70,14 @@ export function runDeadLetterCommand(
     input: decodeJobInput(stored),
     error: job.error?.message ?? "",
   });
-  writer.flush(host);
+  writer.flush();
   try {
     tx.attemptWithReserve(host.maxCallBytes, () => {
-      if (mayHaveStoppedLeaders(tx.reader, job) || !tryCommand(parts, tx, command, read()))
-        host.startTimer(tx, deadLetterKeyPrefix + id, command, read());
+      if (!mayHaveStoppedLeaders(tx.reader, job) && tryCommand(parts, tx, command, read())) return;
+      // This node need not have the command. The timer starts with one failed attempt, so that its
+      // first run is counted and guarded, because the command may have crashed leaders.
+      const timer = { key: deadLetterKeyPrefix + id, afterMs: 0 };
+      scheduleTimer(tx, host.random, timer, command, read(), 1);
     });
   } catch (error) {
     logger.error({ id, job: job.name, command, error }, "Dead letter's command cannot be retried");

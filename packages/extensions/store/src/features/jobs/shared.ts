@@ -48,7 +48,7 @@ export function getRetryDelayMs(retryDelayMs: number, attempts: number, random: 
 
 /** Returns bounded, encodable text for any thrown value. */
 export function describeFailure(error: unknown): JobFailure {
-  const clip = (text: string): string => Buffer.from(text.slice(0, maxMessageChars)).toString();
+  const clip = (text: string): string => text.slice(0, maxMessageChars).toWellFormed();
   try {
     const code = getErrorCode(error);
     const message = clip(getMessageWithCause(error));

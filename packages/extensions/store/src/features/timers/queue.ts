@@ -52,8 +52,6 @@ export const encodePosition = ({ queue, dueAt, id }: Position): StoredPosition =
   id,
 ];
 
-const decodePosition = ([queue, dueAt, id]: StoredPosition): Position => ({ queue, dueAt, id });
-
 const getQueues = (tx: Transaction) => tx.table<TimerRow, StoredPosition>(queuesTable);
 
 export const readTimers = (view: ReadTransaction, range: RangeOptions<Bound>): QueuedTimer[] =>
@@ -79,19 +77,20 @@ export const countTimers = (view: ReadTransaction, queue: string, limit: number)
 export const readRow = (view: ReadTransaction, position: Position): TimerRow | undefined =>
   view.table<TimerRow, Bound>(queuesTable).get(encodePosition(position));
 
-export function findPosition(view: ReadTransaction, key: string): Position | undefined {
+function findPosition(view: ReadTransaction, key: string): Position | undefined {
   const stored = view.table<StoredPosition>(keysTable).get(key);
-  return stored && decodePosition(stored);
+  return stored && { queue: stored[0], dueAt: stored[1], id: stored[2] };
 }
 
 /** False for a retried dead letter, whose key may belong to a newer timer by now. */
 export const holdsKey = (view: ReadTransaction, { id, row }: QueuedTimer): boolean =>
   findPosition(view, row.key)?.id === id;
 
-/** Returns the command of the timer that has a key. */
-export function findCommand(view: ReadTransaction, key: string): string | undefined {
+/** Returns the timer that has a key. */
+export function findTimer(view: ReadTransaction, key: string): QueuedTimer | undefined {
+  checkArgument("timers", "key", key, aString);
   const position = findPosition(view, key);
-  return position && readRow(view, position)?.name;
+  return position && { ...position, row: readRow(view, position) as TimerRow };
 }
 
 export const isPaused = (view: ReadTransaction, command: string): boolean =>
@@ -137,4 +136,12 @@ export function cancelTimer(tx: Transaction, key: string): boolean {
     tx.table(inputsTable).delete(position.id);
     return tx.table(keysTable).delete(key);
   });
+}
+
+/**
+ * Queues a dead letter again, whose input still exists. It does not get its key back, which a newer
+ * timer may have.
+ */
+export function retryTimer(tx: Transaction, id: string, command: string, key: string): void {
+  enqueue(tx, { queue: command, dueAt: tx.now, id, row: { name: command, key, attempts: 0 } });
 }

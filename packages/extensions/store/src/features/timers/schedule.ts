@@ -5,7 +5,7 @@ import {
   checkArgument,
   checkOptions,
   formatValue,
-  isObject,
+  objectOrEmpty,
   rule,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
@@ -15,7 +15,7 @@ import { createValueError } from "../../definition/errors.js";
 import type { TimerOptions } from "../../definition/timers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { createId, inputsTable } from "../jobs/shared.js";
-import { assignKey, cancelTimer, countTimers, enqueue, findCommand } from "./queue.js";
+import { assignKey, cancelTimer, countTimers, enqueue, findTimer } from "./queue.js";
 
 const timerRules = {
   key: aString,
@@ -26,8 +26,7 @@ const timerRules = {
   ),
 };
 const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
-  if (!isObject(value)) return false;
-  const { key, afterMs, at } = value;
+  const { key, afterMs, at } = objectOrEmpty(value);
   return key !== undefined && (afterMs === undefined) !== (at === undefined);
 });
 
@@ -43,7 +42,7 @@ export function scheduleTimer(
   checkOptions("schedule()", timer, timerRules, "timer");
   checkArgument("schedule()", "timer", timer, oneDueTime);
   const { key } = timer;
-  const pending = findCommand(tx, key);
+  const pending = findTimer(tx, key)?.row.name;
   if (pending !== undefined && pending !== command) {
     throw createValueError(
       `Cannot schedule ${command}: the key ${formatValue(key)} belongs to a timer of ${pending}. Use another key to keep both, or call cancel(key) first.`,
@@ -66,9 +65,4 @@ export function scheduleTimer(
     tx.table<Uint8Array>(inputsTable).set(id, bytes);
     enqueue(tx, queued);
   });
-}
-
-/** Queues a dead letter again. It does not get its key back, which a newer timer may have. */
-export function retryTimer(tx: Transaction, id: string, command: string, key: string): void {
-  enqueue(tx, { queue: command, dueAt: tx.now, id, row: { name: command, key, attempts: 0 } });
 }

@@ -23,22 +23,20 @@ import type { TimerRetryOptions } from "../../definition/timers.js";
 import { createUnknownError } from "../../execution/executor/handler-errors.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import type { JobHost } from "../jobs/job-table.js";
+import type { JobHost } from "../jobs/job-rows.js";
 import {
   cancelTimer,
   countTimers,
   encodePosition,
   findNext,
-  findPosition,
+  findTimer,
   holdsKey,
   isPaused,
   moveTimer,
   pausedTable,
   type QueuedTimer,
   readInput,
-  readRow,
   startedQueue,
-  type TimerRow,
 } from "./queue.js";
 import { TimerRunner } from "./timer-runner.js";
 
@@ -131,12 +129,6 @@ function validateUnprotected(commands: Commands, name: string): void {
   throw createInputError(
     `The timers of ${name} are protected, because its module would stop working without them. Use the module's own commands instead.`,
   );
-}
-
-function findTimer(view: ReadTransaction, key: string): QueuedTimer | undefined {
-  checkArgument("timers", "key", key, aString);
-  const position = findPosition(view, key);
-  return position && { ...position, row: readRow(view, position) as TimerRow };
 }
 
 function readStatus(view: ReadTransaction, commands: Commands): TimerStatus[] {

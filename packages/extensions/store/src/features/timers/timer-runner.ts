@@ -12,8 +12,7 @@ import { maxInterruptions } from "../../execution/executor/attempts.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { DueWorkLoop } from "../due-work-loop.js";
-import { JobWriter } from "../jobs/job-rows.js";
-import type { JobHost } from "../jobs/job-table.js";
+import { type JobHost, JobWriter } from "../jobs/job-rows.js";
 import {
   addStack,
   describeFailure,

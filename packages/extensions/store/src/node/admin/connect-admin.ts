@@ -1,10 +1,12 @@
 import type { ClientDependencies } from "@octopii/core/client";
 import { defaultPageRows } from "../../data/tables/row-range.js";
 import type { AdminClient, RowPage } from "../../definition/admin.js";
+import type { CallByName } from "../../definition/callers.js";
 import { isStoreError } from "../../definition/errors.js";
 import type { TimerClient } from "../../definition/operations.js";
 import { editCommand, importCommand, purgeCommand } from "../../execution/requests/batch.js";
-import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
+import { type ConnectOptions, callAnyNode, openConnection } from "../../remote/client/connect.js";
+import { handlerStatsMethod, mayEditMethod } from "../../remote/rpc/protocol.js";
 import { encodeMissing } from "./convert-missing.js";
 import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.js";
 import type { SizeStep } from "./read-rows.js";
@@ -18,10 +20,18 @@ export function connectAdmin(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> = {},
 ): AdminClient {
-  const { live: _, ...connection } = openConnection({ version: "any", ...options }, dependencies);
-  const { command, query } = connection;
+  const { command, query, store, opening } = openConnection(
+    { version: "any", ...options },
+    dependencies,
+  );
   return {
-    ...connection,
+    command,
+    query,
+    watch: store.watch as AdminClient["watch"],
+    jobs: store.jobs,
+    close: store.close,
+    mayEdit: (limits) => callAnyNode(opening, mayEditMethod, limits),
+    handlerStats: (limits) => callAnyNode(opening, handlerStatsMethod, limits),
     timers: createTimerClient(command, query),
     describe: (limits) => query("$data.describe", undefined, limits) as never,
     get: (table, key, limits) => query("$data.get", [table, key], limits) as never,
@@ -66,11 +76,9 @@ export function connectAdmin(
   };
 }
 
-type Call = (name: string, input: unknown, options: never) => Promise<unknown>;
-
 /** Implements `AdminClient.timers`. */
-function createTimerClient(command: Call, query: Call): TimerClient {
-  const bind = (call: Call, method: string) => call.bind(null, `$timers.${method}`);
+function createTimerClient(command: CallByName, query: CallByName): TimerClient {
+  const bind = (call: CallByName, method: string) => call.bind(null, `$timers.${method}`);
   const client: Record<keyof TimerClient, unknown> = {
     status: bind(query, "status").bind(null, undefined),
     page: bind(query, "page"),

@@ -1,12 +1,16 @@
 import { randomUUID } from "node:crypto";
 import { chmod, readdir } from "node:fs/promises";
 import { resolve } from "node:path";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import { createTransport } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/internal";
-import type { Transport, TransportDependencies } from "@octopii/interfaces";
+import type { TlsCredentials, Transport, TransportDependencies } from "@octopii/interfaces";
 import { rm, withShortPath } from "@octopii/system";
 import { socketName, writeOwnerFile } from "../../remote/client/io/owner-file.js";
-import type { RunCredentials } from "../issue-run-credentials.js";
 
 interface DirectoryOptions {
   readonly directory: string;
@@ -49,3 +53,23 @@ export async function serveDirectory(
 
 /** Never rejects, because a leftover socket does not affect the next run. */
 const removeFile = (path: string): Promise<void> => rm(path).catch(() => undefined);
+
+/** The credentials of one run of a node, and of the processes that attach to it. */
+export interface RunCredentials {
+  readonly node: TlsCredentials;
+  readonly client: TlsCredentials;
+}
+
+/** The certificates must outlast the process. The next start replaces them. */
+const validity = { cluster: "development", validityDays: 3_650 };
+
+/** Issues credentials that no other run accepts. The authority's key is discarded. */
+export async function issueRunCredentials(): Promise<RunCredentials> {
+  const authority = await createAuthority(validity);
+  const [node, client] = await Promise.all([
+    issueNodeCertificate(authority, { ...validity, nodeId: 1, name: "node-1" }),
+    issueClientCertificate(authority, { ...validity, name: "local", role: "admin" }),
+  ]);
+  const authorities = authority.certificate;
+  return { node: { ...node, authorities }, client: { ...client, authorities } };
+}

@@ -1,7 +1,7 @@
 import {
   getBackoffMs,
   getErrorMessage,
-  isObject,
+  objectOrEmpty,
   onAbort,
   PendingWork,
   TurnShortcut,
@@ -51,7 +51,7 @@ export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchRespon
  * `background` commands are retried too. They are sent one batch at a time, which keeps their
  * order, and their timeouts restart whenever one of them gets its result.
  */
-type CallKind = "queries" | "commands" | "ownCommands" | "background";
+export type CallKind = "queries" | "commands" | "ownCommands" | "background";
 
 const retriesRefusals = (kind: CallKind): boolean =>
   kind === "ownCommands" || kind === "background";
@@ -386,7 +386,7 @@ export class Batcher {
 
   #fail(group: Group, error: unknown): void {
     const delayMs = group.retries.recordFailure(error);
-    if (!isObject(error) || error.outcome !== "failed") group.lostAttempts++;
+    if (objectOrEmpty(error).outcome !== "failed") group.lostAttempts++;
     // An attempt that is in flight may still run, so this error cannot decide the outcome.
     if (group.attempts > 0)
       return this.#schedule(group, replacementDelayMs, () => this.#hedge(group));

@@ -37,7 +37,7 @@ import {
   unpack,
 } from "../../execution/requests/batch.js";
 import type { BatchRequest } from "../rpc/protocol.js";
-import { Batcher, type BatcherDependencies } from "./batcher.js";
+import { Batcher, type BatcherDependencies, type CallKind, type SendBatch } from "./batcher.js";
 import type { SessionPosition } from "./causal-session.js";
 
 /** Runs queries on a node in this process, without a batch. */
@@ -56,6 +56,7 @@ export const notRun: unique symbol = Symbol("notRun");
 export interface CallerOptions {
   readonly requestTimeoutMs?: number | undefined;
   readonly maxEntryBytes?: number | undefined;
+  readonly recordStacks?: boolean | undefined;
   readonly tracing?: Tracing | undefined;
 }
 
@@ -103,6 +104,9 @@ function chooseQueue(call: Call, options: CommandOptions | undefined): CommandQu
 
 const noReader = (): undefined => undefined;
 
+/** The methods of a {@link Caller} that make calls, bound to it. */
+export type Calls = Pick<Caller, "command" | "query">;
+
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
   readonly #batchers: Readonly<Record<Consistency | CommandQueue, Batcher>>;
@@ -125,40 +129,28 @@ export class Caller {
     this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
     this.#tracing = options.tracing;
     const caller = toHex(dependencies.random.bytes(8));
-    const send: typeof sendRequest = (request, timeoutMs) =>
-      sendRequest({ ...request, caller }, timeoutMs);
+    const idPrefix = toHex(dependencies.random.bytes(12));
+    const frameBytes = this.#maxInputBytes + safeBatchBytes;
+    const create = (kind: CallKind, fields: Partial<BatchRequest>, prefix?: string): Batcher => {
+      const send: SendBatch = (batch, timeoutMs) =>
+        sendRequest({ ...batch, caller, ...fields }, timeoutMs);
+      return new Batcher(send, kind, frameBytes, dependencies, prefix);
+    };
     // The leader queues each caller ID separately. With an ID of their own, background commands
     // never queue ahead of this caller's other commands.
-    const sendInBackground: typeof sendRequest = (request, timeoutMs) =>
-      sendRequest({ ...request, caller: `${caller}/background` }, timeoutMs);
-    const frameBytes = this.#maxInputBytes + safeBatchBytes;
-    const forQueries = (consistency: Consistency) =>
-      new Batcher(
-        (batch, timeoutMs) => send({ ...batch, consistency }, timeoutMs),
-        "queries",
-        frameBytes,
-        dependencies,
-      );
-    const idPrefix = toHex(dependencies.random.bytes(12));
-    const forBackground = (tag: string) =>
-      new Batcher(sendInBackground, "background", frameBytes, dependencies, tag + idPrefix);
+    const inBackground = { caller: `${caller}/background` };
     this.#batchers = {
-      command: new Batcher(send, "commands", frameBytes, dependencies, idPrefix),
-      job: new Batcher(send, "ownCommands", frameBytes, dependencies),
+      command: create("commands", {}, idPrefix),
+      job: create("ownCommands", {}),
       // The leader delays its response to an idle worker's poll while there are no jobs. A batch
       // has only one response, so polls must not share one with other commands.
-      poll: new Batcher(send, "ownCommands", frameBytes, dependencies),
-      reserved: new Batcher(
-        (batch, timeoutMs) => send({ ...batch, isReserved: true }, timeoutMs),
-        "ownCommands",
-        frameBytes,
-        dependencies,
-      ),
-      linearizable: forQueries("linearizable"),
-      lease: forQueries("lease"),
-      stale: forQueries("stale"),
-      background: forBackground("b-"),
-      backgroundJob: forBackground("j-"),
+      poll: create("ownCommands", {}),
+      reserved: create("ownCommands", { isReserved: true }),
+      linearizable: create("queries", { consistency: "linearizable" }),
+      lease: create("queries", { consistency: "lease" }),
+      stale: create("queries", { consistency: "stale" }),
+      background: create("background", inBackground, `b-${idPrefix}`),
+      backgroundJob: create("background", inBackground, `j-${idPrefix}`),
     };
   }
 
@@ -203,6 +195,10 @@ export class Caller {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  bind(): Calls {
+    return { command: this.command.bind(this), query: this.query.bind(this) };
   }
 
   /** Rejects later calls, and resolves when the pending ones, except polls, have settled. */

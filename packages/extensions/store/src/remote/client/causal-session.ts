@@ -1,6 +1,4 @@
-import { aString, checkArgument, optional } from "@octopii/common";
 import type { StatePosition } from "../../execution/requests/batch.js";
-import { createCallers } from "./create-callers.js";
 
 /** No node reaches this position, so a session that needs it reads linearizably. */
 const unknown: StatePosition = { revision: Infinity, entries: Infinity };
@@ -63,31 +61,4 @@ export class SessionPosition {
     this.#claimed = null;
     if (isBefore(this.#seen, position)) this.#seen = position;
   };
-}
-
-/** The methods of `Caller` that take a session. */
-interface SessionCalls {
-  command(
-    name: string,
-    input: unknown,
-    options: never,
-    lease: undefined,
-    session: SessionPosition,
-  ): unknown;
-  query(name: string, input: unknown, options: never, session: SessionPosition): unknown;
-}
-
-/** Implements `Store.startCausalSession`. */
-export function startCausalSession({ command, query }: SessionCalls, token?: string | null): never {
-  checkArgument("startCausalSession()", "token", token ?? undefined, optional(aString));
-  const session = new SessionPosition(token ?? "");
-  return {
-    commands: createCallers((name, input, options) =>
-      command(name, input, options, undefined, session),
-    ),
-    queries: createCallers((name, input, options) => query(name, input, options, session)),
-    get token() {
-      return session.token;
-    },
-  } as never;
 }

@@ -1,3 +1,4 @@
+import type { CertificateFiles } from "@octopii/certificates";
 import {
   aCertificateSource,
   adaptLogger,
@@ -13,8 +14,8 @@ import {
   checkOptions,
   getErrorMessage,
   integer,
-  isObject,
   maxTimerMs,
+  objectOrEmpty,
   parseAddress,
   type Rules,
   rule,
@@ -33,10 +34,8 @@ import { toCallerError } from "@octopii/core/internal";
 import type { Clock, DuplexTransport, TlsCredentials } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
 import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import type { AdminClient } from "../../definition/admin.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
-import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import { aTracing } from "../../definition/rules.js";
 import type { CallOptions, Store } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
@@ -47,32 +46,21 @@ import {
   getSize,
   safeBatchBytes,
 } from "../../execution/requests/batch.js";
-import { FeedClient } from "../../features/feed/feed-client.js";
-import { subscribe, watch } from "../../features/feed/iterators.js";
 import type { FeedCommand, OpenSession } from "../../features/feed/messages.js";
-import { JobService } from "../../features/jobs/job-client.js";
 import type { CallerRelease } from "../../schema/release.js";
 import {
   type BatchRequest,
   commandMethod,
   fromReply,
-  handlerStatsMethod,
   inputLimitMethod,
-  mayEditMethod,
   queryMethod,
 } from "../rpc/protocol.js";
 import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
-import {
-  Caller,
-  createInputTooLargeError,
-  type DirectReader,
-  defaultRequestTimeoutMs,
-} from "./caller.js";
-import { startCausalSession } from "./causal-session.js";
-import type { CertificateOptions } from "./certificate-options.js";
-import { createCallers } from "./create-callers.js";
+import type { BatcherDependencies } from "./batcher.js";
+import { Caller, type Calls, createInputTooLargeError, type DirectReader } from "./caller.js";
 import { checkRuntime } from "./io/check-runtime.js";
 import { createOwnerTransport } from "./io/owner-file.js";
+import { createStoreClient } from "./store-client.js";
 
 /**
  * Options of {@link connect}. Either `directory` or `addresses` is required. With `addresses`, so
@@ -160,26 +148,13 @@ export function connect<D extends ModuleDefinition>(
   dependencies: Partial<ClientDependencies> = {},
 ): Store<D> {
   checkRuntime();
-  const { command, query, live, watch, jobs, close } = openConnection(options, dependencies);
-  return {
-    commands: createCallers(command),
-    queries: createCallers(query),
-    live: createCallers(live),
-    startCausalSession: (token) => startCausalSession({ command, query }, token),
-    ...{ watch, jobs, close },
-    [Symbol.asyncDispose]: close,
-  } as Store<D>;
+  return openConnection(options, dependencies).store as Store<D>;
 }
 
-/**
- * The untyped client behind `connect` and `connectAdmin`. Handler names are passed as arguments.
- */
-export interface Connection
-  extends Pick<
-    AdminClient,
-    "command" | "query" | "watch" | "jobs" | "mayEdit" | "handlerStats" | "close"
-  > {
-  readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
+/** The untyped client behind `connect` and `connectAdmin`. Handler names are passed as arguments. */
+interface Connection extends Calls {
+  readonly store: Store;
+  readonly opening: Promise<Client>;
 }
 
 /** Makes single attempts to reach a store. The `Caller` and `FeedClient` above it retry. */
@@ -214,9 +189,13 @@ export function openLink(
   checkDependencies("connect()", dependencies, { transport: aTransport });
   if (!isByDirectory && !dependencies.transport && !options.dev && !options.credentials)
     checkArgument("connect()", "options.certificates", options.certificates, aDirectory);
-  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
-  const system = { clock, scheduler, random };
-  const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
+  const { transport, logger } = dependencies;
+  const system = resolveSystem(dependencies);
+  const opening = openClient(options, {
+    ...system,
+    ...(transport && { transport }),
+    ...(logger && { logger }),
+  });
   // Avoid an unhandled rejection. If loading the certificates fails, each call reports the error.
   opening.catch(() => undefined);
   const { version = 1 } = options;
@@ -224,7 +203,7 @@ export function openLink(
   return {
     opening,
     release,
-    send: createSender(opening, options.name, release, clock),
+    send: createSender(opening, options.name, release, system.clock),
     open: createSessionOpener(opening, options.name),
     close: () =>
       opening.then(
@@ -240,44 +219,33 @@ export function openConnection(
   dependencies: Partial<ClientDependencies>,
 ): Connection {
   const link = openLink(options, dependencies);
-  const { opening, open, release } = link;
-  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
-  const system = { clock, scheduler, random };
+  const system = resolveSystem(dependencies);
   const caller = new Caller(link.send, options, system);
-  const { requestTimeoutMs: timeoutMs = defaultRequestTimeoutMs } = options;
-  const watches = new FeedClient({ clock, scheduler, timeoutMs, release, open });
-  const live = new FeedClient({ clock, scheduler, timeoutMs, release, open });
-  const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
-  const follow = subscribe.bind(null, live);
+  const calls = caller.bind();
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
-  const { recordStacks = true, tracing } = options;
-  const jobs = new JobService({
-    ...system,
-    command,
-    query,
-    live: follow,
-    logger,
-    recordStacks,
-    tracing,
-  });
+  const closing = new AbortController();
   const close = async (): Promise<void> => {
     const workersClosed = jobs.close();
     if (jobs.hasWorkers) await workersClosed;
-    for (const feed of [watches, live]) feed.close("The client is closed.");
+    closing.abort(new StoreError("OCTOPII_CLOSED", "The client is closed."));
     caller.close();
     return link.close();
   };
-  return {
-    ...{ command, query, close },
-    live: follow,
-    watch: watch.bind(null, watches) as Connection["watch"],
-    jobs: jobs.createClient(),
-    mayEdit: (limits) => callAnyNode(opening, mayEditMethod, limits),
-    handlerStats: (limits) => callAnyNode(opening, handlerStatsMethod, limits),
-  };
+  const { store, jobs } = createStoreClient(
+    { ...system, ...link, ...calls, logger, closed: closing.signal, close },
+    options,
+  );
+  return { ...calls, store, opening: link.opening };
 }
 
-async function callAnyNode<T>(
+/** Completes the injected clock, scheduler and random source with those of the process. */
+export function resolveSystem(given: Partial<BatcherDependencies>): BatcherDependencies {
+  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = given;
+  return { clock, scheduler, random };
+}
+
+/** Calls a method that any member can answer. */
+export async function callAnyNode<T>(
   opening: Promise<Client>,
   method: Method<null, T>,
   limits: CallOptions | undefined,
@@ -287,14 +255,9 @@ async function callAnyNode<T>(
   return answer.catch((error) => Promise.reject(toStoreError(toAttemptError(error), "failed")));
 }
 
-const pickGiven = ({ transport, logger }: Partial<ClientDependencies>) => ({
-  ...(transport && { transport }),
-  ...(logger && { logger }),
-});
-
 async function openClient(
   options: ConnectOptions,
-  dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
+  dependencies: Partial<ClientDependencies>,
 ): Promise<Client> {
   const { name, version, release, recordStacks, tracing, directory, ...shared } = options;
   const { certificates, dev, credentials, transport, addresses = [ownerAddress], ...rest } = shared;
@@ -383,7 +346,7 @@ const fetchInputLimit = (
     .catch((error: unknown) => {
       const cause = toAttemptError(error);
       // As a StoreError, the RPC layer's `BUSY` would pass for the leader's refusal.
-      throw isObject(cause) && cause.outcome === "failed" ? cause : toStoreError(cause, "failed");
+      throw objectOrEmpty(cause).outcome === "failed" ? cause : toStoreError(cause, "failed");
     });
 
 // A node's `maxEntryBytes` may be lower than the client's, so the client checks large batches
@@ -433,4 +396,19 @@ function toAttemptError(cause: unknown): unknown {
   const message =
     "This call needs a store, but the cluster does not run a store. Use the client of its own state machine.";
   return new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message, { cause });
+}
+
+/** Where a node or a client finds its certificates. */
+export interface CertificateOptions {
+  /**
+   * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
+   * one identity, or the paths of the three files. Renewed files are loaded within seconds.
+   */
+  readonly certificates?: string | CertificateFiles;
+  /**
+   * Creates and reuses the development certificates of a single local node and its clients, in the
+   * `certificates` directory if given and otherwise in `~/.octopii/dev-certificates`. Default:
+   * false.
+   */
+  readonly dev?: boolean;
 }

@@ -1,6 +1,6 @@
 import { objectOrEmpty, shorten } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
-import type { EmbeddedNode } from "@octopii/core/internal";
+import type { PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
 import { formatKey } from "../../data/encoding/keys.js";
 import type { Access, ModuleDefinition } from "../../definition/definition.js";
@@ -14,17 +14,11 @@ import {
   purgeCommand,
   unpack,
 } from "../../execution/requests/batch.js";
+import { findJobName } from "../../features/jobs/job-feature.js";
 import { timerPrefix } from "../../features/jobs/shared.js";
+import type { StoreParts } from "../../schema/store-parts.js";
 
 type Commands = ModuleDefinition["commands"];
-
-/** The parts of a node that decide whether a call may run. */
-export interface AuthorizingStore {
-  readonly cluster: EmbeddedNode;
-  readonly commands: Commands;
-  /** `findJobName` of the job feature, on the committed state. */
-  readonly findJobName: (id: string) => string | undefined;
-}
 
 /** A built-in command that is not listed is internal (invariant: deny by default). */
 const builtInAccess: Readonly<Record<string, Access | "audited">> = {
@@ -67,18 +61,19 @@ export function getAccess(commands: Commands, name: string): Access | "audited" 
  * receive the result that an authorized caller stored under that key.
  */
 export function authorizeCalls(
-  store: AuthorizingStore,
+  parts: StoreParts,
   calls: readonly Call[],
   context: RpcContext | undefined,
 ): Call[] {
-  const { cluster, commands } = store;
+  const { cluster } = parts;
+  const { commands } = parts.definition;
   return calls.map((call) => {
     const [name, input] = call;
     // `$jobs.complete` runs the command that its input names. Check the access of that command, or
     // a worker could use a completion to run a restricted one.
     const isCompletion = name === "$jobs.complete";
     const command = isCompletion ? String(objectOrEmpty(unpack(input)).command) : name;
-    const access = retriesRestrictedTimer(store, call) ? "admin" : getAccess(commands, command);
+    const access = retriesRestrictedTimer(parts, call) ? "admin" : getAccess(commands, command);
     if (access === undefined) return call;
     const isControl = name[0] === "$" && !isCompletion && access !== "read-write";
     const details = isControl ? describeInput(name, unpack(input)) : undefined;
@@ -99,17 +94,16 @@ export function authorizeCalls(
  * is kept as a dead letter, and retrying it runs its command. Any `read-write` client may retry
  * jobs, and could thus run a restricted command, so this call needs the role `admin`.
  */
-function retriesRestrictedTimer(
-  { commands, findJobName }: AuthorizingStore,
-  [name, packed]: Call,
-): boolean {
+function retriesRestrictedTimer({ definition, reads }: StoreParts, [name, packed]: Call): boolean {
   if (name !== "$jobs.retry" && name !== "$jobs.changeAll") return false;
   const input = unpack(packed);
   const { action, name: selected } = objectOrEmpty(input);
   const type: unknown =
-    typeof input === "string" ? findJobName(input) : action === "retry" && selected;
+    typeof input === "string"
+      ? reads.readIfIntact((view) => findJobName(view, input))
+      : action === "retry" && selected;
   if (typeof type !== "string" || !type.startsWith(timerPrefix)) return false;
-  return getAccess(commands, type.slice(timerPrefix.length)) !== "read-write";
+  return getAccess(definition.commands, type.slice(timerPrefix.length)) !== "read-write";
 }
 
 /** Summarizes a built-in command's input for the audit log: names and keys, but never values. */
@@ -126,4 +120,15 @@ function describeInput(command: string, input: unknown): object {
     return `${value === undefined ? "delete" : "set"} ${formatKey(table)} ${formatKey(key)}`;
   });
   return { count: edits.length, rows };
+}
+
+/** Whether a peer has the rights of the `admin` role over the rows. */
+export function mayEdit(cluster: StoreParts["cluster"], peer: PeerIdentity): boolean {
+  try {
+    cluster.checkPermission(peer, "edit");
+    return true;
+  } catch (error) {
+    if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return false;
+    throw error;
+  }
 }

@@ -1,8 +1,8 @@
 import { onAbort, TimeShare } from "@octopii/common";
 import { type Consistency, CoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
-import type { Clock, Outcome, Scheduler } from "@octopii/interfaces";
-import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
+import type { Outcome } from "@octopii/interfaces";
+import type { Method, RpcContext } from "@octopii/rpc";
 import { isStoreError } from "../../definition/errors.js";
 import { Admission, type Waiter } from "../../execution/requests/admission.js";
 import {
@@ -14,14 +14,13 @@ import {
   largeResponseBytes,
   packResult,
   type Result,
-  type StatePosition,
   unpack,
 } from "../../execution/requests/batch.js";
 import { joinDuplicates } from "../../execution/requests/join-duplicates.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
-import { type AuthorizingStore, authorizeCalls } from "./authorize-calls.js";
-import { mayEdit } from "./may-edit.js";
+import type { StoreParts } from "../../schema/store-parts.js";
+import { authorizeCalls, mayEdit } from "./authorize-calls.js";
 import {
   type BatchReply,
   type BatchRequest,
@@ -44,22 +43,20 @@ interface ForwardOptions {
 }
 
 /** The operations that a node runs locally. */
-export interface LocalStore extends AuthorizingStore {
-  readonly name: string;
-  readonly maxEntryBytes: number;
-  /** Aborts when this node closes, before it hands over its leadership. */
-  readonly closed: AbortSignal;
-  /** Whether this node leads and is ready for commands. */
-  isExecuting(): boolean;
-  /** Resolves when this new leader is ready for commands, or after a short time. */
-  waitUntilExecuting(timeoutMs: number): Promise<void>;
+export interface LocalStore {
+  /** See `Leadership`. */
+  readonly leadership: {
+    /** Aborts when this node closes, before it hands over its leadership. */
+    readonly closed: AbortSignal;
+    readonly isExecuting: boolean;
+    waitUntilExecuting(timeoutMs: number): Promise<void>;
+  };
   /** Runs commands. Rejects unless this node executes them. */
   execute(batch: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse>;
-  getPosition(): StatePosition;
+
   /** See `OverloadMonitor.check`. */
   recordWait(queuedAt: number, slices: number): void;
-  /** Makes one attempt to catch up until reads have the given consistency. */
-  barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
+
   /**
    * Returns a function that runs queries, or null if this node's code cannot serve the caller. Use
    * it synchronously, because the next applied entry can change the schema.
@@ -85,8 +82,7 @@ const maxQueryRunMs = 20;
  */
 export class Gateway {
   readonly #local: LocalStore;
-  readonly #scheduler: Scheduler;
-  readonly #clock: Clock;
+  readonly #parts: StoreParts;
   readonly #share: TimeShare;
   readonly #queueQueries = joinDuplicates(this.#runInFlow.bind(this));
   /**
@@ -106,25 +102,21 @@ export class Gateway {
   #bulk: { bytes: number; readonly readers: Set<unknown>; readonly ended: Promise<void> } | null =
     null;
 
-  constructor(
-    local: LocalStore,
-    router: RpcRouter,
-    { clock, scheduler }: { clock: Clock; scheduler: Scheduler },
-  ) {
+  constructor(parts: StoreParts, local: LocalStore) {
+    const { router, cluster, executor } = parts;
+    this.#parts = parts;
     this.#local = local;
-    this.#scheduler = scheduler;
-    this.#clock = clock;
-    this.#share = new TimeShare({ clock, scheduler }, maxQueryRunMs);
-    this.#admission = new Admission({ clock, scheduler }, local.closed);
+    this.#share = new TimeShare(parts, maxQueryRunMs);
+    this.#admission = new Admission(parts, local.leadership.closed);
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // Time out slightly before the client does, so that it receives an error with the cause.
         this.send(request, 0.9 * context.remainingMs(), context).catch(toErrorReply),
       );
-    router.handle(inputLimitMethod, () => local.maxEntryBytes);
+    router.handle(inputLimitMethod, () => executor.maxEntryBytes);
     router.handle(mayEditMethod, (_, { peer }) => {
       try {
-        return mayEdit(local.cluster, peer);
+        return mayEdit(cluster, peer);
       } catch (error) {
         throw toRpcError(error);
       }
@@ -137,15 +129,15 @@ export class Gateway {
     const { consistency } = request;
     const options = { timeoutMs, context };
     try {
-      checkStoreName(request.store, local.name);
+      checkStoreName(request.store, this.#parts.definition.name);
       if (consistency === undefined) {
-        const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
-        if (local.isExecuting()) return local.execute(batch, timeoutMs, context);
+        const batch = { ...request, calls: authorizeCalls(this.#parts, request.calls, context) };
+        if (local.leadership.isExecuting) return local.execute(batch, timeoutMs, context);
         // In `batch`, the calls that this node's code denies are already replaced. During a deploy,
         // the leader's code may differ, and it decides about access. So forward `request`.
         const forward = (limits: ForwardOptions) =>
           this.#runOnLeader(commandMethod, request, limits, async (leftMs) => {
-            await local.waitUntilExecuting(leftMs);
+            await local.leadership.waitUntilExecuting(leftMs);
             return local.execute(batch, leftMs, context);
           });
         if (isPoll(request)) return this.#forwardPoll(options, forward);
@@ -171,7 +163,7 @@ export class Gateway {
     options: ForwardOptions,
     forward: (options: ForwardOptions) => Promise<BatchResponse>,
   ): Promise<BatchResponse> {
-    const { closed } = this.#local;
+    const { closed } = this.#local.leadership;
     const createError = (outcome: Outcome) =>
       new CoreError("OCTOPII_UNAVAILABLE", "The node is closing. Use another one.", { outcome });
     if (closed.aborted) throw createError("failed");
@@ -194,7 +186,7 @@ export class Gateway {
     options: ForwardOptions,
     run: (timeoutMs: number) => Promise<BatchResponse | null>,
   ): Promise<BatchResponse> {
-    const { cluster } = this.#local;
+    const { cluster } = this.#parts;
     const runHere = async ({ timeoutMs }: { timeoutMs: number }): Promise<BatchResponse> => {
       const response = cluster.isLeader ? await run(timeoutMs) : null;
       if (response !== null) return response;
@@ -221,8 +213,9 @@ export class Gateway {
     timeoutMs: number,
     context: RpcContext | undefined,
   ): Promise<BatchResponse | null> {
-    const deadline = this.#clock.now() + timeoutMs;
-    await this.#local.barrier(consistency, timeoutMs);
+    const { clock, reads } = this.#parts;
+    const deadline = clock.now() + timeoutMs;
+    await reads.barrier({ consistency, timeoutMs, retry: false });
     return this.#queueQueries(request, deadline, context);
   }
 
@@ -232,7 +225,8 @@ export class Gateway {
     context: RpcContext | undefined,
   ): Promise<BatchResponse | null> {
     const { caller: flow = "", calls, consistency, isSuspect, release = {} } = request;
-    const queuedAt = this.#clock.now();
+    const { clock, machine } = this.#parts;
+    const queuedAt = clock.now();
     const timeoutMs = deadline - queuedAt;
     let waiter!: Waiter;
     await new Promise<void>((onFirst, refuse) => {
@@ -260,7 +254,7 @@ export class Gateway {
           if (readers.has(context?.connection)) return response ?? { time: 0, results: null };
         }
         const run = this.#local.getQueryRunner(release, isSuspect);
-        const position = this.#local.getPosition();
+        const position = machine.head;
         // A response has one position, by which a causal session decides whether a stale read is
         // new enough. If an entry was applied since the last slice, the new position would
         // overstate the earlier results. Respond with those alone; the caller resends the rest.
@@ -285,27 +279,28 @@ export class Gateway {
     waiter: Waiter,
     context: RpcContext | undefined,
   ): boolean {
-    const deadline = this.#clock.now() + maxQueryRunMs;
+    const { clock, executor } = this.#parts;
+    const deadline = clock.now() + maxQueryRunMs;
     let bytes = getResponseSize({ time: 0, results });
     for (const call of calls.slice(results.length)) {
       const result = this.#runQuery(run, call);
       bytes += getSize(result);
-      if (results.length > 0 && bytes > this.#local.maxEntryBytes) break;
+      if (results.length > 0 && bytes > executor.maxEntryBytes) break;
       results.push(result);
-      if (bytes >= maxQueryResponseBytes || this.#clock.now() >= deadline) break;
+      if (bytes >= maxQueryResponseBytes || clock.now() >= deadline) break;
     }
     this.#admission.advance(waiter, calls.length - results.length);
     // `TimeShare` counts the time after its last step as the process's other work, and lengthens
     // its slices to match. Mark the end of these queries, so that they do not count.
     void this.#share.step();
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
-    return bytes >= Math.min(largeResponseBytes, this.#local.maxEntryBytes);
+    return bytes >= Math.min(largeResponseBytes, executor.maxEntryBytes);
   }
 
   #countBulkRead(reader: unknown, bytes: number): void {
     if (this.#bulk === null) {
       const ended = new Promise<void>((resolve) =>
-        this.#scheduler.nextTurn(() => {
+        this.#parts.scheduler.nextTurn(() => {
           this.#bulk = null;
           resolve();
         }),
@@ -318,7 +313,7 @@ export class Gateway {
 
   #runQuery(run: RunQuery, [name, input]: Call): Result {
     try {
-      return packResult(name, run(name, unpack(input)), this.#local.maxEntryBytes);
+      return packResult(name, run(name, unpack(input)), this.#parts.executor.maxEntryBytes);
     } catch (error) {
       // `UNAVAILABLE` means that this node's rows are damaged. As one query's result, the error
       // would be final. Fail the whole batch instead, which the caller retries.

@@ -1,4 +1,5 @@
-import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import type { Method } from "@octopii/rpc";
+import { defineCborMethod } from "./protocol.js";
 
 /** The part of an HTTP request that reaches the node. It has no headers, such as cookies. */
 export interface MonitorRequest {
@@ -16,10 +17,17 @@ export interface MonitorReply {
 /** Answers a request in the process that runs the node. */
 export type Monitor = (request: MonitorRequest) => Promise<MonitorReply>;
 
-export const monitorMethod: Method<MonitorRequest, MonitorReply> = defineMethod(
-  "octopii-store.v1.monitor",
-  { request: cborCodec<MonitorRequest>(), response: cborCodec<MonitorReply>() },
-);
+export const monitorMethod: Method<MonitorRequest, MonitorReply> = defineCborMethod("monitor");
+
+/** Adapts the handler of `createMonitor`, which the node serves to attached processes. */
+export const toMonitor =
+  (handler: { fetch(request: Request): Promise<Response> } | undefined): Monitor =>
+  async ({ method, url }) => {
+    const response =
+      (await handler?.fetch(new Request(url, { method }))) ??
+      new Response("The process that runs the node has no createMonitor.\n", { status: 501 });
+    return { status: response.status, headers: [...response.headers], body: await response.text() };
+  };
 
 /** Implements `OpenedStore.monitor`. */
 export async function fetchMonitor(monitor: Monitor, { method, url }: Request): Promise<Response> {

@@ -15,7 +15,7 @@ import {
   maxJobIdChars,
 } from "../../execution/requests/batch.js";
 import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
-import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
+import { aCallerRelease, type CallerRelease } from "../../schema/release.js";
 import { decodeMessage, encodeMessage } from "./batch-codec.js";
 
 /** A batch on the wire. */
@@ -50,23 +50,17 @@ export const commandMethod: Method<BatchRequest, BatchReply> = defineBatchMethod
 /** Runs a batch of queries. A node whose code cannot serve the caller forwards it. */
 export const queryMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("query", true);
 
+export const defineCborMethod = <Request, Response>(name: string): Method<Request, Response> =>
+  defineMethod(`octopii-store.v1.${name}`, { request: cborCodec(), response: cborCodec() });
+
 /** Returns the node's `maxEntryBytes`. */
-export const inputLimitMethod: Method<null, number> = defineMethod("octopii-store.v1.input-limit", {
-  request: cborCodec<null>(),
-  response: cborCodec<number>(),
-});
+export const inputLimitMethod: Method<null, number> = defineCborMethod("input-limit");
 
 /** Returns whether the caller may edit rows. */
-export const mayEditMethod: Method<null, boolean> = defineMethod("octopii-store.v1.may-edit", {
-  request: cborCodec<null>(),
-  response: cborCodec<boolean>(),
-});
+export const mayEditMethod: Method<null, boolean> = defineCborMethod("may-edit");
 
 /** Returns the call statistics of all members. The receiving node collects them. */
-export const handlerStatsMethod: Method<null, HandlerStats> = defineMethod(
-  "octopii-store.v1.handler-stats",
-  { request: cborCodec<null>(), response: cborCodec<HandlerStats>() },
-);
+export const handlerStatsMethod: Method<null, HandlerStats> = defineCborMethod("handler-stats");
 
 /** @throws {StoreError} `STATE_MACHINE_MISMATCH` if the caller expects another store. */
 export function checkStoreName(expected: string | undefined, name: string): void {
@@ -145,7 +139,7 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
     Number.isSafeInteger(time) &&
     (store === undefined || isText(store, 64)) &&
     (caller === undefined || isText(caller, 64)) &&
-    isCallerRelease(release) &&
+    aCallerRelease.accepts(release) &&
     (isQuery
       ? ["linearizable", "lease", "stale"].includes(consistency)
       : consistency === undefined) &&

@@ -1,9 +1,9 @@
-import { describeCause, isObject, objectOrEmpty } from "@octopii/common";
-import type { Node } from "@octopii/core";
+import { aUint8Array, describeCause, integer, optional } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
-import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
+import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
 import { maxKeyBytes } from "../../data/encoding/keys.js";
 import { createUnavailableError, isStoreError } from "../../definition/errors.js";
+import { objectWith, textUpTo } from "../../definition/rules.js";
 import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
 import {
   type FeedCommand,
@@ -12,9 +12,9 @@ import {
   maxSessionWatches,
   type OpenSession,
 } from "../../features/feed/messages.js";
-import { isCallerRelease } from "../../schema/release.js";
+import { aCallerRelease } from "../../schema/release.js";
 import type { StoreParts } from "../../schema/store-parts.js";
-import { mayEdit } from "./may-edit.js";
+import { mayEdit } from "./authorize-calls.js";
 import { checkStoreName, fromReply, toErrorReply } from "./protocol.js";
 
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
@@ -71,17 +71,13 @@ export function forwardLiveQueries(open: OpenSession, parts: StoreParts): OpenSe
 }
 
 /** Serves remote watches and live queries. */
-export function serveFeed(
-  router: RpcRouter,
-  open: OpenSession,
-  { name, cluster }: { readonly name: string; readonly cluster: Node },
-): void {
+export function serveFeed(open: OpenSession, { router, cluster, definition }: StoreParts): void {
   async function* accept(
     requests: AsyncIterable<WatchRequest>,
     peer: PeerIdentity,
   ): AsyncGenerator<FeedCommand> {
     for await (const request of requests) {
-      checkStoreName(request.store, name);
+      checkStoreName(request.store, definition.name);
       // A peer without the permission `edit` may watch only the changes within `resumeWindowMs`. A
       // flag that is already set stays set, because a member may be forwarding a client's request.
       const isRecentOnly = request.type === "open" && !mayEdit(cluster, peer);
@@ -104,42 +100,36 @@ export function serveFeed(
   });
 }
 
-const isCount = (value: unknown): value is number =>
-  Number.isSafeInteger(value) && (value as number) >= 0;
-const isKey = (text: unknown): text is string =>
-  typeof text === "string" && text.length <= maxKeyBytes;
-
-function isGroup(value: unknown): boolean {
-  if (!isObject(value)) return false;
-  const { caller, maxBytes, size } = value;
-  return isKey(caller) && isCount(maxBytes) && isCount(size) && size <= maxSessionWatches;
-}
+const aCount = integer(0);
+const aText = textUpTo(maxKeyBytes);
+const aRequest = objectWith("a request", {
+  id: aCount,
+  release: optional(aCallerRelease),
+  store: optional(aText),
+  after: optional(objectWith("a position", { revision: aCount, rowKey: optional(aText) })),
+});
+const aWatch = objectWith("a watch", { credit: aCount, table: textUpTo(64), prefix: aText });
+const aGroup = objectWith("a group", {
+  caller: aText,
+  maxBytes: aCount,
+  size: integer(0, maxSessionWatches),
+});
+const aLiveQuery = objectWith("a live query", {
+  name: aText,
+  input: aUint8Array,
+  group: optional(aGroup),
+});
 
 function checkRequest(value: unknown): WatchRequest {
-  const { type, id, credit, table, prefix, name, input, group, after, store, release } =
-    objectOrEmpty(value);
-  const isOpen =
-    type === "open" &&
-    isCount(credit) &&
-    typeof table === "string" &&
-    table.length <= 64 &&
-    isKey(prefix) &&
-    prefix.startsWith(`${table}\0`);
-  const isSubscribe =
-    type === "subscribe" &&
-    isKey(name) &&
-    (group === undefined || isGroup(group)) &&
-    input instanceof Uint8Array &&
-    input.length <= maxLiveInputBytes;
-  const isValid =
-    isCount(id) &&
-    isCallerRelease(release) &&
-    (store === undefined || isKey(store)) &&
-    (after === undefined ||
-      (isObject(after) &&
-        isCount(after.revision) &&
-        (after.rowKey === undefined || isKey(after.rowKey)))) &&
-    (isOpen || isSubscribe || type === "credit" || type === "close");
-  if (!isValid) throw new TypeError("The watch request is malformed.");
-  return value as WatchRequest;
+  const request = value as WatchRequest;
+  if (aRequest.accepts(request) && hasValidFields(request)) return request;
+  throw new TypeError("The watch request is malformed.");
+}
+
+function hasValidFields(request: WatchRequest): boolean {
+  if (request.type === "open")
+    return aWatch.accepts(request) && request.prefix.startsWith(`${request.table}\0`);
+  if (request.type === "subscribe")
+    return aLiveQuery.accepts(request) && request.input.length <= maxLiveInputBytes;
+  return request.type === "credit" || request.type === "close";
 }

@@ -1,10 +1,10 @@
-import { createCallers } from "../../../remote/client/create-callers.js";
+import { createCallers } from "../../../definition/callers.js";
 import type { Application } from "./candidate.js";
-import type { SharedStore } from "./shared-store.js";
+import type { OpenedStore, SharedStore } from "./shared-store.js";
 
 /** The code that one bundle has loaded last. */
 interface Bundle {
-  readonly store: SharedStore["store"];
+  readonly store: OpenedStore;
   application: Application;
   /** The number of edits when its code was last known to be current. */
   edits: number;
@@ -31,7 +31,7 @@ export class Bundles {
   }
 
   /** @param copy - Identifies a bundled copy of this package. */
-  load(copy: object, application: Application): SharedStore["store"] {
+  load(copy: object, application: Application): OpenedStore {
     const known = this.#bundles.get(copy);
     if (known?.application.definition === application.definition) return known.store;
     if (known !== undefined) this.#edits++;
@@ -47,7 +47,7 @@ export class Bundles {
   }
 
   /** Also observes each call, because a module may keep `store.commands` or one of its methods. */
-  #observe(onUse: () => void): SharedStore["store"] {
+  #observe(onUse: () => void): OpenedStore {
     const { store } = this.shared;
     const wrap = (methods: object): object =>
       createCallers((name, input, options) => {

@@ -8,20 +8,47 @@ import {
   sleep,
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
-import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { createDefaultLogger, systemScheduler } from "@octopii/system";
+import type { StoreDefinition } from "../../../definition/definition.js";
 import { createUnavailableError, StoreError } from "../../../definition/errors.js";
 import type { Store } from "../../../definition/store.js";
 import { packInput, unpack } from "../../../execution/requests/batch.js";
-import { FeedClient } from "../../../features/feed/feed-client.js";
-import { subscribe, watch } from "../../../features/feed/iterators.js";
-import { JobService } from "../../../features/jobs/job-client.js";
+import type { FeedCommand, FeedMessage } from "../../../features/feed/messages.js";
+import type { JobService } from "../../../features/jobs/job-client.js";
 import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.js";
-import { startCausalSession } from "../../../remote/client/causal-session.js";
-import type { Link } from "../../../remote/client/connect.js";
-import { createCallers } from "../../../remote/client/create-callers.js";
+import { type Link, resolveSystem } from "../../../remote/client/connect.js";
+import { createStoreClient } from "../../../remote/client/store-client.js";
 import { fetchMonitor } from "../../../remote/rpc/monitor.js";
 import { type Application, Candidate, holdProcess, type Role } from "./candidate.js";
 import { checkReload } from "./check-reload.js";
+
+/** The result of {@link openStore}. */
+export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extends Store<D> {
+  /**
+   * Declares this process a server, which may run the node and its jobs and timers. The process
+   * stays alive until `close()` or a signal. Do not call it during a build, except `next build`,
+   * where it does nothing.
+   *
+   * It resolves once the process runs the node or is attached to it. Calls may still have to wait,
+   * for example until the servers of an older `version` have exited.
+   * @throws as `startNode`, or `UNAVAILABLE` if no process starts the node within
+   * `requestTimeoutMs`. While another process is starting it, this waits and logs a warning.
+   */
+  start(): Promise<void>;
+  /**
+   * Declares this process a script that runs the node while there is no server, and gives it up to
+   * any server. Its node runs jobs, timers and migrations only if `options` says so. It resolves
+   * like `start()`, but does not keep the process alive. In a server it changes nothing.
+   * @throws as `start()`, or `SCHEMA_MISMATCH` if the data needs a migration that is not allowed.
+   */
+  startAlone(options?: { jobs?: boolean; timers?: boolean; migrations?: boolean }): Promise<void>;
+  /**
+   * Answers a health, metrics or dashboard request with the handler of `createMonitor`, in
+   * whichever process runs the node. It authenticates no requests. Resolves with status 503 if no
+   * node responds within 5 seconds, or 10 while this process starts.
+   */
+  readonly monitor: (request: Request) => Promise<Response>;
+}
 
 /** The registry of a process's stores. */
 interface SharedStoreOwner {
@@ -29,7 +56,7 @@ interface SharedStoreOwner {
   onClose(): void;
 }
 
-const system = { clock: systemClock, scheduler: systemScheduler, random: systemRandom };
+const system = resolveSystem({});
 const startPollMs = 20;
 const closedMessage = "The store is closed.";
 
@@ -41,11 +68,7 @@ const closedMessage = "The store is closed.";
  * of pending calls keep the process alive.
  */
 export class SharedStore {
-  readonly store: Store & {
-    monitor(request: Request): Promise<Response>;
-    start(): Promise<void>;
-    startAlone(options?: object): Promise<void>;
-  };
+  readonly store: OpenedStore;
   readonly logger: Logger;
   readonly #owner: SharedStoreOwner;
   /**
@@ -53,11 +76,8 @@ export class SharedStore {
    * object, so that they follow a reload.
    */
   readonly #release: { version: number; number: number };
-  /**
-   * Live queries and watches need separate sessions, and so separate clients. A node that cannot
-   * run the live queries forwards their whole session to the leader (see `forwardLiveQueries`).
-   */
-  readonly #feeds: readonly [live: FeedClient, watches: FeedClient];
+  /** Aborted when a shutdown begins, which ends the watches and live queries. */
+  readonly #stopping = new AbortController();
   readonly #jobs: JobService;
   /**
    * The async context in which the node starts. The first use of the store may be inside a request,
@@ -79,27 +99,28 @@ export class SharedStore {
     this.#owner = owner;
     this.#release = { version: definition.version, number: definition.release };
     this.logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
-    this.#feeds = [this.#createFeed(), this.#createFeed()];
-    const command: Caller["command"] = (name, input, ...rest) =>
-      this.#call((one, own) => one.command(name, own, ...rest), input);
-    const query: Caller["query"] = (name, input, ...rest) =>
-      this.#call((one, own) => one.query(name, own, ...rest), input);
-    const live = subscribe.bind(null, this.#feeds[0]);
-    const { recordStacks = true, tracing } = options;
-    const { logger } = this;
-    this.#jobs = new JobService({ ...system, command, query, live, logger, recordStacks, tracing });
+    const { store, jobs } = createStoreClient(
+      {
+        ...system,
+        logger: this.logger,
+        release: this.#release,
+        command: (name, input, ...rest) =>
+          this.#call((one, own) => one.command(name, own, ...rest), input),
+        query: (name, input, ...rest) =>
+          this.#call((one, own) => one.query(name, own, ...rest), input),
+        open: (commands, signal) => this.#openSession(commands, signal),
+        isRestoring: () => this.#candidate?.isReady === false,
+        closed: this.#stopping.signal,
+        close: () => this.close(),
+      },
+      options,
+    );
+    this.#jobs = jobs;
     this.store = {
-      commands: createCallers(command),
-      queries: createCallers(query),
-      live: createCallers(live),
-      startCausalSession: (token) => startCausalSession({ command, query }, token),
-      watch: watch.bind(null, this.#feeds[1]) as Store["watch"],
-      jobs: this.#jobs.createClient(),
+      ...store,
       start: () => this.#start(),
       startAlone: (allowed) => this.#startAlone(allowed),
       monitor: (request) => fetchMonitor((sent) => this.#getCandidate().monitor(sent), request),
-      close: () => this.close(),
-      [Symbol.asyncDispose]: () => this.close(),
     };
   }
 
@@ -131,7 +152,7 @@ export class SharedStore {
   async stopBackgroundWork(): Promise<void> {
     this.#releaseProcess?.();
     const workers = [this.#jobs.close(), Promise.resolve(this.#candidate?.local?.closeWorkers())];
-    for (const feed of this.#feeds) feed.close(closedMessage);
+    this.#stopping.abort(new StoreError("OCTOPII_CLOSED", closedMessage));
     await Promise.all(workers).finally(holdProcess());
   }
 
@@ -152,8 +173,8 @@ export class SharedStore {
   async #start(): Promise<void> {
     if (isBuilding()) return;
     await this.#declare({ kind: "server" });
-    // Closed feeds mean that a shutdown has begun, and holding the process would prevent its exit.
-    if (!this.#feeds[0].closed.aborted) this.#releaseProcess ??= holdProcess();
+    // Once a shutdown has begun, holding the process would prevent its exit.
+    if (!this.#stopping.signal.aborted) this.#releaseProcess ??= holdProcess();
   }
 
   /**
@@ -233,26 +254,18 @@ export class SharedStore {
     return createUnavailableError(message, { cause });
   }
 
-  #createFeed(): FeedClient {
-    const getLink = async (): Promise<Link> => {
-      await this.#getCandidate().ready;
-      return this.#getLink();
-    };
-    return new FeedClient({
-      ...system,
-      timeoutMs: this.#application.options.requestTimeoutMs ?? defaultRequestTimeoutMs,
-      release: this.#release,
-      isRestoring: () => this.#candidate?.isReady === false,
-      async *open(commands, signal) {
-        const link = await getLink();
-        try {
-          signal.throwIfAborted();
-          yield* link.open(commands, signal);
-        } catch (error) {
-          throw toRetryable(error);
-        }
-      },
-    });
+  async *#openSession(
+    commands: AsyncIterable<FeedCommand>,
+    signal: AbortSignal,
+  ): AsyncGenerator<FeedMessage> {
+    await this.#getCandidate().ready;
+    const link = this.#getLink();
+    try {
+      signal.throwIfAborted();
+      yield* link.open(commands, signal);
+    } catch (error) {
+      throw toRetryable(error);
+    }
   }
 }
 

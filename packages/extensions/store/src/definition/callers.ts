@@ -1,3 +1,5 @@
+export type CallByName = (name: string, input: unknown, options: never) => unknown;
+
 /** Names are truncated to this length. Handler names are shorter, so no valid name is affected. */
 const maxNameChars = 128;
 const maxCachedMethods = 1_024;
@@ -6,9 +8,7 @@ const maxCachedMethods = 1_024;
  * Creates `commands`, `queries` or `live` as a Proxy that treats every property as a handler's
  * name. A client has only the definition's type, so it cannot list the names at run time.
  */
-export function createCallers(
-  call: (name: string, input: unknown, options: never) => unknown,
-): object {
+export function createCallers(call: CallByName): object {
   const methods = new Map<string, unknown>();
   return new Proxy(Object.create(null), {
     get(_target, name) {
@@ -24,4 +24,10 @@ export function createCallers(
       return method;
     },
   });
+}
+
+/** Returns an object with a method for each key of `handlers`, which calls `call(key, ...args)`. */
+export function bindAll(handlers: object, call: CallByName): object {
+  const entries = Object.keys(handlers).map((name) => [name, call.bind(null, name)]);
+  return Object.fromEntries(entries);
 }
