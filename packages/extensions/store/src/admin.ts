@@ -43,9 +43,8 @@ export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-s
 export { checkPendingWork } from "./node/admin/check/check-work.js";
 export { compareRows, type RowDifference, type TableRange } from "./node/admin/compare-rows.js";
 export { connectAdmin } from "./node/admin/connect-admin.js";
-export { createStoreMachine } from "./node/admin/create-store-machine.js";
-export { type LoggedChange, observeReplay } from "./node/admin/observe-replay.js";
 export { openBackup } from "./node/admin/open-backup.js";
+export { createStoreMachine, type LoggedChange, observeReplay } from "./node/admin/replay.js";
 export {
   createOwnerTransport,
   type OwnerFile,

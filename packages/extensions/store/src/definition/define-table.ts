@@ -7,7 +7,7 @@ import {
   text,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { aTtl, namePattern } from "./rules.js";
+import { expiryRules, namePattern } from "./rules.js";
 import type { ExpiryOptions, Key } from "./table.js";
 
 /** The values of an indexed field. Null and a missing field are equal, and sort first. */
@@ -136,7 +136,7 @@ export function table<Value, K extends Key = string>(
 export function table(first?: object, second?: ExpiryOptions): TableDefinition {
   const hasSchema = isStandardSchema(first);
   const options = (hasSchema ? second : first) as ExpiryOptions | undefined;
-  checkOptions("table()", options, { ttlMs: aTtl });
+  checkOptions("table()", options, expiryRules);
   const schema = hasSchema ? (first as StandardSchema) : undefined;
   return withMethods({ kind: "table", schema, ttlMs: options?.ttlMs, indexes: [] });
 }

@@ -1,9 +1,12 @@
-import { isObject, type Rule, rule, text, withMethods } from "@octopii/common";
+import { isObject, type Rule, type Rules, rule, text, withMethods } from "@octopii/common";
+import type { ExpiryOptions } from "./table.js";
 
 export const aTtl: Rule = rule(
   "a positive number of milliseconds, or Infinity",
   (value) => typeof value === "number" && value > 0,
 );
+
+export const expiryRules: Rules<ExpiryOptions> = { ttlMs: aTtl };
 
 export const aTracing: Rule = withMethods("openTelemetry of @octopii/store/opentelemetry", "trace");
 

@@ -6,8 +6,7 @@ import { type GuardDependencies, Handlers } from "../execution/executor/handlers
 import { getRecoveryRevision } from "../features/feed/recovery.js";
 import type { JobHost } from "../features/jobs/job-rows.js";
 import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.js";
-import { cancelTimer } from "../features/timers/queue.js";
-import { scheduleTimer } from "../features/timers/schedule.js";
+import { cancelTimer, scheduleTimer } from "../features/timers/queue.js";
 import { readSettings } from "../schema/manifest.js";
 
 /** How much one call of a worker may write, which keeps its transaction short. */

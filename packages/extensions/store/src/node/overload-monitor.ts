@@ -13,13 +13,13 @@ const alarmMs = 1_000;
 
 /** Notices that calls queue up on this node, and raises the alarm `overloaded` with the cause. */
 export class OverloadMonitor {
-  readonly #parts: Pick<StoreParts, "cluster" | "clock" | "handlers" | "executor">;
+  readonly #parts: StoreParts;
   /** The start of the current period of late batches. */
   #start: { readonly at: number; readonly totals: HandlerTotals[] } | null = null;
   #lateAt = -Infinity;
   #cause: string | null = null;
 
-  constructor(parts: Pick<StoreParts, "cluster" | "clock" | "handlers" | "executor">) {
+  constructor(parts: StoreParts) {
     this.#parts = parts;
   }
 

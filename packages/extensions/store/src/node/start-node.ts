@@ -1,13 +1,11 @@
 import { loadDevCertificates } from "@octopii/certificates";
 import {
   adaptLogger,
-  anObject,
   aPath,
   boolean,
   checkArgument,
   getErrorCode,
   isDebugging,
-  isObject,
   objectOrEmpty,
   optional,
 } from "@octopii/common";
@@ -16,9 +14,8 @@ import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
-import { aDefinition } from "../definition/rules.js";
 import type { CertificateOptions } from "../remote/client/connect.js";
-import { checkRuntime } from "../remote/client/io/check-runtime.js";
+import { checkNodeArguments } from "./check-arguments.js";
 import { createStoreNode } from "./create-store-node.js";
 import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";
 import {
@@ -54,13 +51,11 @@ export async function startNode<D extends StoreDefinition>(
   options: StartOptions = {},
   dependencies: StoreNodeDependencies = {},
 ): Promise<StoreNode<D>> {
-  checkRuntime();
-  checkArgument("startNode()", "definition", definition, aDefinition);
-  checkArgument("startNode()", "options", options, anObject);
+  checkNodeArguments("startNode()", definition, options, dependencies);
   if (options.dev || typeof options.certificates !== "object")
     checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));
   checkArgument("startNode()", "options.dev", options.dev, optional(boolean));
-  checkArgument("startNode()", "dependencies", dependencies, anObject);
+
   const completed = completeOptions(definition.name, options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
   const isSingle = isSingleNode(completed);
@@ -76,11 +71,12 @@ export async function startNode<D extends StoreDefinition>(
   // Only the clients with development certificates rely on the default port.
   const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
   const nodeOptions = { ...rest, ...anyPort, ...identity } as StoreNodeOptions;
+  const { directory } = nodeOptions;
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
-  const isInProject = hasDevelopmentDirectory(definition.name, nodeOptions.directory);
+  const isInProject = hasDevelopmentDirectory(definition.name, directory);
   const hasRealFiles = !dependencies.fileSystem && !dependencies.runtime;
-  if (hasRealFiles && aPath.accepts(nodeOptions.directory)) {
-    const conflict = findUserConflict(nodeOptions.directory);
+  if (hasRealFiles && aPath.accepts(directory)) {
+    const conflict = findUserConflict(directory);
     if (conflict) throw conflict;
   }
   if (isInProject && hasRealFiles) ignoreInGit(developmentRoot);
@@ -92,9 +88,9 @@ export async function startNode<D extends StoreDefinition>(
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
   });
   if (hasRealFiles && (isInProject || isDevelopment()))
-    void stopOnDeletion(node, nodeOptions.directory, logger);
-  if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
-  const { directory } = nodeOptions;
+    void stopOnDeletion(node, directory, logger);
+  if (isSingle) reportDirectory(definition.name, directory, logger);
+
   const system = { logger, ...(dependencies.scheduler && { scheduler: dependencies.scheduler }) };
   if (isAttachable)
     await markIfProduction(directory).catch((error: unknown) =>
@@ -153,8 +149,7 @@ async function createAndStart<D extends StoreDefinition>(
  * directory, which would give each process its own data. This one explains how to share the node.
  */
 function explainLock(error: Error, { directory }: StoreNodeOptions): Error {
-  const { details } = objectOrEmpty(error);
-  const owner = isObject(details) ? details.runningOwner : undefined;
+  const owner = objectOrEmpty(objectOrEmpty(error).details).runningOwner;
   if (owner === undefined) return error;
   const message = `${directory} is in use by ${owner}. To share the running node, also across hot reloads, call openStore() instead of startNode(). Another program can use connect({ directory: ${JSON.stringify(directory)} }).`;
   return Object.assign(new Error(message), error, { name: error.name, cause: undefined });

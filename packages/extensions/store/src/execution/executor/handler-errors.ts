@@ -46,7 +46,7 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_TOO_LARGE",
 ]);
 
-export const createUnknownError = (kind: "command" | "query", name: string): StoreError =>
+export const createUnknownError = (kind: "command" | "query" | "table", name: string): StoreError =>
   new StoreError(
     "OCTOPII_UNKNOWN_NAME",
     `This node has no ${kind} named "${shorten(String(name))}". Check the name, or finish deploying the code that defines it.`,

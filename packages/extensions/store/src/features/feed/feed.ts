@@ -1,9 +1,6 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
-import {
-  createRevisionError,
-  createUnavailableError,
-  StoreError,
-} from "../../definition/errors.js";
+import { createRevisionError, createUnavailableError } from "../../definition/errors.js";
+import { createUnknownError } from "../../execution/executor/handler-errors.js";
 import { ReleaseGate } from "../../schema/release-gate.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { checkResumeWindow } from "./expire-history.js";
@@ -130,10 +127,8 @@ export class Feed {
   async findStart({ table, after, release = {} }: FeedRequest): Promise<Position> {
     const { releaseGate, definition } = this.#parts;
     // A watch runs no handler, so old code can serve a new table.
-    if (!(table in definition.tables) && !releaseGate.mayLackTables(release)) {
-      const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
-      throw new StoreError("OCTOPII_UNKNOWN_NAME", message);
-    }
+    if (!(table in definition.tables) && !releaseGate.mayLackTables(release))
+      throw createUnknownError("table", table);
     // A node that has just started, or is rebuilding its rows, may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
     if (after === undefined) {

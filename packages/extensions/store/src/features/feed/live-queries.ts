@@ -14,16 +14,14 @@ import type { ReadSet } from "./read-set.js";
 import {
   checkRelease,
   createBehindError,
-  type RunDependencies,
-  type RunOutcome,
-  runLiveQuery,
-} from "./run-live-query.js";
-import {
   createSharedQuery,
   type LiveSubscription,
   measureReads,
   measureRequest,
   type Outcome,
+  type RunDependencies,
+  type RunOutcome,
+  runLiveQuery,
   type SharedQuery,
 } from "./shared-query.js";
 

@@ -7,7 +7,7 @@ import type { Transaction } from "../../execution/executor/transaction.js";
 import { listManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { isMatching, readSchema } from "../../schema/stored-schema.js";
-import { scheduleTimer } from "../timers/schedule.js";
+import { scheduleTimer } from "../timers/queue.js";
 import { decodeJobInput, type StoredInput } from "./job-input.js";
 import type { JobHost, JobRow, JobWriter } from "./job-rows.js";
 import { deadLetterKeyPrefix } from "./shared.js";

@@ -1,7 +1,21 @@
-import { aString, checkArgument } from "@octopii/common";
+import { types } from "node:util";
+import {
+  aString,
+  boolean,
+  checkArgument,
+  checkOptions,
+  formatValue,
+  objectOrEmpty,
+  rule,
+} from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import { encodeValue } from "../../data/encoding/values.js";
+import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
+import { createValueError } from "../../definition/errors.js";
 import type { RangeOptions } from "../../definition/table.js";
+import type { TimerOptions } from "../../definition/timers.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import { inputsTable } from "../jobs/shared.js";
+import { createId, inputsTable } from "../jobs/shared.js";
 
 /** Every timer: its {@link StoredPosition} to its {@link TimerRow}. */
 export const queuesTable = "$tasks";
@@ -99,12 +113,12 @@ export const isPaused = (view: ReadTransaction, command: string): boolean =>
 export const readInput = (view: ReadTransaction, id: string): Uint8Array =>
   view.table<Uint8Array>(inputsTable).get(id) as Uint8Array;
 
-export function enqueue(tx: Transaction, timer: QueuedTimer): void {
+function enqueue(tx: Transaction, timer: QueuedTimer): void {
   getQueues(tx).set(encodePosition(timer), timer.row);
 }
 
 /** Makes the timer the one that its key cancels or replaces. */
-export function assignKey(tx: Transaction, timer: QueuedTimer): void {
+function assignKey(tx: Transaction, timer: QueuedTimer): void {
   tx.table(keysTable).set(timer.row.key, encodePosition(timer));
 }
 
@@ -144,4 +158,54 @@ export function cancelTimer(tx: Transaction, key: string): boolean {
  */
 export function retryTimer(tx: Transaction, id: string, command: string, key: string): void {
   enqueue(tx, { queue: command, dueAt: tx.now, id, row: { name: command, key, attempts: 0 } });
+}
+
+const timerRules = {
+  key: aString,
+  reserved: boolean,
+  afterMs: rule("a finite number", Number.isFinite),
+  at: rule("a Date or milliseconds since the epoch", (value) =>
+    Number.isFinite(types.isDate(value) ? value.getTime() : value),
+  ),
+};
+const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
+  const { key, afterMs, at } = objectOrEmpty(value);
+  return key !== undefined && (afterMs === undefined) !== (at === undefined);
+});
+
+/** Stores a timer, replacing the one with the same key. The caller has validated the command. */
+export function scheduleTimer(
+  tx: Transaction,
+  random: Random,
+  timer: TimerOptions,
+  command: string,
+  input: unknown,
+  attempts = 0,
+): void {
+  checkOptions("schedule()", timer, timerRules, "timer");
+  checkArgument("schedule()", "timer", timer, oneDueTime);
+  const { key } = timer;
+  const pending = findTimer(tx, key)?.row.name;
+  if (pending !== undefined && pending !== command) {
+    throw createValueError(
+      `Cannot schedule ${command}: the key ${formatValue(key)} belongs to a timer of ${pending}. Use another key to keep both, or call cancel(key) first.`,
+    );
+  }
+  const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
+  const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
+  const row = { name: command, key, attempts, ...date };
+  const bytes = encodeValue(input, `The input of ${command}`);
+  // A handler that catches an error from here must not commit half of a timer.
+  tx.attempt(() => {
+    cancelTimer(tx, key);
+    const isReserved =
+      timer.reserved === true &&
+      bytes.length <= maxReservedInputBytes &&
+      countTimers(tx, command, 1) === 0;
+    const id = createId(tx.now, random) + (isReserved ? reservedIdSuffix : "");
+    const queued = { queue: command, dueAt: Math.ceil(dueAt), id, row };
+    assignKey(tx, queued);
+    tx.table<Uint8Array>(inputsTable).set(id, bytes);
+    enqueue(tx, queued);
+  });
 }

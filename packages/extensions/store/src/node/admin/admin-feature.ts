@@ -1,9 +1,4 @@
-import type {
-  ChangePosition,
-  RowEdit,
-  RowSelection,
-  StoreDescription,
-} from "../../definition/admin.js";
+import type { ChangePosition, RowEdit, RowSelection } from "../../definition/admin.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ImportBatch } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
@@ -11,12 +6,11 @@ import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { denyCommand, editCommand, importCommand } from "../../execution/requests/batch.js";
 import { listManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import { checkImport } from "./check-import.js";
 import { editRows } from "./edit-rows.js";
-import { importRows } from "./import-rows.js";
+import { checkImport, importRows } from "./import-rows.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { readRowChanges } from "./read-row-changes.js";
-import { createRowReader, describeState, listStoredTables } from "./read-rows.js";
+import { createRowReader, listStoredTables } from "./read-rows.js";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
 export function createAdminFeature({
@@ -25,7 +19,7 @@ export function createAdminFeature({
   machine,
   releaseGate,
 }: StoreParts): Feature {
-  const { name, version, commands, queries } = definition;
+  const { version } = definition;
   const read = (view: ReadTransaction) => createRowReader(view, definition.tables);
   const getTables = (view: ReadTransaction) =>
     getOperatorTables([...listManifests(view), releaseGate.manifest], definition.tables);
@@ -39,17 +33,8 @@ export function createAdminFeature({
         importRows(tx, { tables: getTables(tx), version }, batch),
     },
     queries: {
-      "$data.describe": (view): StoreDescription => ({
-        name,
-        ...describeState(view, version),
-        tables: read(view).describe(
-          listStoredTables(view.reader),
-          getTables(view),
-          Object.keys(definition.tables),
-        ),
-        commands: Object.keys(commands).sort(),
-        queries: Object.keys(queries).sort(),
-      }),
+      "$data.describe": (view) =>
+        read(view).describe(listStoredTables(view.reader), getTables(view), definition),
       "$data.measure": (view, [table, index, start]: [string, string?, string?]) =>
         read(view).measure(table, index, start),
       "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),

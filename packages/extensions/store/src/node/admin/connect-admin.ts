@@ -7,9 +7,8 @@ import type { TimerClient } from "../../definition/operations.js";
 import { editCommand, importCommand, purgeCommand } from "../../execution/requests/batch.js";
 import { type ConnectOptions, callAnyNode, openConnection } from "../../remote/client/connect.js";
 import { handlerStatsMethod, mayEditMethod } from "../../remote/rpc/protocol.js";
-import { encodeMissing } from "./convert-missing.js";
 import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.js";
-import type { SizeStep } from "./read-rows.js";
+import { encodeMissing, type SizeStep } from "./read-rows.js";
 
 /**
  * Creates a client that inspects and repairs any store. It accepts every schema version unless

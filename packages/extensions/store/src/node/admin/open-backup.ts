@@ -14,7 +14,7 @@ import type { Key } from "../../definition/table.js";
 import { type ReadTransaction, viewRows } from "../../execution/executor/transaction.js";
 import { listManifests, manifestsTable } from "../../schema/manifest.js";
 import { getOperatorTables } from "./operator-tables.js";
-import { describeState, RowReader } from "./read-rows.js";
+import { RowReader } from "./read-rows.js";
 import { describeExpiry } from "./row-expiry.js";
 
 type StoredRow = [rowKey: string, stored: Uint8Array];
@@ -40,17 +40,14 @@ export async function openBackup(
   }
   const { clock = systemClock, scheduler = systemScheduler } = dependencies;
   const readRows = () => readSnapshot(readBackupState(path, dependencies), { clock, scheduler });
-  const backup = new Backup(readRows, await summarize(readRows));
+  const backup = new Backup(readRows);
+  await backup.summarize();
   const declared = getOperatorTables(listManifests(backup.view()));
+  // A backup has no code. Report version 1 if no leader had stored a version yet.
+  const name = stateMachine.slice("store/".length);
+  const definition = { name, version: 1, tables: {}, commands: {}, queries: {} };
   return {
-    describe: async () => ({
-      name: stateMachine.slice("store/".length),
-      // Report version 1 if no leader had stored a version yet.
-      ...describeState(backup.view(), 1),
-      tables: backup.reader().describe([...backup.sizes.keys()], declared),
-      commands: [],
-      queries: [],
-    }),
+    describe: async () => backup.reader().describe([...backup.sizes.keys()], declared, definition),
     async measure(table, index) {
       const [from] = backup.reader().getRange(table, index);
       return backup.sizes.get(getTableName(from)) ?? { rows: 0, bytes: 0 };
@@ -61,46 +58,35 @@ export async function openBackup(
   };
 }
 
-interface Summary {
-  /** The size of each table and index. The size of an index counts only its entries. */
-  readonly sizes: ReadonlyMap<string, TableSize>;
-  /** The head, the settings, the manifests and the structures, which every read can use. */
-  readonly settings: readonly StoredRow[];
-}
-
 const settingsTables = ["$head", "$settings", manifestsTable, structuresTable];
-
-async function summarize(readRows: ReadRows): Promise<Summary> {
-  const sizes = new Map<string, { rows: number; bytes: number }>();
-  const settings: StoredRow[] = [];
-  for await (const batch of readRows())
-    for (const [rowKey, stored] of batch) {
-      const table = getTableName(rowKey);
-      if (settingsTables.includes(table)) {
-        // Validate the row now, because `readValue` does not.
-        decodeValue(stored);
-        settings.push([rowKey, stored.slice()]);
-      }
-      // The keys of an index's entries start with "e". Its other rows track the build.
-      if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
-      const size = sizes.get(table) ?? { rows: 0, bytes: 0 };
-      sizes.set(table, size);
-      size.rows++;
-      size.bytes += rowKey.length + stored.length;
-    }
-  return { sizes, settings };
-}
 
 /** Copies the few rows that a call needs into an engine, and reads them as a node would. */
 class Backup {
-  readonly sizes: Summary["sizes"];
-  readonly #settings: Summary["settings"];
+  /** The size of each table and index. The size of an index counts only its entries. */
+  readonly sizes = new Map<string, TableSize>();
+  /** The head, the settings, the manifests and the structures, which every read can use. */
+  readonly #settings: StoredRow[] = [];
   readonly #readRows: ReadRows;
 
-  constructor(readRows: ReadRows, { sizes, settings }: Summary) {
-    this.sizes = sizes;
-    this.#settings = settings;
+  constructor(readRows: ReadRows) {
     this.#readRows = readRows;
+  }
+
+  /** Reads the sizes and the settings. Call it once, before any other method. */
+  async summarize(): Promise<void> {
+    for await (const batch of this.#readRows())
+      for (const [rowKey, stored] of batch) {
+        const table = getTableName(rowKey);
+        if (settingsTables.includes(table)) {
+          // Validate the row now, because `readValue` does not.
+          decodeValue(stored);
+          this.#settings.push([rowKey, stored.slice()]);
+        }
+        // The keys of an index's entries start with "e". Its other rows track the build.
+        if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
+        const { rows = 0, bytes = 0 } = this.sizes.get(table) ?? {};
+        this.sizes.set(table, { rows: rows + 1, bytes: bytes + rowKey.length + stored.length });
+      }
   }
 
   view(rows: EngineReader = this.#load([])): ReadTransaction {

@@ -1,8 +1,7 @@
 import { constants } from "node:os";
-import { anObject, checkArgument, shareAcrossCopies } from "@octopii/common";
+import { shareAcrossCopies } from "@octopii/common";
 import type { StoreDefinition } from "../../../definition/definition.js";
-import { aDefinition } from "../../../definition/rules.js";
-import { checkRuntime } from "../../../remote/client/io/check-runtime.js";
+import { checkNodeArguments } from "../../check-arguments.js";
 import type { StartOptions } from "../../start-node.js";
 import type { StoreNodeDependencies } from "../../store-node.js";
 import { Bundles } from "./bundles.js";
@@ -34,10 +33,7 @@ export function openStore<D extends StoreDefinition>(
   options: StartOptions = {},
   dependencies: StoreNodeDependencies = {},
 ): OpenedStore<D> {
-  checkRuntime();
-  checkArgument("openStore()", "definition", definition, aDefinition);
-  checkArgument("openStore()", "options", options, anObject);
-  checkArgument("openStore()", "dependencies", dependencies, anObject);
+  checkNodeArguments("openStore()", definition, options, dependencies);
   // A process may have several bundled copies of this module. The first one serves them all.
   const findInFirstCopy = shareAcrossCopies("openStore.v1", () => findOrCreate);
   const application = { definition, options, dependencies };

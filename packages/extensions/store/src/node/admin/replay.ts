@@ -1,10 +1,37 @@
+import { aString, checkArgument } from "@octopii/common";
 import type { StateMachine } from "@octopii/core";
+import { systemClock, systemScheduler } from "@octopii/system";
 import { decodeKey } from "../../data/encoding/keys.js";
 import { readStructures } from "../../data/encoding/structures.js";
-import type { StoreMachine } from "../../data/machine/store-machine.js";
+import type { Engine } from "../../data/engine/engine.js";
+import { memoryEngine } from "../../data/engine/memory-engine.js";
+import type { SnapshotTime } from "../../data/machine/snapshot.js";
+import { StoreMachine } from "../../data/machine/store-machine.js";
 import type { Key } from "../../definition/table.js";
-import { getFinalWrites } from "../../features/feed/history.js";
+import { getFinalWrites, recordChanges } from "../../features/feed/history.js";
 import { createRangeFilter, type TableRange } from "./compare-rows.js";
+
+/**
+ * Creates the state machine of a store for `replayBackup`. It needs none of the store's
+ * code.
+ * @param name - The name of the store's definition.
+ * @param engine - Holds all rows during the replay. Default: the memory engine.
+ */
+export function createStoreMachine(
+  name: string,
+  engine: Engine = memoryEngine(),
+  time: SnapshotTime = { clock: systemClock, scheduler: systemScheduler },
+): StateMachine {
+  checkArgument("createStoreMachine()", "name", name, aString);
+  const machine = new StoreMachine(name, engine, time);
+  // The change history for watches is not in the log: each node derives its rows from the entries
+  // that it applies. The replay must do the same to reach the same state.
+  machine.subscribe({
+    onApplied: (entry, encoded) =>
+      void recordChanges(machine.rows, machine.head.history, entry, encoded),
+  });
+  return machine;
+}
 
 /** One write in a store's log. */
 export interface LoggedChange {
@@ -32,7 +59,6 @@ export function observeReplay(
   // entries again. Track the last revision, so that their changes are reported only once.
   let reported = 0;
   store.subscribe({
-    onRestored: () => undefined,
     onApplied({ transactions }) {
       for (const { revision, writes } of transactions) {
         if (revision <= reported) continue;
