@@ -1,4 +1,4 @@
-import type { Method } from "@octopii/rpc";
+import type { Method, RpcRouter } from "@octopii/rpc";
 import { defineCborMethod } from "./protocol.js";
 
 /** The part of an HTTP request that reaches the node. It has no headers, such as cookies. */
@@ -19,15 +19,20 @@ export type Monitor = (request: MonitorRequest) => Promise<MonitorReply>;
 
 export const monitorMethod: Method<MonitorRequest, MonitorReply> = defineCborMethod("monitor");
 
-/** Adapts the handler of `createMonitor`, which the node serves to attached processes. */
-export const toMonitor =
-  (handler: { fetch(request: Request): Promise<Response> } | undefined): Monitor =>
-  async ({ method, url }) => {
+/** Serves the handler of `createMonitor` to attached processes, and returns it for this one. */
+export function serveMonitor(
+  router: RpcRouter,
+  handler: { fetch(request: Request): Promise<Response> } | undefined,
+): Monitor {
+  const monitor: Monitor = async ({ method, url }) => {
     const response =
       (await handler?.fetch(new Request(url, { method }))) ??
       new Response("The process that runs the node has no createMonitor.\n", { status: 501 });
     return { status: response.status, headers: [...response.headers], body: await response.text() };
   };
+  router.handle(monitorMethod, monitor);
+  return monitor;
+}
 
 /** Implements `OpenedStore.monitor`. */
 export async function fetchMonitor(monitor: Monitor, { method, url }: Request): Promise<Response> {
