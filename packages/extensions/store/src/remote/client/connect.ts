@@ -151,7 +151,9 @@ export function connect<D extends ModuleDefinition>(
   return openConnection(options, dependencies).store as Store<D>;
 }
 
-/** The untyped client behind `connect` and `connectAdmin`. Handler names are passed as arguments. */
+/**
+ * The untyped client behind `connect` and `connectAdmin`. Handler names are passed as arguments.
+ */
 interface Connection extends Calls {
   readonly store: Store;
   readonly opening: Promise<Client>;
