@@ -31,9 +31,8 @@ export function createNodeContext(
     { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
     config.shippingLane,
   );
-  const { authorize, onOffer, onRequest, allowLaneClients } = dependencies;
-  const showsStatusToRemoved = config.discovery !== null;
-  const permissions = new Permissions(config.cluster, authorize, logger, showsStatusToRemoved);
+  const { onOffer, onRequest, allowLaneClients } = dependencies;
+  const permissions = new Permissions({ config, dependencies });
   lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
   lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
   const recorders = new Recorders(clock);

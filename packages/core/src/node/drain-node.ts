@@ -13,8 +13,7 @@ import type { RunningNode } from "./open-node.js";
  */
 export async function drainNode(
   node: RunningNode,
-  pending: PendingWork,
-  stopAccepting: () => void,
+  life: { readonly pending: PendingWork; isAccepting: boolean },
 ): Promise<void> {
   const { id, electionTimeoutMs } = node.config;
   const { beforeClose, clock, logger } = node.dependencies;
@@ -40,9 +39,9 @@ export async function drainNode(
     if (isDrained) await handover.prepare();
     controller.abort();
   }
-  stopAccepting();
+  life.isAccepting = false;
   node.forwarder.isResigning = true;
   await handover.run();
   node.forwarder.isResigning = false;
-  await handover.wait(pending.waitUntilIdle(), canCommit);
+  await handover.wait(life.pending.waitUntilIdle(), canCommit);
 }

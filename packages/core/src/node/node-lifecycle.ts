@@ -96,9 +96,8 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
     // A run may still have to record its last step, or the next leader's run would repeat it. The
     // node therefore keeps leading and accepting calls while it waits for the runs.
     if (this.leaderTasks.isRunning) await tasksEnded;
-    const stopAccepting = (): boolean => (this.isAccepting = false);
-    if (this.running === null) stopAccepting();
-    else await drainNode(this.running, this.pending, stopAccepting);
+    if (this.running === null) this.isAccepting = false;
+    else await drainNode(this.running, this);
     await this.running?.continuousBackup?.flush(uploadDeadline);
     this.context.retryTimers.close(closedNodeError());
     this.running?.forwarder.close(closedNodeError("unknown"));

@@ -1,11 +1,12 @@
 import { checkDecision, isObject, oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
+import type { Settings } from "../options/settings.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { RevokedCertificates } from "../replication/revoked-certificates.js";
 import { CoreError, startingNodeError } from "../types/errors.js";
-import type { Authorize, NodeOperation } from "../types/operation.js";
+import type { NodeOperation } from "../types/operation.js";
 import { attachedPeers } from "./attached-peers.js";
 
 /**
@@ -102,26 +103,14 @@ const learnerOperations: readonly NodeOperation[] = ["addLearner", "updateAddres
 export class Permissions {
   /** Null until the group has opened. Until then no node is a member. */
   group: RaftGroup | null = null;
-  /** With `discovery`, an empty replica with a removed ID needs the status to find the leader. */
-  readonly #showsStatusToRemoved: boolean;
   /** The removed nodes that may join now, because they were found at their replica's address. */
   readonly readmitted: Set<NodeId> = new Set();
   readonly gate: RevocationGate;
-  readonly #cluster: string;
-  readonly #authorize: Authorize | null;
-  readonly #logger: Logger;
+  readonly #settings: Settings<"authorize" | "logger">;
 
-  constructor(
-    cluster: string,
-    authorize: Authorize | null,
-    logger: Logger,
-    showsStatusToRemoved: boolean,
-  ) {
-    this.#cluster = cluster;
-    this.#authorize = authorize;
-    this.#logger = logger;
-    this.#showsStatusToRemoved = showsStatusToRemoved;
-    this.gate = new RevocationGate(logger);
+  constructor(settings: Settings<"authorize" | "logger">) {
+    this.#settings = settings;
+    this.gate = new RevocationGate(settings.dependencies.logger);
   }
 
   /**
@@ -250,12 +239,13 @@ export class Permissions {
     if (!isNode && !aClientRole.accepts(role)) return "none";
     if (this.group?.stateMachine.revoked.rejects(peer)) return "revoked";
     // `cluster` is null only if the transport has no cluster names, so there is nothing to compare.
-    if (cluster !== null && cluster !== this.#cluster) return "foreign";
+    if (cluster !== null && cluster !== this.#settings.config.cluster) return "foreign";
     return isNode ? this.getNodeRole(nodeId) : role;
   }
 
   #isAllowedAfterRemoval({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
-    if (operation === "status") return this.#showsStatusToRemoved;
+    // With `discovery`, an empty replica with a removed ID needs the status to find the leader.
+    if (operation === "status") return this.#settings.config.discovery !== null;
     return operation === "join" && nodeId !== null && this.readmitted.has(nodeId);
   }
 
@@ -265,14 +255,15 @@ export class Permissions {
   }
 
   #isAuthorized(peer: PeerIdentity, operation: NodeOperation, name?: string): boolean {
+    const { authorize, logger } = this.#settings.dependencies;
     const named = name === undefined ? [] : [name];
     try {
       return checkDecision(
         "authorize()",
-        this.#authorize === null || this.#authorize(peer, operation, ...named),
+        authorize === null || authorize(peer, operation, ...named),
       );
     } catch (error) {
-      this.#logger.error({ error, peer: peer.name, operation }, "authorize() failed");
+      logger.error({ error, peer: peer.name, operation }, "authorize() failed");
       return false;
     }
   }

@@ -7,7 +7,7 @@ import { ServiceRegistry } from "../../src/rpc/service-registry.js";
 import { bytesOneWay } from "../support/bytes-method.js";
 
 it("drops an internal report from a non-member without an error", () => {
-  const permissions = new Permissions("test", null, noopLogger, false);
+  const permissions = new Permissions({ dependencies: { logger: noopLogger } } as never);
   const router = createNodeRouter(
     new ServiceRegistry({ services: createRouter(), serviceOperations: new Map() }),
     permissions,

@@ -16,7 +16,7 @@ const pollMs = 250;
  * 1. The leader waits until it is connected to every member, and each has announced in its
  *    handshake that it supports the version.
  * 2. The leader writes the version to its `node.json`. An older release then refuses that
- * directory, and the node rejects the handshakes of older releases.
+ *    directory, and the node rejects the handshakes of older releases.
  * 3. Each member that finds the version in the handshake of another one does the same.
  * 4. Once all members announce the version of their `node.json`, the leader logs it.
  *

@@ -1,4 +1,4 @@
-import { onAbort } from "@octopii/common";
+import { linkSignals } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { TaskContext } from "@octopii/runtime";
 import type { NodeParts } from "../../context/node-parts.js";
@@ -67,7 +67,7 @@ async function promote(
   const { logger } = node;
   const { raft, addressBook } = node.group;
   const controller = new AbortController();
-  const stopListening = onAbort(closing, () => controller.abort());
+  const stopListening = linkSignals(controller, closing);
   addressBook.standings.onDemoted = (id) => {
     if (id === learner.id) controller.abort();
   };
@@ -82,7 +82,7 @@ async function promote(
     );
     logger.info({ peer: learner.id }, "Learner promoted");
   } catch (error) {
-    if (closing.aborted || controller.signal.aborted) return;
+    if (controller.signal.aborted) return;
     logger.warn({ peer: learner.id, error }, "Failed to promote a learner; retrying");
   } finally {
     addressBook.standings.onDemoted = null;

@@ -1,3 +1,4 @@
+import { getBackoffMs } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { NodeParts } from "../../context/node-parts.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
@@ -142,7 +143,8 @@ export class VoterGuard {
     until = Infinity,
   ): Promise<boolean> {
     const { clock, group, retryTimers } = this.#node;
-    for (let delayMs = minPollMs; ; delayMs = Math.min(2 * delayMs, maxPollMs)) {
+    for (let polls = 0; ; polls++) {
+      const delayMs = getBackoffMs(polls, minPollMs, maxPollMs);
       attempt.signal?.throwIfAborted();
       // Raft rejects the change with the reason why it has stopped.
       if (group.raft.stoppedBy !== null) return true;

@@ -62,21 +62,16 @@ export class ManagedTransport {
     const replace = (next: TlsCredentials): Promise<void> => this.replaceCredentials(next);
     const { certificates, secretFile, id: nodeId } = config;
     const { fileSystem, polls: scheduler, logger } = dependencies;
+    const watching = { fileSystem, scheduler, logger };
     if (certificates !== null)
       this.#fileWatch = watchCertificates(replace, {
         certificates,
         credentials,
         nodeId,
-        fileSystem,
-        scheduler,
-        logger,
+        ...watching,
       });
     else if (secretFile !== null)
-      this.#fileWatch = watchSecretFile(secretFile, credentials.authorities, {
-        fileSystem,
-        scheduler,
-        logger,
-      });
+      this.#fileWatch = watchSecretFile(secretFile, credentials.authorities, watching);
   }
 
   /**

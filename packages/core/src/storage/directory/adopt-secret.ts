@@ -1,10 +1,10 @@
-import { adoptAuthorities, resolveStorageDependencies } from "@octopii/raft-server/internal";
+import { adoptAuthorities } from "@octopii/raft-server/internal";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeOptions } from "../../types/node-options.js";
 import { createDirectoryOwner } from "./directory-owner.js";
-import { checkStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
+import { readStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
 
 /**
  * Makes a stopped node's data directory accept the secret or the certificate authorities in
@@ -22,9 +22,8 @@ export async function adoptSecret(
   options: Partial<NodeOptions>,
   provided: StorageDependencies = {},
 ): Promise<void> {
-  checkStorageDependencies("adoptSecret()", provided);
+  const { fileSystem } = readStorageDependencies("adoptSecret()", provided);
   const config = resolveNodeOptions(options as NodeOptions, null);
-  const { fileSystem } = resolveStorageDependencies(provided);
   const { authorities } = createDirectoryOwner(await loadCertificates(config, fileSystem));
   if (authorities === undefined)
     throw configurationError([

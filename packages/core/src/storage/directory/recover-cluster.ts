@@ -1,10 +1,10 @@
 import { aFunction, checkDependencies } from "@octopii/common";
 import { type RaftRecoveryInfo, recoverRaftServer } from "@octopii/raft-server";
+import type { ResolvedStorageDependencies } from "@octopii/raft-server/internal";
 import { resolveStorageDependencies } from "@octopii/raft-server/internal";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import type { NodeDependencies } from "../../options/dependencies.js";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
-import type { Settings } from "../../options/settings.js";
 import { decodeEnvelope } from "../../protocol/envelope.js";
 import { FileCatalog } from "../../replication/file-catalog.js";
 import { readCatalog } from "../../replication/snapshot-layout.js";
@@ -20,9 +20,6 @@ export interface RecoveryInfo extends RaftRecoveryInfo {
   /** The names of the files that this log has stored, but of which the node has no copy, if any. */
   readonly missingFiles?: readonly string[];
 }
-
-/** The options and dependencies for opening a node's files. */
-export type StorageContext = Settings<keyof StorageDependencies>;
 
 /** The dependencies of the functions that work on the files of a stopped node. */
 export type StorageDependencies = Pick<
@@ -74,9 +71,16 @@ export function recoverCluster(
   return recoverNode(options, provided, { dryRun: false });
 }
 
-/** @throws TypeError for an unknown or invalid dependency. */
-export function checkStorageDependencies(call: string, provided: StorageDependencies): void {
+/**
+ * Validates the dependencies of `call`, and fills in the defaults.
+ * @throws TypeError for an unknown or invalid dependency.
+ */
+export function readStorageDependencies(
+  call: string,
+  provided: StorageDependencies,
+): ResolvedStorageDependencies {
   checkDependencies(call, provided, { openLog: aFunction });
+  return resolveStorageDependencies(provided);
 }
 
 async function recoverNode(
@@ -84,9 +88,8 @@ async function recoverNode(
   provided: StorageDependencies,
   { dryRun }: { dryRun: boolean },
 ): Promise<RecoveryInfo> {
-  checkStorageDependencies("Recovery", provided);
+  const dependencies = readStorageDependencies("Recovery", provided);
   const config = resolveNodeOptions(options as NodeOptions, null);
-  const dependencies = resolveStorageDependencies(provided);
   const owner = createDirectoryOwner(await loadCertificates(config, dependencies.fileSystem));
   const { cluster, id, directory, logSegmentBytes } = config;
   let missingFiles: string[] = [];

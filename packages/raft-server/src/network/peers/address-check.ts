@@ -1,3 +1,4 @@
+import { linkSignals } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
 import { closeCodes } from "./close-codes.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
@@ -88,9 +89,8 @@ export class AddressCheck {
   async #probe(address: string, signal: AbortSignal): Promise<Handshake | null> {
     const { transport, scheduler } = this.#dependencies;
     const probe = new AbortController();
-    const abort = (): void => probe.abort();
-    const timer = scheduler.setTimer(probeTimeoutMs, abort);
-    signal.addEventListener("abort", abort);
+    const timer = scheduler.setTimer(probeTimeoutMs, () => probe.abort());
+    const unlink = linkSignals(probe, signal);
     try {
       const connection = await transport.connect(address, { signal: probe.signal });
       return await this.#requestReport(connection, probe.signal);
@@ -99,7 +99,7 @@ export class AddressCheck {
       return null;
     } finally {
       timer.cancel();
-      signal.removeEventListener("abort", abort);
+      unlink();
     }
   }
 

@@ -293,7 +293,7 @@ export class BulkConnection {
       frames.write(this.#id);
       frames.close();
     } catch (error) {
-      this.#dependencies.logger.debug({ err: error }, "Cannot report a failed bulk connection");
+      this.#dependencies.logger.debug({ error }, "Cannot report a failed bulk connection");
     }
   }
 
