@@ -85,12 +85,7 @@ export const sessionMutants: MutantsByFile = {
     },
     {
       name: "keep the sequence of a refused command",
-      patches: [
-        {
-          find: "if (call.mayHaveRun) throw error;",
-          replace: "if (call.mayHaveRun || !hasExpired) throw error;",
-        },
-      ],
+      patches: [{ find: "commands.markUnused(sequence);", replace: "void sequence;" }],
       tests: ["protocol/session-rules"],
     },
     {

@@ -6,6 +6,7 @@ import {
   decodeWithdrawal,
   type SessionCommand,
 } from "../../src/protocol/envelope.js";
+import { maxResults } from "../../src/protocol/pending-commands.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { ClientSession } from "../../src/protocol/session.js";
 import type { SessionCallOptions } from "../../src/protocol/session-call.js";
@@ -151,6 +152,7 @@ it("keeps a command retryable through thousands of refusals", async () => {
   faults.push(() => timeout);
   const again = await run(propose("a"));
   await run(burst(300, "refused"));
+  await run(burst(maxResults, "refused", { retry: false }));
   expect(await run(propose("a", { again }))).toBe("a");
 });
 
