@@ -68,3 +68,6 @@ export const peekRow = (reader: EngineReader, key: string): Uint8Array | undefin
 export async function* noRows(): AsyncGenerator<never> {
   yield* [];
 }
+
+/** Reads all rows of a store in batches, in key order. Each call starts again. */
+export type ReadRows = () => AsyncIterable<[string, Uint8Array][]>;

@@ -3,6 +3,7 @@ import { formatValue, hasFields, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.js";
 import type { Structures } from "../../../data/encoding/structures.js";
+import type { ReadRows } from "../../../data/engine/engine.js";
 import type { Catalog } from "../../../data/machine/catalog.js";
 import { type FilledRow, fillDefaults } from "../../../data/tables/defaults.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
@@ -13,9 +14,6 @@ import type { SchemaFinding } from "../../../definition/schema-check.js";
 import type { ReadTransaction } from "../../../execution/executor/transaction.js";
 import { scanTable } from "./check-tables.js";
 import { createHarm, createNote, formatCount, Tally } from "./findings.js";
-
-/** Reads all rows of a store in batches, in key order. Each call starts again. */
-export type ReadRows = () => AsyncIterable<[string, Uint8Array][]>;
 
 /** The data before the deploy. */
 export interface EarlierState {
