@@ -3,7 +3,7 @@ import { describeChange, hexadecimal as hex } from "../describe.js";
 import type { LogLine } from "../printer.js";
 import type { TraceEvent } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
-import { type Event, info } from "./levels.js";
+import { type Event, info, warn } from "./levels.js";
 
 export function membershipLines(event: TraceEvent, view: ReplicaView): LogLine[] {
   const id = hex(view.id);
