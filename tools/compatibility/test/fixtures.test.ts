@@ -37,7 +37,7 @@ describe.each(releases)("the fixtures of %s", (commit) => {
 it("has a checksum for each folder, and keeps the folders of earlier releases", () => {
   const commits = Object.keys(checksums);
   expect(readdirSync(fixturesDirectory).sort()).toEqual([...commits, checksumsFile].sort());
-  expect(commits).toEqual(expect.arrayContaining([...distantReleases, "7c2178c4"]));
+  expect(commits).toEqual(expect.arrayContaining([...distantReleases, "7c2178c4", "f1af78e2"]));
 });
 
 it("records a commit once, with its checksum", async () => {

@@ -1,4 +1,4 @@
-// The formats of the next release have no fixtures yet. This keeps their recorder working.
+// Keeps the recorder working for the next release.
 import { expect, it } from "vitest";
 import { formats } from "../formats.js";
 
