@@ -1,17 +1,13 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { type FileKeeper, holdPollMs } from "../../storage/files/file-keeper.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { PutProgress } from "../../types/files.js";
 
-export interface FileParts {
-  readonly group: RaftGroup;
-  readonly memberCalls: MemberCalls;
+export interface FileParts extends NodeParts {
   readonly files: FileKeeper;
 }
 
@@ -34,12 +30,10 @@ interface Copy extends HoldState {
  * @throws {CoreError} `NO_SPACE`, or `UNAVAILABLE` if no voter makes progress for `timeoutMs`.
  */
 export async function collectMajority(
-  { config, dependencies }: Settings<"clock" | "scheduler">,
-  { group, memberCalls, files }: FileParts,
+  { config, clock, scheduler, group, memberCalls, files }: FileParts,
   request: HoldRequest,
   { timeoutMs, signal, onProgress }: PutLimits,
 ): Promise<void> {
-  const { clock, scheduler } = dependencies;
   const copies = new Map<NodeId, Copy>();
   let isRunning = true;
   let idleMs = 0;

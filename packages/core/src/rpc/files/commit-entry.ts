@@ -1,28 +1,18 @@
-import type { PendingWork } from "@octopii/common";
-import type { Settings } from "../../options/settings.js";
+import type { Lifecycle } from "../../context/lifecycle.js";
 import { encodeFileEntry } from "../../protocol/envelope.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import type { FileEntry } from "../../protocol/file-entry.js";
-import {
-  type AttemptLimits,
-  maxRetryDelayMs,
-  type RetryContext,
-  RetryState,
-} from "../../protocol/retry.js";
-import type { RetryTimers } from "../../protocol/retry-timers.js";
-import type { CallOptions } from "../../types/call-options.js";
+import { type AttemptLimits, maxRetryDelayMs, RetryState } from "../../protocol/retry.js";
 import { isCoreError } from "../../types/errors.js";
 import type { FileParts } from "./collect-majority.js";
 
 /** The node, as the calls on files see it. */
-export interface FileHost {
-  readonly context: Settings<"clock" | "scheduler" | "random">;
-  /** The calls that `close()` waits for. */
-  readonly pending: PendingWork;
-  readonly retryTimers: RetryTimers;
-  expectRunning(): FileParts;
+export interface FileHost
+  extends Pick<
+    Lifecycle<FileParts>,
+    "context" | "pending" | "expectRunning" | "createRetryContext"
+  > {
   expectClusterVersion(version: number): void;
-  createRetryContext(options: CallOptions): RetryContext;
   /** Makes one attempt to commit an entry, and resolves once this node has applied it. */
   send(entry: Uint8Array, limits: AttemptLimits): Promise<Uint8Array>;
 }
@@ -53,6 +43,6 @@ export async function commitEntry(
     const attempts = host.createRetryContext({ timeoutMs, ...(signal && { signal }) });
     const result = await attempts.run(attempt, state, host.pending);
     if (result !== null) return Buffer.from(result).toString();
-    await host.retryTimers.sleep(maxRetryDelayMs, signal);
+    await host.context.retryTimers.sleep(maxRetryDelayMs, signal);
   }
 }

@@ -69,7 +69,7 @@ export class FilePutter {
   }
 
   async put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
-    const { config, dependencies } = this.#host.context;
+    const { config, clock } = this.#host.context;
     const parts = this.#host.expectRunning();
     const stop = new AbortController();
     const abort = (reason: unknown): void => stop.abort(reason);
@@ -92,7 +92,7 @@ export class FilePutter {
       received = await this.#receive(parts, tag, readSource(source, stop.signal), limits);
       const { bytes, ...content } = received;
       await this.#waitForTurn(limits);
-      const createdAt = Math.floor(dependencies.clock.wallTime());
+      const createdAt = Math.floor(clock.wallTime());
       const stage: StageEntry = {
         type: "stage",
         tag,
@@ -120,7 +120,7 @@ export class FilePutter {
 
   /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
   async #waitForTurn({ timeoutMs, signal }: PutLimits): Promise<void> {
-    const { clock } = this.#host.context.dependencies;
+    const { clock } = this.#host.context;
     const queuedAt = clock.now();
     await this.#replicating.acquire(signal);
     const idleMs = clock.now() - Math.max(queuedAt, this.#progressAt);
@@ -130,7 +130,7 @@ export class FilePutter {
   }
 
   #recordProgress(): void {
-    this.#progressAt = this.#host.context.dependencies.clock.now();
+    this.#progressAt = this.#host.context.clock.now();
     this.#outage = undefined;
   }
 
@@ -178,7 +178,7 @@ export class FilePutter {
 
   /** Resolves with false once `next` has a chunk, and with true if no source has one in time. */
   async #isStalled(next: Promise<unknown>): Promise<boolean> {
-    const { scheduler } = this.#host.context.dependencies;
+    const { scheduler } = this.#host.context;
     for (let seen = -1; seen !== this.#chunkCount; ) {
       seen = this.#chunkCount;
       if (!(await settlesWithin(next, stalledMs, scheduler))) continue;
@@ -220,7 +220,7 @@ export class FilePutter {
         limits.onProgress(progress);
       };
       const request = { ...file, node, ...(bytes && { bytes }) };
-      await collectMajority(this.#host.context, parts, request, { ...limits, onProgress });
+      await collectMajority(parts, request, { ...limits, onProgress });
       const publish = { type: "publish", ...file, replace } as const;
       const result = await commitEntry(host, publish, limits, publishing);
       if (result === "exists") throw createExistsError(name);

@@ -76,13 +76,13 @@ export class NodeFiles implements FileBackend {
       const { timeoutMs } = attempts.limits;
       // One silent member must leave time to ask another.
       const options = { start, end, signal, firstBytesMs: Math.ceil(timeoutMs / 2) };
-      const chunks = this.#host.expectRunning().files.read(file, options);
+      const chunks = this.#host.expectRunning().files.reader.read(file, options);
       const first = chunks.next().catch(async (error: unknown) => {
         if (!isCoreError(error, "OCTOPII_CORE_FILE_LOST")) throw error;
         const current = (await this.#catchUp({ name }, limits)).find(name);
         throw current?.id === file.id ? error : createChangedError(error);
       });
-      const { scheduler } = this.#host.context.dependencies;
+      const { scheduler } = this.#host.context;
       if (await settlesWithin(first, timeoutMs, scheduler))
         return { file, chunks, first: await first };
       // The read keeps the copy on the disk until it is closed.

@@ -67,8 +67,7 @@ export function createBackedUpNode(node: BackupParts): BackedUpNode {
     getClusterVersion: (index) => group.addressBook.version.getAt(index),
     readEntries: (from, to) => group.history.read(from, to),
     retainLog(index) {
-      if (retainedIndex === undefined)
-        node.files.retain(() => retainedIndex ?? 0, { yieldsToSpace: true });
+      if (retainedIndex === undefined) node.files.cleaner.retain(() => retainedIndex ?? 0);
       retainedIndex = index;
       // Stop at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
       group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity);
@@ -79,7 +78,7 @@ export function createBackedUpNode(node: BackupParts): BackedUpNode {
       const envelope = decodeEnvelope(data, group.addressBook.version.getAt(index));
       return envelope.kind === "file" ? envelope.entry : null;
     },
-    readFile: (file, signal) => node.files.read(file, { signal }),
+    readFile: (file, signal) => node.files.reader.read(file, { signal }),
     expectConsistentLog: () => group.expectConsistentLog(),
     expectMajorityState: () => group.expectMajorityState(),
     takeSnapshot: (signal) => takeSnapshot(node, signal),

@@ -111,7 +111,7 @@ export class NodeBackups {
         const running = this.#life.expectReady();
         // The snapshot's files may be deleted while the backup is read, so keep their copies.
         const { appliedIndex } = running.group.raft.status();
-        releaseFiles = running.files.retain(() => appliedIndex, { yieldsToSpace: true });
+        releaseFiles = running.files.cleaner.retain(() => appliedIndex);
         const { info, chunks, first, files } = await this.#holdCopies(running, async () => {
           const backup = await this.#open(running, time, hasFiles, signal);
           // A temporary snapshot may be removed as soon as this callback returns. Read the first
@@ -157,7 +157,7 @@ export class NodeBackups {
     const running = this.#life.expectReady();
     async function* read(file: FileRecord): AsyncGenerator<Uint8Array, void, void> {
       try {
-        yield* running.files.read(file, { ...(signal && { signal }) });
+        yield* running.files.reader.read(file, { ...(signal && { signal }) });
       } catch (cause) {
         // A deleted file is not lost to the cluster, and the next backup will not need it.
         const isDeleted = running.group.stateMachine.files.get(file.id) === undefined;

@@ -5,11 +5,6 @@ import type { CopyStore } from "./copy-store.js";
 /** The removals that run at once, and share the fsyncs of their folders. */
 const batchSize = 64;
 
-interface Retention {
-  readonly getIndex: () => Index;
-  readonly yieldsToSpace: boolean;
-}
-
 /** Removes the copies whose IDs have left the catalog, once nothing reads or retains them. */
 export class CopyCleaner {
   readonly #catalog: FileCatalog;
@@ -19,7 +14,7 @@ export class CopyCleaner {
   /** Copies that arrived before their `stage` entry. They wait until the catalog has reached it. */
   readonly #unknown = new Set<string>();
   readonly #readers = new Map<string, number>();
-  readonly #retentions = new Set<Retention>();
+  readonly #retentions = new Set<() => Index>();
   #isRunning = false;
 
   constructor(catalog: FileCatalog, copies: CopyStore) {
@@ -51,9 +46,13 @@ export class CopyCleaner {
     };
   }
 
-  retain(retention: Retention): () => void {
-    this.#retentions.add(retention);
-    return () => this.#retentions.delete(retention);
+  /**
+   * Keeps the copies that left the catalog after `getIndex()`, until the result is called or a file
+   * does not fit.
+   */
+  retain(getIndex: () => Index): () => void {
+    this.#retentions.add(getIndex);
+    return () => this.#retentions.delete(getIndex);
   }
 
   /** Runs a pass, unless one is running. Rejects at its end if a removal has failed. */
@@ -71,7 +70,7 @@ export class CopyCleaner {
     this.#copies.space.isShort = false;
     const batch: Promise<unknown>[] = [];
     for (const [id, index] of this.#garbage) {
-      if (signal.aborted || this.#isRetained(index, isShort)) break;
+      if (signal.aborted || (!isShort && this.#isRetained(index))) break;
       if (!this.#readers.has(id)) batch.push(remove(id));
       if (batch.length === batchSize) await Promise.all(batch.splice(0));
     }
@@ -80,9 +79,7 @@ export class CopyCleaner {
     if (failures.length > 0) throw failures[0];
   }
 
-  #isRetained(index: Index, isShort: boolean): boolean {
-    for (const { getIndex, yieldsToSpace } of this.#retentions)
-      if (index > getIndex() && !(isShort && yieldsToSpace)) return true;
-    return false;
+  #isRetained(index: Index): boolean {
+    return [...this.#retentions].some((getIndex) => index > getIndex());
   }
 }

@@ -2,7 +2,7 @@ import { getErrorCode, getErrorMessage, onAbort, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import {
   type CopyRequest,
@@ -10,13 +10,11 @@ import {
   splitBytes,
   type WantedFile,
 } from "../../protocol/file-methods.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { CopyCleaner } from "./copy-cleaner.js";
 import type { CopyStore } from "./copy-store.js";
 
-export interface ReadOptions {
+interface ReadOptions {
   readonly start?: number;
   /** Exclusive. */
   readonly end?: number;
@@ -25,9 +23,7 @@ export interface ReadOptions {
   readonly firstBytesMs?: number;
 }
 
-export interface CopyReaderOwner {
-  readonly group: RaftGroup;
-  readonly memberCalls: MemberCalls;
+interface CopyReaderOwner {
   readonly copies: CopyStore;
   readonly cleaner: CopyCleaner;
   /** Aborts when the node closes. */
@@ -44,14 +40,14 @@ type Bytes = AsyncGenerator<Uint8Array, void, void>;
 
 /** Reads verified bytes from this node's copies and from those of the other members. */
 export class CopyReader {
-  readonly #context: Settings<"clock" | "scheduler">;
+  readonly #node: NodeParts;
   readonly #owner: CopyReaderOwner;
   readonly #limits: ReturnType<typeof resolveShippingLaneOptions>;
 
-  constructor(context: Settings<"clock" | "scheduler">, owner: CopyReaderOwner) {
-    this.#context = context;
+  constructor(node: NodeParts, owner: CopyReaderOwner) {
+    this.#node = node;
     this.#owner = owner;
-    this.#limits = resolveShippingLaneOptions(context.config.shippingLane);
+    this.#limits = resolveShippingLaneOptions(node.config.shippingLane);
   }
 
   /**
@@ -62,9 +58,10 @@ export class CopyReader {
    */
   async *read(file: WantedFile & { readonly name?: string }, options: ReadOptions = {}): Bytes {
     const { id, size, checksum, node } = file;
-    const { group, cleaner, closed } = this.#owner;
+    const { config, group, scheduler } = this.#node;
+    const { cleaner, closed } = this.#owner;
     const { end = size, signal } = options;
-    const ownId = this.#context.config.id;
+    const ownId = config.id;
     /** The members that have failed at the current offset. */
     const failures = new Map<NodeId, unknown>();
     // A read that has begun waits for an outage to end, so that a large copy need not start over.
@@ -80,7 +77,7 @@ export class CopyReader {
           if (error.code !== "OCTOPII_UNAVAILABLE" || retriesLeft === 0) throw error;
           retriesLeft--;
           failures.clear();
-          await sleep(this.#context.dependencies.scheduler, retryMs, signal);
+          await sleep(scheduler, retryMs, signal);
           continue;
         }
         const request = { id, size, checksum, start, end };
@@ -130,8 +127,7 @@ export class CopyReader {
 
   /** Yields the messages of `copyMethod`, at no more than the shipping lane's rate. */
   async *serve(request: CopyRequest, signal: AbortSignal): Bytes {
-    const { config, dependencies } = this.#context;
-    const { clock, scheduler } = dependencies;
+    const { config, clock, scheduler } = this.#node;
     const { maxBytesPerSecond } = this.#limits;
     let owedMs = 0;
     // A put sees progress only in whole messages, so they stay small unless the link is fast.
@@ -151,7 +147,7 @@ export class CopyReader {
 
   async *#fetch(member: NodeId, request: CopyRequest, options: ReadOptions): Bytes {
     const { signal, firstBytesMs = Infinity } = options;
-    const { scheduler } = this.#context.dependencies;
+    const { scheduler, memberCalls } = this.#node;
     const stop = new AbortController();
     const stopListening = onAbort(signal, (reason) => stop.abort(reason));
     // A member whose disk hangs keeps its connection. The caller's own pauses do not count.
@@ -163,7 +159,7 @@ export class CopyReader {
     try {
       signal?.throwIfAborted();
       // These streams may be many and long, so they stay out of the slots of forwarded commands.
-      const calls = this.#owner.memberCalls.forServices;
+      const calls = memberCalls.forServices;
       for await (const chunk of calls.streamNow(member, copyMethod, [request], stop.signal)) {
         timer.cancel();
         yield chunk;

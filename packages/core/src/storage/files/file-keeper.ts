@@ -1,28 +1,21 @@
 import { PendingWork, Semaphore, settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import type { Settings } from "../../options/settings.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import {
   type FileContent,
   type FileRecord,
   getStageIndex,
   toFileInfo,
 } from "../../protocol/file-entry.js";
-import {
-  type HoldRequest,
-  type HoldState,
-  holdsAllMethod,
-  type WantedFile,
-} from "../../protocol/file-methods.js";
-import type { MemberCalls } from "../../protocol/member-calls.js";
+import { type HoldRequest, type HoldState, holdsAllMethod } from "../../protocol/file-methods.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
 import type { FileInfo, FilesStatus } from "../../types/files.js";
 import { CopyCleaner } from "./copy-cleaner.js";
-import { CopyReader, type ReadOptions } from "./copy-reader.js";
+import { CopyReader } from "./copy-reader.js";
 import { CopyStore } from "./copy-store.js";
 import { type MissingFile, MissingFiles } from "./missing-files.js";
 import { scrubCopies } from "./scrub-copies.js";
@@ -39,12 +32,6 @@ const maxLargeFetches = 3;
 const stagedRounds = 2;
 const lostRounds = 10;
 const alarmRounds = 60;
-
-type Context = Settings<"clock" | "scheduler" | "fileSystem" | "logger">;
-interface Parts {
-  readonly group: RaftGroup;
-  readonly memberCalls: MemberCalls;
-}
 
 interface Transfer {
   readonly stop: AbortController;
@@ -70,8 +57,7 @@ export class FileKeeper implements Feature {
   readonly claims: Set<string> = new Set();
   /** Aborts when the node closes. */
   readonly closed: AbortSignal;
-  readonly #context: Context;
-  readonly #parts: Parts;
+  readonly #node: NodeParts;
   readonly #catalog: FileCatalog;
   readonly #closer = new AbortController();
   /** The changes of the directory, which must end before it is unlocked. */
@@ -92,23 +78,15 @@ export class FileKeeper implements Feature {
   #round = 0;
   #lacksSpace = false;
 
-  constructor(context: Context, parts: Parts) {
-    const { config, dependencies } = context;
-    this.#context = context;
-    this.#parts = parts;
-    this.#catalog = parts.group.stateMachine.files;
+  constructor(node: NodeParts) {
+    const { config, dependencies } = node;
+    this.#node = node;
+    this.#catalog = node.group.stateMachine.files;
     this.closed = this.#closer.signal;
     const { directory, minFreeBytes } = config;
     this.copies = new CopyStore({ directory, minFreeBytes, fileSystem: dependencies.fileSystem });
     this.cleaner = new CopyCleaner(this.#catalog, this.copies);
-    this.reader = new CopyReader(context, {
-      ...parts,
-      copies: this.copies,
-      cleaner: this.cleaner,
-      closed: this.closed,
-      load: () => this.load(),
-      onDamage: (id, error) => this.#onDamage(id, error),
-    });
+    this.reader = new CopyReader(node, this);
     this.#catalog.subscribe((change) => this.#onChange(change));
     if (this.#catalog.index > 0) void this.#catchUp();
   }
@@ -119,7 +97,7 @@ export class FileKeeper implements Feature {
       await this.copies.load();
       this.#isLoaded = true;
       this.#reconcile();
-      void scrubCopies(this.#context, this.#catalog, this);
+      void scrubCopies(this.#node, this.reader, this.closed);
     }).catch((error: unknown) => {
       this.#loading = null;
       throw error;
@@ -144,28 +122,15 @@ export class FileKeeper implements Feature {
     return this.#writes.waitUntilIdle();
   }
 
-  /** See {@link CopyReader.read}. */
-  read(file: WantedFile, options?: ReadOptions): AsyncGenerator<Uint8Array, void, void> {
-    return this.reader.read(file, options);
-  }
-
-  /**
-   * Keeps the copies that left the catalog after `getIndex()`, until the result is called.
-   * @param options - With `yieldsToSpace`, they are removed once a file does not fit.
-   */
-  retain(getIndex: () => Index, options: { readonly yieldsToSpace: boolean }): () => void {
-    return this.cleaner.retain({ getIndex, ...options });
-  }
-
   /** Handles `holdMethod`. */
   async hold(file: HoldRequest): Promise<HoldState> {
-    const { config, dependencies } = this.#context;
+    const { config, scheduler, group } = this.#node;
     if (!this.#isLoaded) await this.load();
     if (this.#transfers.size >= maxTransfers && !this.#transfers.has(file.id))
       throw new CoreError("OCTOPII_BUSY", `Node ${config.id} is storing too many files.`);
-    await settlesWithin(this.#fetch(file), holdPollMs, dependencies.scheduler);
+    await settlesWithin(this.#fetch(file), holdPollMs, scheduler);
     // This directory may be a stand-in for the voter's, which would be healthy without the file.
-    if (this.#parts.group.raft.isRecovering)
+    if (group.raft.isRecovering)
       throw new CoreError("OCTOPII_UNAVAILABLE", `The directory of node ${config.id} has no vote.`);
     if (this.#holds(file.id)) return { bytes: file.size, isDurable: true };
     return { bytes: this.#transfers.get(file.id)?.bytes ?? 0, isDurable: false };
@@ -179,8 +144,8 @@ export class FileKeeper implements Feature {
 
   /** Whether a member has applied `index`, and holds every file that was staged up to it. */
   async holdsAll(member: NodeId, index: Index, limits: AttemptLimits): Promise<boolean> {
-    const { group, memberCalls } = this.#parts;
-    if (member !== this.#context.config.id)
+    const { group, memberCalls } = this.#node;
+    if (member !== this.#node.config.id)
       return memberCalls.callNow(member, holdsAllMethod, index, limits);
     await this.load();
     return group.raft.status().appliedIndex >= index && !this.#missing.hasAnyUpTo(index);
@@ -215,9 +180,9 @@ export class FileKeeper implements Feature {
     if (this.#requiredIndex === null) void this.#catchUp();
     else this.#startWorkers();
     // A low disk blocks the cluster's commands, which is worse than a backup without deleted files.
-    if (this.#parts.group.alarms.get("diskLow")) this.copies.space.isShort = true;
+    if (this.#node.group.alarms.get("diskLow")) this.copies.space.isShort = true;
     this.track(() => this.cleaner.run(this.closed)).catch((error: unknown) =>
-      this.#context.dependencies.logger.warn({ error }, "Failed to remove a deleted file"),
+      this.#node.logger.warn({ error }, "Failed to remove a deleted file"),
     );
     this.#updateAlarm();
   }
@@ -230,15 +195,15 @@ export class FileKeeper implements Feature {
   async #catchUp(): Promise<void> {
     if (this.#isReadingIndex) return;
     this.#isReadingIndex = true;
-    const { config, dependencies } = this.#context;
+    const { config, group, logger } = this.#node;
     try {
       await this.load();
       const timeoutMs = config.electionTimeoutMs;
-      this.#requiredIndex = await this.#parts.group.raft.readIndex({ timeoutMs });
+      this.#requiredIndex = await group.raft.readIndex({ timeoutMs });
       this.#startWorkers();
     } catch (error) {
       if (!this.#isLoaded && !this.closed.aborted)
-        dependencies.logger.warn({ error }, "Failed to list the copies of files");
+        logger.warn({ error }, "Failed to list the copies of files");
     }
     this.#isReadingIndex = false;
   }
@@ -274,10 +239,11 @@ export class FileKeeper implements Feature {
     this.cleaner.review(id);
   }
 
-  #onDamage(id: string, error: unknown): void {
+  /** Call it when a copy cannot be read. */
+  onDamage(id: string, error: unknown): void {
     const file = this.#catalog.get(id);
     if (file === undefined || this.#damaged.has(id)) return;
-    this.#context.dependencies.logger.warn({ id, error }, "A copy of a file is damaged");
+    this.#node.logger.warn({ id, error }, "A copy of a file is damaged");
     this.#damaged.add(id);
     this.#require(file);
     // A put may have counted this copy.
@@ -292,7 +258,7 @@ export class FileKeeper implements Feature {
     await (this.#transfers.get(file.id)?.done ??
       this.#store(file.id, (transfer) => {
         const { signal } = transfer.stop;
-        const chunks = file.bytes === undefined ? this.read(file, { signal }) : [file.bytes];
+        const chunks = file.bytes === undefined ? this.reader.read(file, { signal }) : [file.bytes];
         const onBytes = (bytes: number): number => (transfer.bytes = bytes);
         return this.copies.write(file, chunks, { signal, onBytes });
       }));
@@ -340,7 +306,7 @@ export class FileKeeper implements Feature {
       this.#lacksSpace = false;
       return true;
     } catch (error) {
-      this.#context.dependencies.logger.debug({ id: file.id, error }, "Failed to fetch a file");
+      this.#node.logger.debug({ id: file.id, error }, "Failed to fetch a file");
       this.#lacksSpace ||= isCoreError(error, "OCTOPII_NO_SPACE");
       const isLost = isCoreError(error, "OCTOPII_CORE_FILE_LOST") && (await this.#isLive(file));
       if (isLost && this.#missing.has(file.id)) this.#missing.lost.add(file.id);
@@ -352,13 +318,13 @@ export class FileKeeper implements Feature {
   /** The others may lack a file because it is only staged, or because they have deleted it. */
   async #isLive({ id, name }: FileRecord): Promise<boolean> {
     if (this.#catalog.isStaged(id)) return false;
-    const timeoutMs = this.#context.config.electionTimeoutMs;
+    const timeoutMs = this.#node.config.electionTimeoutMs;
     const isPublished = (): boolean => this.#catalog.find(name)?.id === id;
-    return this.#parts.group.raft.readIndex({ timeoutMs }).then(isPublished, () => false);
+    return this.#node.group.raft.readIndex({ timeoutMs }).then(isPublished, () => false);
   }
 
   #updateAlarm(): void {
-    const { alarms } = this.#parts.group;
+    const { alarms } = this.#node.group;
     for (const { file, sinceRound } of this.#missing.values()) {
       if (this.#round - sinceRound < alarmRounds) break;
       if (this.#catalog.isStaged(file.id)) continue;
@@ -366,7 +332,7 @@ export class FileKeeper implements Feature {
       if (this.#lacksSpace) remedy = "Its disk has no room for them. Add space, or delete files.";
       if (this.#missing.lost.size > 0)
         remedy = 'No member has some. Put those in "octopii files missing" again, or delete them.';
-      const message = `Node ${this.#context.config.id} has lacked files for a minute. ${remedy}`;
+      const message = `Node ${this.#node.config.id} has lacked files for a minute. ${remedy}`;
       return alarms.raise({ type: "filesMissing", message });
     }
     alarms.clear("filesMissing");

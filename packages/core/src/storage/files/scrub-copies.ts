@@ -1,6 +1,5 @@
 import { sleep } from "@octopii/common";
-import type { Settings } from "../../options/settings.js";
-import type { FileCatalog } from "../../replication/file-catalog.js";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { CopyReader } from "./copy-reader.js";
 
 const firstPassMs = 60_000;
@@ -11,10 +10,11 @@ const minPauseMs = 50;
 
 /** Reads every copy slowly, so that damage is repaired while the other members' copies are good. */
 export async function scrubCopies(
-  { dependencies: { clock, scheduler } }: Settings<"clock" | "scheduler">,
-  catalog: FileCatalog,
-  { reader, closed }: { readonly reader: CopyReader; readonly closed: AbortSignal },
+  { clock, scheduler, group }: NodeParts,
+  reader: CopyReader,
+  closed: AbortSignal,
 ): Promise<void> {
+  const catalog = group.stateMachine.files;
   await sleep(scheduler, firstPassMs, closed);
   while (!closed.aborted) {
     const { published } = catalog.view();
