@@ -3,7 +3,7 @@ import { checkArgument, checkDependencies, isObject, resolveOptions, rule } from
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
 import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.js";
-import { CertificatesError } from "./errors.js";
+import { invalidError, unreadableError } from "./errors.js";
 import { type CertificateRequest, type IssuedCertificate, issue } from "./io/issue.js";
 import type { CertificateSubject } from "./names.js";
 import {
@@ -128,11 +128,11 @@ function sign(
   const info = readCertificate(authority.certificate);
   if (info.kind !== "authority") {
     const message = `The certificate of ${info.subject} is not an Octopii certificate authority. Use one from createAuthority().`;
-    throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message);
+    throw invalidError(message);
   }
   if (info.cluster !== cluster) {
     const message = `This authority signs for cluster '${info.cluster}', not '${cluster}'. Use the authority of '${cluster}'.`;
-    throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message, {
+    throw invalidError(message, {
       details: { cluster: info.cluster },
     });
   }
@@ -150,21 +150,16 @@ function checkKey(authority: IssuedCertificate): void {
   const keyType = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyType;
   if (keyType !== "prime256v1") {
     const message = `The authority has a key of type ${keyType}, but Octopii signs only with ECDSA P-256. Issue the certificate with the tool that created the authority, or use createAuthority().`;
-    throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message);
+    throw invalidError(message);
   }
   let matches: boolean;
   try {
     matches = certificate.checkPrivateKey(createPrivateKey(authority.privateKey));
   } catch (cause) {
-    throw new CertificatesError(
-      "OCTOPII_CERTIFICATES_UNREADABLE",
-      "The authority's private key is not an unencrypted PEM key.",
-      { cause },
-    );
+    throw unreadableError("The authority's private key is not an unencrypted PEM key.", { cause });
   }
   if (matches) return;
-  throw new CertificatesError(
-    "OCTOPII_CERTIFICATES_INVALID",
+  throw invalidError(
     "The authority's private key does not match its certificate. Pass the key that was created with it.",
   );
 }
@@ -173,7 +168,7 @@ function checkAuthorityValidity(info: CertificateInfo, now: number): void {
   if (now >= info.notBeforeMs && now <= info.notAfterMs) return;
   const problem = now > info.notAfterMs ? "has expired" : "is not valid yet";
   const message = `The authority of cluster '${info.cluster}' ${problem}. Check this machine's clock, or create a new authority.`;
-  throw new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message, {
+  throw invalidError(message, {
     details: { notBeforeMs: info.notBeforeMs, notAfterMs: info.notAfterMs },
   });
 }

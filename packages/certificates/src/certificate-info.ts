@@ -1,8 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole, NodeId } from "@octopii/interfaces";
-import { CertificatesError } from "./errors.js";
-import { parseValidity } from "./io/issue.js";
+import { unreadableError } from "./errors.js";
 import { type CertificateSubject, isName, parseSubject } from "./names.js";
 
 /** The parsed fields of a certificate. */
@@ -95,8 +94,8 @@ function describe(certificate: X509Certificate): CertificateInfo {
     // An empty subject is undefined.
     subject: (certificate.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",
     issuer: certificate.issuer.replaceAll("\n", ", "),
-    notBeforeMs: parseValidity(certificate.validFrom),
-    notAfterMs: parseValidity(certificate.validTo),
+    notBeforeMs: Date.parse(certificate.validFrom),
+    notAfterMs: Date.parse(certificate.validTo),
     fingerprint: certificate.fingerprint256,
     dnsNames: parseAlternativeNames(certificate.subjectAltName, "DNS:"),
     uris,
@@ -121,8 +120,7 @@ export function parseCertificate(certificate: string | Uint8Array): X509Certific
     const [block] = typeof certificate === "string" ? findPemCertificates(certificate) : [];
     return new X509Certificate(block ?? certificate);
   } catch (cause) {
-    throw new CertificatesError(
-      "OCTOPII_CERTIFICATES_UNREADABLE",
+    throw unreadableError(
       "The input is not a PEM or DER certificate. Pass the contents of a certificate file.",
       {
         cause,

@@ -1,5 +1,10 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
-import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+} from "@octopii/interfaces";
 
 /**
  * The codes of {@link CertificatesError}:
@@ -30,3 +35,9 @@ export const CertificatesError: CodedErrorClass<CertificatesError> = defineError
  */
 export const isCertificatesError: CodedErrorGuard<CertificatesError> =
   defineErrorGuard("CertificatesError");
+
+export const unreadableError = (message: string, options?: CodedErrorOptions): CertificatesError =>
+  new CertificatesError("OCTOPII_CERTIFICATES_UNREADABLE", message, options);
+
+export const invalidError = (message: string, options?: CodedErrorOptions): CertificatesError =>
+  new CertificatesError("OCTOPII_CERTIFICATES_INVALID", message, options);

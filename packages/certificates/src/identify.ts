@@ -57,13 +57,12 @@ function verifyPeer(
   cluster: string,
   accept: readonly string[],
 ): Identification {
-  if (info.kind !== "node" && info.kind !== "client") {
+  // Only a node or a client has a name.
+  if (info.name === null) {
     return reject(
       `the certificate of '${info.subject}' names neither a node nor a client of a cluster: it needs exactly one URI octopii://<cluster>/<role>/<name> with the role node, admin, client, read-write or read-only, but has ${info.uris.join(", ") || "none"}`,
     );
   }
-  if (info.name === null)
-    return reject(`the certificate of '${info.subject}' has no usable common name`);
   if (info.cluster !== cluster)
     return reject(`'${info.name}' belongs to cluster '${info.cluster}', not '${cluster}'`);
   if (!info.clientUse || info.serverUse !== (info.kind === "node")) {
@@ -121,6 +120,6 @@ export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
       own.length === 0
         ? "has no DNS name or URI"
         : `is for ${own.join(", ")}, which is not in the list of accepted names`;
-    return { accepted: false, reason: `the certificate of '${info.subject}' ${reason}` };
+    return reject(`the certificate of '${info.subject}' ${reason}`);
   });
 }

@@ -58,11 +58,6 @@ export function isClientRole(value: unknown): value is ClientRole {
   return [...rolesBySegment.values()].includes(value as ClientRole);
 }
 
-/** Returns whether `value` is a positive safe integer. */
-function isNodeId(value: unknown): value is NodeId {
-  return Number.isSafeInteger(value) && (value as number) > 0;
-}
-
 /** The URI of a subject: `octopii://<cluster>/authority`, `…/node/<id>` or `…/<role>/<name>`. */
 export function formatSubject(subject: CertificateSubject): string {
   const base = `octopii://${subject.cluster}`;
@@ -85,5 +80,5 @@ export function parseSubject(uri: string): CertificateSubject | null {
   if (name !== undefined)
     return role === undefined ? null : { kind: "client", cluster, name, role };
   const nodeId = Number(id);
-  return isNodeId(nodeId) ? { kind: "node", cluster, nodeId } : null;
+  return Number.isSafeInteger(nodeId) ? { kind: "node", cluster, nodeId } : null;
 }

@@ -1,7 +1,7 @@
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 import { secretPrefix } from "@octopii/common";
 import { parseCertificate } from "./certificate-info.js";
-import { CertificatesError } from "./errors.js";
+import { type CertificatesError, unreadableError } from "./errors.js";
 import type { IssuedCertificate } from "./io/issue.js";
 
 /** The contents of a secret, as PEM. */
@@ -33,8 +33,7 @@ export function encodeSecret({ authority, trusted }: SecretContents): string {
  * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE`.
  */
 export function decodeSecret(text: string, subject: string): SecretContents {
-  const refuse = (problem: string): CertificatesError =>
-    new CertificatesError("OCTOPII_CERTIFICATES_UNREADABLE", `${subject} ${problem}.`);
+  const refuse = (problem: string): CertificatesError => unreadableError(`${subject} ${problem}.`);
   if (!text.startsWith(secretPrefix))
     throw refuse(
       'is not one that "octopii certs secret" created. Use the line that it prints, without quotes. A password does not work, and a path belongs in secretFile',

@@ -19,7 +19,7 @@ import {
   issueNodeCertificate,
 } from "../authority.js";
 import { readCertificate } from "../certificate-info.js";
-import { CertificatesError } from "../errors.js";
+import { unreadableError } from "../errors.js";
 
 /**
  * Returns credentials for development, and creates them on first use and after they expire. All
@@ -53,8 +53,7 @@ export async function loadDevCertificates(
       if (readCertificate(certificate).notAfterMs > now)
         return { certificate, authorities, privateKey: findPemPrivateKey(pem) };
     } catch (cause) {
-      throw new CertificatesError(
-        "OCTOPII_CERTIFICATES_UNREADABLE",
+      throw unreadableError(
         `Failed to load the development certificates in ${path}: ${describeCause(cause)}. Delete the file, or use a private, writable directory.`,
         { cause },
       );

@@ -5,6 +5,7 @@ import {
   integer,
   maxTimerMs,
   objectOrEmpty,
+  sleep,
   text,
   withMethods,
 } from "@octopii/common";
@@ -12,9 +13,8 @@ import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { Registry } from "prom-client";
-import type { MemberReport } from "./dashboard/member-report.js";
-import { Monitor } from "./dashboard/monitor.js";
-import { createDashboardRoutes } from "./dashboard/page.js";
+import { createDashboardRoutes } from "./dashboard/create-dashboard-handler.js";
+import { type MemberReport, Monitor } from "./dashboard/monitor.js";
 import { createHealthRoutes } from "./health.js";
 import { collectMetrics } from "./metrics/collect-metrics.js";
 import type { MetricsRegistry } from "./metrics/exporter.js";
@@ -121,11 +121,8 @@ function batchRequests(routes: Routes, clock: Clock, scheduler: Scheduler): Rout
     let next: Promise<Reply> | null = null;
     let ranAt = Number.NEGATIVE_INFINITY;
     return () => {
-      next ??= new Promise<void>((resolve) => {
-        const waitMs = ranAt + minIntervalMs - clock.now();
-        if (waitMs > 0) scheduler.setTimer(waitMs, resolve);
-        else resolve();
-      }).then(() => {
+      const waitMs = ranAt + minIntervalMs - clock.now();
+      next ??= (waitMs > 0 ? sleep(scheduler, waitMs) : Promise.resolve()).then(() => {
         next = null;
         ranAt = clock.now();
         return route();

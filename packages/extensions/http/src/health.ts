@@ -1,4 +1,4 @@
-import { getErrorCode } from "@octopii/common";
+import { getErrorCode, sleep } from "@octopii/common";
 import type { Alarm, Node, NodeStatus } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { findProblems, type Problem } from "./problems.js";
@@ -92,7 +92,7 @@ async function checkReadiness(node: Node, options: HealthOptions): Promise<Probl
   }
   const deadline = clock.now() + maxLagMs;
   while (node.status().appliedIndex < commitIndex && clock.now() < deadline)
-    await new Promise<void>((resolve) => scheduler.setTimer(pollIntervalMs, resolve));
+    await sleep(scheduler, pollIntervalMs);
   const latest = getStatus(node);
   if (latest.appliedIndex >= commitIndex) return findProblems(latest);
   const message = `The node has applied entry ${latest.appliedIndex}, but the leader committed entry ${commitIndex} more than ${maxLagMs} ms ago.`;

@@ -1,9 +1,8 @@
 import { aFunction, checkArgument } from "@octopii/common";
+import { getClusterPage } from "@octopii/dashboard";
 import { systemClock } from "@octopii/system";
-import { createRouter, type HttpHandler } from "../router.js";
-import type { PollMembers } from "./member-report.js";
-import { Monitor } from "./monitor.js";
-import { createDashboardRoutes } from "./page.js";
+import { createReply, createRouter, type HttpHandler, type Routes } from "../router.js";
+import { Monitor, type PollMembers } from "./monitor.js";
 
 /** A handler that serves only the dashboard. */
 export interface DashboardHandler extends HttpHandler {
@@ -23,4 +22,21 @@ export function createDashboardHandler(poll: PollMembers): DashboardHandler {
       await monitor.read();
     },
   });
+}
+
+/** Creates the routes of the page and of the data that it polls. */
+export function createDashboardRoutes(monitor: Monitor): Routes {
+  return {
+    "/": () => {
+      const { html, policy } = getClusterPage();
+      return createReply(200, html, {
+        "content-type": "text/html; charset=utf-8",
+        "content-security-policy": `${policy}; frame-ancestors 'self'`,
+      });
+    },
+    "/dashboard.json": async () =>
+      createReply(200, JSON.stringify(await monitor.read()), {
+        "content-type": "application/json",
+      }),
+  };
 }
