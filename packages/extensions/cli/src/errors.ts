@@ -2,8 +2,8 @@ import {
   defineError,
   defineErrorGuard,
   describeCause,
+  getErrorCode,
   getMessageWithCause,
-  isObject,
 } from "@octopii/common";
 import type {
   CodedError,
@@ -48,12 +48,9 @@ export function failedError(message: string, options?: CodedErrorOptions): CliEr
   return new CliError("OCTOPII_CLI_FAILED", message, options);
 }
 
-/** Returns the code of an error from any Octopii package, or null for other errors. */
-function getErrorCode(error: unknown): string | null {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
-    return null;
-  return error.code.startsWith("OCTOPII_") ? error.code : null;
-}
+/** Whether an error is from any Octopii package. */
+const isOctopiiError = (error: unknown): error is CodedError =>
+  error instanceof Error && String(getErrorCode(error)).startsWith("OCTOPII_");
 
 /**
  * Runtime failures, as opposed to invalid input. The same command may succeed once the cluster or
@@ -105,9 +102,8 @@ const runtimeCodes: ReadonlySet<string> = new Set([
  * and 1 for all other errors.
  */
 export function getExitCode(error: unknown): 1 | 2 {
-  const code = getErrorCode(error);
-  const mayHaveRun = isObject(error) && error.outcome === "unknown";
-  return code === null || mayHaveRun || runtimeCodes.has(code) ? 1 : 2;
+  if (!isOctopiiError(error)) return 1;
+  return error.outcome === "unknown" || runtimeCodes.has(error.code) ? 1 : 2;
 }
 
 /** Formats an error for stderr: one line for an expected error, and the stack trace for a bug. */
@@ -115,8 +111,7 @@ export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   // A message about invalid input already explains its cause in the user's terms.
   if (getExitCode(error) === 2) return oneLine(error.message);
-  if (getErrorCode(error) !== null || isSystemError(error))
-    return oneLine(getMessageWithCause(error));
+  if (isOctopiiError(error) || isSystemError(error)) return oneLine(getMessageWithCause(error));
   const cause = error.cause === undefined ? "" : `\nCause: ${describeCause(error.cause)}`;
   return `${error.stack ?? error.message}${cause}`;
 }

@@ -6,7 +6,7 @@ import { coordination, topic } from "@octopii/coordination";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exportCluster } from "../src/data/export.js";
-import { formatLine } from "../src/data/lines.js";
+import { formatLine } from "../src/data/export-header.js";
 import { type RunningApplication, startApplication } from "./support/application.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";

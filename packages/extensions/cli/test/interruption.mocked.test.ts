@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Io } from "../src/command/command.js";
-import { Interruption } from "../src/command/interruption.js";
+import { withInterruption } from "../src/command/interruption.js";
 import { superviseOutput } from "../src/terminal/output.js";
 
 it("exits 1 s after SIGTERM if stdout is blocked, and kills itself after 8 s", async () => {
@@ -13,9 +13,9 @@ it("exits 1 s after SIGTERM if stdout is blocked, and kills itself after 8 s", a
   const stdout = new Writable({ write: () => undefined });
   const io = { stdout, stderr: new PassThrough() } as unknown as Io;
   await superviseOutput(io, async () => void stdout.write("blocked"));
-  const interruption = new Interruption("Interrupted.");
-  process.listeners("SIGTERM").at(-1)?.("SIGTERM");
-  interruption.release();
+  await withInterruption("Interrupted.", async () =>
+    process.listeners("SIGTERM").at(-1)?.("SIGTERM"),
+  );
   vi.advanceTimersByTime(999);
   expect(exit).not.toHaveBeenCalled();
   // The output is polled every 100 ms.

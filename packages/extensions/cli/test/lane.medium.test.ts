@@ -13,7 +13,6 @@ import { createNode, keyValueStore } from "@octopii/core";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
-import { openInbox } from "../src/lane/inbox.js";
 import { run } from "../src/program.js";
 import { formatSize } from "../src/terminal/text.js";
 import { temporaryDirectory } from "./support/directories.js";
@@ -366,10 +365,10 @@ describe("octopii send and octopii receive", () => {
       members: [{ id: 9, address: `127.0.0.1:${port}` }],
       tickMs: 10,
     });
-    const onOffer = await openInbox(path("node-inbox"), {}, () => undefined);
+    mkdirSync(path("node-inbox"));
     const node = createNode(readNodeConfig(config), {
       stateMachine: keyValueStore(),
-      onOffer,
+      onOffer: async (offer) => void (await offer.saveTo(path("node-inbox", offer.name))),
       allowLaneClients: true,
     });
     await node.start();

@@ -5,8 +5,8 @@ import { isHealthy } from "../src/status/cluster-health.js";
 import { describeFailures } from "../src/status/status-command.js";
 import { toStatusJson } from "../src/status/status-json.js";
 import {
+  findLeader,
   getLag,
-  getLeaderCommitIndex,
   type NodeRow,
   renderAlarms,
   renderTable,
@@ -137,14 +137,14 @@ describe("the lag", () => {
       row(1, "up", status(1, "leader", 3, 900)),
       row(2, "up", status(2, "leader", 4, 100, 90)),
     ];
-    expect(getLeaderCommitIndex(two)).toBe(100);
-    expect(two.map((one) => getLag(one, getLeaderCommitIndex(two)))).toEqual([0, 10]);
+    expect(findLeader(two)?.status?.commitIndex).toBe(100);
+    expect(two.map((one) => getLag(one, two))).toEqual([0, 10]);
   });
 
   it("is unknown without a leader", () => {
     const alone = row(2, "up", status(2, "follower", 4, 100));
-    expect(getLeaderCommitIndex([alone])).toBeNull();
-    expect(getLag(alone, null)).toBeNull();
+    expect(findLeader([alone])).toBeUndefined();
+    expect(getLag(alone, [alone])).toBeNull();
   });
 });
 

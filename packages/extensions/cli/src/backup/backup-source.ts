@@ -111,10 +111,9 @@ export async function withBackupFile<Result>(
     const stateDirectory = join(directory, "state");
     const { at: time, atRevision: revision, history, start, observe } = moment;
     const purpose = moment.purpose ?? "readRows";
-    const createStateMachine = (name: string | null, snapshotBytes: number, isTyped: boolean) =>
-      createReplayMachine({ purpose, name, isTyped, snapshotBytes, observe }, io);
-    const options = {
-      createStateMachine,
+    const options: ReplayOptions = {
+      createStateMachine: (name, snapshotBytes, isTyped) =>
+        createReplayMachine({ purpose, name, isTyped, snapshotBytes, observe }, io),
       time,
       revision,
       history,
@@ -122,8 +121,7 @@ export async function withBackupFile<Result>(
       files: purpose === "restore" || purpose === "verify",
       stateDirectory,
       cache: moment.cache,
-      onProgress: (done: number, total: number) =>
-        progress.show(`Reading the backup: ${done} of ${total} objects`),
+      onProgress: (done, total) => progress.show(`Reading the backup: ${done} of ${total} objects`),
       signal,
     };
     // The copy of a node's log is never encrypted, and its temporary path means nothing to users.

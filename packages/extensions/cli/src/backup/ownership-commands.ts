@@ -4,6 +4,7 @@ import { type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { runChange } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import type { Io } from "../command/command.js";
+import { printResult } from "../terminal/output.js";
 import { toBackupSource } from "./backup-source.js";
 
 const claimHelp = `
@@ -58,13 +59,16 @@ export function addOwnershipCommands(backup: Command, io: Io): void {
     .addHelpText("after", deleteHelp)
     .action(async (destination: string, history: number) => {
       await deleteBackupHistory(toBackupSource(destination), history);
-      const text = `Deleted history ${history}.`;
-      io.stdout.write(`${backup.opts().json ? JSON.stringify({ deleted: history }) : text}\n`);
+      printResult(
+        { io, json: backup.opts().json },
+        { deleted: history },
+        `Deleted history ${history}.`,
+      );
     });
 }
 
 async function claim(call: ClusterCall): Promise<void> {
-  const { client, timeoutMs = claimTimeoutMs, json, io } = call;
+  const { client, timeoutMs = claimTimeoutMs } = call;
   const displaced = await runChange((limits) => client.claimBackup(limits), {
     what: "the destination was claimed",
     check: "octopii status",
@@ -73,17 +77,16 @@ async function claim(call: ClusterCall): Promise<void> {
   const note = displaced
     ? ` History ${displaced.history} of cluster ${displaced.cluster} has ended, and stays until you delete it.`
     : "";
-  const text = `This cluster owns its backup destination.${note}`;
-  io.stdout.write(`${json ? JSON.stringify({ displaced }) : text}\n`);
+  printResult(call, { displaced }, `This cluster owns its backup destination.${note}`);
 }
 
 async function turnOff(call: ClusterCall): Promise<void> {
-  const { client, timeoutMs, json, io } = call;
+  const { client, timeoutMs } = call;
   await runChange((limits) => client.turnOffBackup(limits), {
     what: "the backup was turned off",
     check: "octopii status",
     timeoutMs,
   });
   const text = "The continuous backup is off, until a node with the backup option leads.";
-  io.stdout.write(`${json ? JSON.stringify({ off: true }) : text}\n`);
+  printResult(call, { off: true }, text);
 }

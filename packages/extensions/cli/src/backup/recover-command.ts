@@ -1,10 +1,10 @@
 import { type BackupSource, listBackups } from "@octopii/backup";
 import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { CommandContext, Io } from "../command/command.js";
-import { readStoppedNodeConfig } from "../config/node-config.js";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
 import { showKey } from "../data/json.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 
 const help = `
 Use this command only when a majority of the voters have permanently lost their
@@ -36,11 +36,7 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
   program
     .command("recover")
     .description("Rebuild a cluster from one node after losing the quorum")
-    .addOption(
-      new Option("--config <file>", "a stopped survivor (default: the OCTOPII_* variables)").env(
-        "OCTOPII_CONFIG",
-      ),
-    )
+    .addOption(createNodeConfigOption("a stopped survivor (default: the OCTOPII_* variables)"))
     .option("--yes", "perform the recovery (default: only inspect the node's data)")
     .option("--ignore-backup", "do not compare the node with its continuous backup")
     .option("--json", "print the result as JSON")
@@ -55,9 +51,8 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
   const found = backup && !ignoreBackup ? await inspectNode(node) : undefined;
   const problem = backup && found && (await compareWithBackup(found, backup));
   const recovered = yes === true && !problem;
-  const { nodeId: id, ...log } = await (recovered
-    ? recoverCluster(node)
-    : (found ?? inspectNode(node)));
+  const info = await (recovered ? recoverCluster(node) : (found ?? inspectNode(node)));
+  const { nodeId: id, ...log } = info;
   const rejoin =
     discovery === undefined
       ? "To add nodes, list it and all of them in members, on this node and on each new one. Start it, and have them join with empty directories and new IDs"
@@ -74,11 +69,12 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
   io.stdout.write(
     json
       ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
-      : `${describeLog(id, log)}\n${describeSalvage(log)}${describeMissingFiles(log)}${oldState}${problem ? "" : nextSteps}`,
+      : `${describeLog(info)}\n${describeSalvage(info)}${describeMissingFiles(info)}${oldState}${problem ? "" : nextSteps}`,
   );
   if (!problem) return;
-  const message = `${problem} Nothing was changed. To recover this node anyway, without what only the backup has, pass --ignore-backup.`;
-  throw new CliError("OCTOPII_CLI_FAILED", message);
+  throw failedError(
+    `${problem} Nothing was changed. To recover this node anyway, without what only the backup has, pass --ignore-backup.`,
+  );
 }
 
 /** Returns why the backup may have writes that the node lacks, or null if it has none. */
@@ -104,7 +100,7 @@ async function compareWithBackup(
   return `The continuous backup may have the files that this node lacks. ${remedy} The folder "blobs" of a restored directory can be copied too.`;
 }
 
-function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): string {
+function describeSalvage({ lastIndex, salvage }: RecoveryInfo): string {
   if (salvage === undefined) return "";
   const { source, lastWrittenIndex, otherLosses } = salvage;
   const entries =
@@ -113,21 +109,18 @@ function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): 
   return `The entries are salvaged from ${source}.\n${losses.join("")}`;
 }
 
-function describeMissingFiles({ missingFiles }: Omit<RecoveryInfo, "nodeId">): string {
+function describeMissingFiles({ missingFiles }: RecoveryInfo): string {
   if (missingFiles === undefined) return "";
   const lines = missingFiles.map((name) => `missing: ${showKey(name)}\n`);
   return `${lines.join("")}This node lacks these files. Before you empty another member's directory, copy the contents of its folder "blobs" into this node's, and keep existing files. Put or delete any file that is still missing, or no voter can be added.\n`;
 }
 
-function describeLog(
-  id: number,
-  { lastIndex, lastTerm, commitIndex }: Omit<RecoveryInfo, "nodeId">,
-): string {
+function describeLog({ nodeId, lastIndex, lastTerm, commitIndex }: RecoveryInfo): string {
   const known =
     commitIndex < lastIndex ? `; entries up to ${commitIndex} are known to be committed` : "";
   const lost =
     commitIndex > lastIndex
       ? `; later entries up to ${commitIndex} were committed but are lost`
       : "";
-  return `Node ${id} has all entries up to index ${lastIndex} (term ${lastTerm})${known}${lost}.`;
+  return `Node ${nodeId} has all entries up to index ${lastIndex} (term ${lastTerm})${known}${lost}.`;
 }

@@ -1,8 +1,9 @@
 import { restoreBackup } from "@octopii/core";
 import { beginRestore } from "@octopii/core/internal";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { CommandContext } from "../command/command.js";
-import { readStoppedNodeConfig } from "../config/node-config.js";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
+import { printResult } from "../terminal/output.js";
 import { describeBackup, warnOfLostFiles } from "./backup-command.js";
 import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.js";
 
@@ -27,11 +28,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
   addMomentOptions(program.command("restore"))
     .description("Create a member of a new cluster from a backup")
     .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
-    .addOption(
-      new Option("--config <file>", "the new node (default: the OCTOPII_* variables)").env(
-        "OCTOPII_CONFIG",
-      ),
-    )
+    .addOption(createNodeConfigOption("the new node (default: the OCTOPII_* variables)"))
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
     .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
@@ -47,7 +44,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
           ? `Start it as the only node of cluster ${node.cluster}, before you list any other node in members`
           : "Restore the other initial members with the same backup and moment, then start all of them";
       const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
-      io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);
+      printResult({ io, json: options.json }, info, text);
       warnOfLostFiles(info, io);
       io.stderr.write(revocationWarning);
     });

@@ -1,7 +1,8 @@
 import { adoptSecret } from "@octopii/core";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { Io } from "../command/command.js";
-import { readStoppedNodeConfig } from "../config/node-config.js";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
+import { printResult } from "../terminal/output.js";
 
 const help = `
 Use this command if the cluster's secret or certificate authority is lost. Stop
@@ -20,11 +21,7 @@ export function addAdoptCommand(certs: Command, io: Io): void {
   certs
     .command("adopt")
     .description("Make a stopped node's data directory accept a new secret or authority")
-    .addOption(
-      new Option("--config <file>", "the stopped node (default: the OCTOPII_* variables)").env(
-        "OCTOPII_CONFIG",
-      ),
-    )
+    .addOption(createNodeConfigOption("the stopped node (default: the OCTOPII_* variables)"))
     .addHelpText("after", help)
     .action((_options, command: Command) => adopt(command.optsWithGlobals(), io));
 }
@@ -33,9 +30,9 @@ async function adopt({ config, json }: AdoptOptions, io: Io): Promise<void> {
   const node = readStoppedNodeConfig(config);
   await adoptSecret(node);
   const { cluster, directory } = node;
-  io.stdout.write(
-    json
-      ? `${JSON.stringify({ cluster, directory })}\n`
-      : `${directory} now accepts the configured secret or authority. Repeat this on the other nodes, then start all of them.\n`,
+  printResult(
+    { io, json },
+    { cluster, directory },
+    `${directory} now accepts the configured secret or authority. Repeat this on the other nodes, then start all of them.`,
   );
 }

@@ -16,17 +16,19 @@ import { systemClock } from "@octopii/system";
 import { type Command, Option } from "commander";
 import {
   integerParser,
-  parseNodeAddress,
+  parseNodeAddresses,
   parseNodeId,
   parsePath,
+  parseSeconds,
 } from "../command/argument-parsers.js";
-import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { type CommandContext, type Io, usageError, withUsageErrors } from "../command/command.js";
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { createSecretOption, findSecretSource } from "../config/secret-config.js";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
 import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
+import { type Output, printResult } from "../terminal/output.js";
 import { addAdoptCommand } from "./adopt-command.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
 import { type HolderFlags, openHolderConfig } from "./open-holder-config.js";
@@ -34,7 +36,6 @@ import { addRevokeCommands } from "./revoke-command.js";
 import { validateKeyHolder } from "./rotation-proof.js";
 import { addSecretCommands } from "./secret-command.js";
 import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
-import { withUsageErrors } from "./with-usage-errors.js";
 
 const help = `
 Examples:
@@ -73,7 +74,6 @@ export function addCertsCommand(program: Command, context: CommandContext): void
   const certs = program
     .command("certs")
     .description("Create, rotate, revoke and inspect certificates")
-    .enablePositionalOptions(false)
     .option("--json", "print the result as JSON")
     .addHelpText("after", help);
   const addSubcommand = (name: string, defaultDays: number | string): Command =>
@@ -116,7 +116,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .command("show <files...>")
     .description("Print the identity and validity period of certificates")
     .action((files: string[]) => {
-      context.exitCode = printCertificates(files, certs.opts().json === true, io);
+      context.exitCode = printCertificates(files, { io, json: certs.opts().json });
     });
 }
 
@@ -134,13 +134,9 @@ function defineRotate(subcommand: Command, io: Io): void {
     .option(
       "--addresses <list>",
       "the nodes (default: those in --config or the variables)",
-      (list) => list.split(",").map(parseNodeAddress),
+      parseNodeAddresses,
     )
-    .option(
-      "--timeout <seconds>",
-      "how long to wait for them (default: 10)",
-      integerParser(1, 86_400),
-    )
+    .option("--timeout <seconds>", "how long to wait for them (default: 10)", parseSeconds)
     .option("--offline", "do not check with the cluster that it is not revoked")
     .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
 }
@@ -148,7 +144,7 @@ function defineRotate(subcommand: Command, io: Io): void {
 async function init(options: IssueOptions & { readonly cluster: string }, io: Io): Promise<void> {
   const { cluster } = options;
   const paths = getKeyPairPaths(options.authority ?? defaultAuthority, "authority");
-  rejectExisting(Object.values(paths));
+  rejectExisting(paths);
   const authority = await withUsageErrors(() =>
     createAuthority({ cluster, ...toValidity(options) }),
   );
@@ -179,7 +175,7 @@ async function issue(
     const name = client ?? `node-${nodeId}`;
     const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
     const paths = getKeyPairPaths(out, name);
-    rejectExisting(Object.values(paths));
+    rejectExisting(paths);
     all.push({ issued, paths });
   }
   for (const { issued, paths } of all) {
@@ -222,11 +218,7 @@ async function rotate(
   }
   const oldDays = Math.round((old.notAfterMs - old.notBeforeMs) / dayMs);
   const { days = Math.min(maxDays, Math.max(1, oldDays)) } = options;
-  const issued = await issueCertificate(
-    authority,
-    { cluster, name, nodeId, role },
-    { ...options, days },
-  );
+  const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, { days });
   writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
   writeFileAtomic(paths.certificate, issued.certificate, 0o644);
   printPaths(options, io, paths, describe(paths.certificate, readCertificate(issued.certificate)));
@@ -268,33 +260,30 @@ function printPaths(
   paths: KeyPairPaths,
   text = `${paths.certificate}\n${paths.privateKey}`,
 ): void {
-  io.stdout.write(`${json ? JSON.stringify(paths) : text}\n`);
+  printResult({ io, json }, paths, text);
   warnOfInheritedAccess(paths.privateKey, io);
 }
 
 /** @returns The exit code. */
-function printCertificates(files: readonly string[], json: boolean, io: Io): number {
-  const found = files.flatMap((file) => readAll(file).map((info) => ({ file, info })));
-  const states = found.map(({ info }) => checkValidity(info).state);
-  if (json)
-    io.stdout.write(
-      `${JSON.stringify(found.map(({ file, info }, i) => ({ file, state: states[i], ...info })))}\n`,
-    );
-  else for (const { file, info } of found) io.stdout.write(`${describe(file, info)}\n`);
-  return states.every((state) => state === "valid") ? 0 : 1;
+function printCertificates(files: readonly string[], output: Output): number {
+  const found = files.flatMap((file) =>
+    readAll(file).map((info) => ({ file, state: checkValidity(info).state, ...info })),
+  );
+  printResult(output, found, found.map((one) => describe(one.file, one)).join("\n"));
+  return found.every(({ state }) => state === "valid") ? 0 : 1;
 }
 
 function describe(file: string, info: CertificateInfo): string {
   const { kind, cluster, nodeId, name, role, fingerprint } = info;
   const subject =
     kind === "node"
-      ? `node ${String(nodeId)} (${String(name)})`
+      ? `node ${nodeId} (${name})`
       : kind === "client"
-        ? `${String(role)} client ${String(name)}`
+        ? `${role} client ${name}`
         : kind;
   const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
   const period = `${date(info.notBeforeMs)} to ${date(info.notAfterMs)}`;
-  return `${file}: ${subject} of cluster ${String(cluster)}, ${period}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}\n  Serial number ${info.serialNumber}`;
+  return `${file}: ${subject} of cluster ${cluster}, ${period}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}\n  Serial number ${info.serialNumber}`;
 }
 
 /** Reads all certificates in a PEM file. It has several while a cluster changes its authority. */
@@ -346,8 +335,8 @@ function toValidity({ days }: IssueOptions): { readonly validityDays?: number } 
   return days === undefined ? {} : { validityDays: days };
 }
 
-function rejectExisting(paths: readonly string[]): void {
-  const existing = paths.find((path) => existsSync(path));
+function rejectExisting(paths: KeyPairPaths): void {
+  const existing = Object.values(paths).find((path) => existsSync(path));
   if (existing === undefined) return;
   throw inputError(
     `${existing} already exists and will not be overwritten. Remove it, or choose another directory.`,

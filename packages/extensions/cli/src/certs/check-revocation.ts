@@ -6,7 +6,7 @@ import { connect, findAddresses } from "../config/client-config.js";
 import type { ConfigFile } from "../config/config-file.js";
 import { selectTransport } from "../config/select-transport.js";
 import { readTransportConfig } from "../config/transport-config.js";
-import { CliError } from "../errors.js";
+import { CliError, failedError } from "../errors.js";
 
 /** The flags of `certs rotate` that select the cluster. */
 export interface RevocationFlags {
@@ -48,6 +48,7 @@ export async function checkRevocation(
   } finally {
     await client.close();
   }
-  const message = `Certificate ${serialNumber} is revoked, so it was not renewed. If its holder is trusted again, use "octopii certs issue".`;
-  throw new CliError("OCTOPII_CLI_FAILED", message);
+  throw failedError(
+    `Certificate ${serialNumber} is revoked, so it was not renewed. If its holder is trusted again, use "octopii certs issue".`,
+  );
 }

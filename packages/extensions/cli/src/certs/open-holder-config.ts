@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { usageError } from "../command/command.js";
+import { fileFields, hasCertificate } from "../config/certificate-config.js";
 import { anyConfigFields, storeFields } from "../config/client-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { readNodeVariables } from "../config/node-config.js";
@@ -27,11 +28,11 @@ export function openHolderConfig({ config, certificates, node }: HolderFlags): C
 
   const fields = readNodeVariables(storeFields);
   if (certificates !== undefined) {
-    for (const name of ["certificate", "privateKey", "authorities"]) delete fields[name];
+    for (const name of fileFields) delete fields[name];
     fields.certificates = resolve(certificates);
   }
   file.addDefaults(fields);
-  if ((file.get("certificates") ?? file.get("certificate")) === undefined)
+  if (!hasCertificate(file))
     throw usageError("pass --certificates <dir> or --config <file>, or set OCTOPII_CERTIFICATES");
   return file;
 }

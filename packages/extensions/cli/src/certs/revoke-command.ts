@@ -9,6 +9,7 @@ import { parsePath } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
 import { inputError } from "../errors.js";
 import { readIfExists } from "../files/files.js";
+import { printResult } from "../terminal/output.js";
 import { warnOfSecret } from "./warn-of-secret.js";
 
 const help = `
@@ -57,7 +58,7 @@ export function addRevokeCommands(certs: Command, io: Io): void {
         holder === null
           ? `Serial number ${serialNumber} was revoked.`
           : `Certificate ${serialNumber} of ${holder} was revoked.`;
-      io.stdout.write(`${json ? JSON.stringify({ revoked: serialNumber }) : text}\n`);
+      printResult({ io, json }, { revoked: serialNumber }, text);
     });
   });
   const list = addClusterOptions(certs.command("revoked"));

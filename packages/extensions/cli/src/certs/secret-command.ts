@@ -1,15 +1,15 @@
-import { closeSync, fsyncSync, openSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { createSecret, loadSecret } from "@octopii/certificates";
 import { containsSecret, getErrorCode } from "@octopii/common";
 import { type Command, Option } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
-import { type Io, usageError } from "../command/command.js";
+import { type Io, usageError, withUsageErrors } from "../command/command.js";
 import { createSecretOption, findSecretSource } from "../config/secret-config.js";
 import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists } from "../files/files.js";
+import { printResult } from "../terminal/output.js";
 import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
-import { withUsageErrors } from "./with-usage-errors.js";
 
 const help = `
 Examples:
@@ -34,9 +34,8 @@ interface SecretFlags {
 
 /** Adds `secret` and `authorities` to `octopii certs`. */
 export function addSecretCommands(certs: Command, io: Io): void {
-  const print = (field: string, text: string): void => {
-    io.stdout.write(`${certs.opts().json ? JSON.stringify({ [field]: text }) : text}\n`);
-  };
+  const print = (field: string, text: string): void =>
+    printResult({ io, json: certs.opts().json }, { [field]: text }, text);
   certs
     .command("secret")
     .description("Create the one secret from which a cluster runs")
@@ -81,17 +80,10 @@ async function buildSecret({ cluster, from, trust }: SecretFlags): Promise<strin
 /** Never replaces a file, which may hold the only copy of a running cluster's secret. */
 function writeSecret(path: string, secret: string): void {
   makePrivateDirectory(dirname(path));
-  let descriptor: number;
   try {
-    descriptor = openSync(path, "wx", 0o600);
+    writeFileSync(path, `${secret}\n`, { flag: "wx", mode: 0o600, flush: true });
   } catch (error) {
     if (getErrorCode(error) !== "EEXIST") throw error;
     throw inputError(`${path} already exists and will not be overwritten. Choose another file.`);
-  }
-  try {
-    writeFileSync(descriptor, `${secret}\n`);
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
   }
 }

@@ -2,7 +2,7 @@ import type { Client } from "@octopii/core";
 import { isStoreError } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { integerParser } from "../command/argument-parsers.js";
+import { parseSeconds } from "../command/argument-parsers.js";
 import type { Io } from "../command/command.js";
 import {
   addClientOptions,
@@ -38,7 +38,7 @@ export function addClusterOptions(command: Command, defaultMs: number = defaultT
     .option(
       "--timeout <seconds>",
       `how long to wait for the cluster (default: ${defaultMs / 1_000})`,
-      integerParser(1, 86_400),
+      parseSeconds,
     )
     .option("--json", "print the result as JSON");
 }

@@ -8,6 +8,7 @@ import { CliError } from "../errors.js";
 import { findConfirmedLeader, getMemberState } from "../status/cluster-health.js";
 import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
 import { findNewestStatus, type NodeRow } from "../status/status-table.js";
+import { printResult } from "../terminal/output.js";
 
 const pollIntervalMs = 200;
 
@@ -17,7 +18,7 @@ const pollIntervalMs = 200;
  * @throws `OCTOPII_CLI_UNAVAILABLE` if there is no such leader, after printing the newest list.
  */
 export async function listMembers(call: ClusterCall): Promise<void> {
-  const { client, config, timeoutMs = defaultTimeoutMs, json, io } = call;
+  const { client, config, timeoutMs = defaultTimeoutMs } = call;
   const deadline = performance.now() + timeoutMs;
   // Unlike a poll, this call throws the cause if no node responds.
   const first = await fetchLeaderStatus(client, config, timeoutMs);
@@ -30,7 +31,7 @@ export async function listMembers(call: ClusterCall): Promise<void> {
   const leader = findConfirmedLeader(rows);
   const view = leader ?? findNewestStatus(rows) ?? first;
   const list = createList(view, leader !== undefined, rows);
-  io.stdout.write(json ? `${JSON.stringify(list)}\n` : renderList(list));
+  printResult(call, list, renderList(list).trimEnd());
   if (leader !== undefined) return;
   throw new CliError(
     "OCTOPII_CLI_UNAVAILABLE",

@@ -13,6 +13,7 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.js";
 import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
 import { type CommandContext, setDefaultAction } from "../command/command.js";
+import { printResult } from "../terminal/output.js";
 import { listMembers } from "./list-members.js";
 
 const help = `
@@ -50,9 +51,9 @@ interface MembershipChange {
   readonly removesMember?: true;
 }
 
-const requireMember =
-  (id: number) =>
-  ({ members }: NodeStatus): string | null =>
+export const requireMember =
+  (id: number): MembershipChange["findProblem"] =>
+  ({ members }) =>
     members.some((member) => member.id === id)
       ? null
       : `Node ${id} is not a member. Run "octopii members" to list the members.`;
@@ -154,7 +155,6 @@ const move = (id: number, address: string): MembershipChange => ({
 export function addMembersCommand(program: Command, { io }: CommandContext): void {
   const members = addClusterOptions(program.command("members"))
     .description("List and change the members of a cluster")
-    .enablePositionalOptions(false)
     .addHelpText("after", help);
   members
     .command("list")
@@ -187,7 +187,7 @@ async function applyChange(
   { what, findProblem, apply, resume, waitsForCatchUp, removesMember }: MembershipChange,
   call: ClusterCall,
 ): Promise<void> {
-  const { client, config, timeoutMs, json, io } = call;
+  const { client, config, timeoutMs } = call;
   const problem = findProblem(await fetchLeaderStatus(client, config, timeoutMs));
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
   await runChange((limits) => apply(client, limits), {
@@ -198,7 +198,5 @@ async function applyChange(
     timeoutMs,
   });
   if (removesMember) warnOfSecret(call);
-  io.stdout.write(
-    json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`,
-  );
+  printResult(call, { done: what }, `${what[0]?.toUpperCase()}${what.slice(1)}.`);
 }

@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { runChange } from "../client/requests.js";
 import type { CommandContext } from "../command/command.js";
+import { printResult } from "../terminal/output.js";
 
 const help = `
 Use it when "octopii status" shows the alarm timeAhead. Correct the clocks of
@@ -23,11 +24,11 @@ export function addResetTimeCommand(program: Command, { io }: CommandContext): v
 }
 
 async function resetTime(call: ClusterCall): Promise<void> {
-  const { client, timeoutMs, json, io } = call;
+  const { client, timeoutMs } = call;
   await runChange((limits) => client.resetTime(limits), {
     what: "the time was reset",
     check: "octopii status",
     timeoutMs,
   });
-  io.stdout.write(json ? `${JSON.stringify({ reset: true })}\n` : "The store's time was reset.\n");
+  printResult(call, { reset: true }, "The store's time was reset.");
 }

@@ -4,6 +4,7 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import { runChange } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import type { CommandContext } from "../command/command.js";
+import { printResult } from "../terminal/output.js";
 
 const help = `
 The skipped command never takes effect on any node, including nodes that restart
@@ -32,7 +33,7 @@ export function addSkipCommand(program: Command, { io }: CommandContext): void {
 }
 
 async function skip(index: number, call: ClusterCall): Promise<void> {
-  const { client, config, timeoutMs = skipTimeoutMs, json, io } = call;
+  const { client, config, timeoutMs = skipTimeoutMs } = call;
   await runChange((limits) => client.skipEntry(index, limits), {
     what: `entry ${index} was skipped`,
     check: "octopii status",
@@ -42,9 +43,5 @@ async function skip(index: number, call: ClusterCall): Promise<void> {
   const remedy = needsRestart
     ? " Restart all nodes, one at a time, because their state machine cannot roll back."
     : "";
-  io.stdout.write(
-    json
-      ? `${JSON.stringify({ skipped: index, needsRestart })}\n`
-      : `Entry ${index} was skipped.${remedy}\n`,
-  );
+  printResult(call, { skipped: index, needsRestart }, `Entry ${index} was skipped.${remedy}`);
 }

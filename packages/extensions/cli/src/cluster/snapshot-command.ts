@@ -1,10 +1,10 @@
-import type { Client, NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { parseNodeId } from "../command/argument-parsers.js";
 import { type CommandContext, usageError } from "../command/command.js";
 import { describeError } from "../errors.js";
+import { printResult } from "../terminal/output.js";
 
 const help = `
 Nodes take snapshots automatically as their logs grow. Use this command before
@@ -41,44 +41,24 @@ export function addSnapshotCommand(program: Command, context: CommandContext): v
 /** @returns The exit code. */
 async function takeSnapshots(ids: readonly number[], call: ClusterCall): Promise<number> {
   const { client, config, timeoutMs, json, io } = call;
-  const nodes = selectNodes(await fetchLeaderStatus(client, config, timeoutMs), ids);
-  const results = await Promise.all(
-    nodes.map(({ id, address }) =>
-      takeSnapshot(client, id, address, timeoutMs ?? snapshotTimeoutMs),
-    ),
-  );
-  if (json) io.stdout.write(`${JSON.stringify({ snapshots: results })}\n`);
-  else for (const result of results) printResult(result, call);
-  return results.every(({ error }) => error === null) ? 0 : 1;
-}
-
-function selectNodes(
-  { members }: NodeStatus,
-  ids: readonly number[],
-): readonly { readonly id: number; readonly address: string }[] {
-  for (const id of ids) {
-    if (!members.some((member) => member.id === id))
-      throw usageError(`Node ${id} is not a member of this cluster`);
-  }
+  const { members } = await fetchLeaderStatus(client, config, timeoutMs);
+  const unknown = ids.find((id) => !members.some((member) => member.id === id));
+  if (unknown !== undefined) throw usageError(`Node ${unknown} is not a member of this cluster`);
   const selected = ids.length === 0 ? members : members.filter(({ id }) => ids.includes(id));
-  return selected.flatMap(({ id, address }) => (address === null ? [] : [{ id, address }]));
-}
-
-async function takeSnapshot(
-  client: Client,
-  id: number,
-  address: string,
-  timeoutMs: number,
-): Promise<SnapshotResult> {
-  try {
-    return { id, address, index: await client.snapshotAt(address, { timeoutMs }), error: null };
-  } catch (error) {
-    return { id, address, index: null, error: describeError(error) };
-  }
-}
-
-function printResult({ id, address, index, error }: SnapshotResult, { io }: ClusterCall): void {
-  if (error === null)
-    io.stdout.write(`Node ${id} at ${address} has a snapshot up to entry ${index}.\n`);
-  else io.stderr.write(`octopii: Node ${id} at ${address} failed to take a snapshot: ${error}\n`);
+  const takeSnapshot = (id: number, address: string): Promise<SnapshotResult> =>
+    client.snapshotAt(address, { timeoutMs: timeoutMs ?? snapshotTimeoutMs }).then(
+      (index) => ({ id, address, index, error: null }),
+      (error: unknown) => ({ id, address, index: null, error: describeError(error) }),
+    );
+  const snapshots = await Promise.all(
+    selected.flatMap(({ id, address }) => (address === null ? [] : takeSnapshot(id, address))),
+  );
+  if (json) printResult(call, { snapshots });
+  else
+    for (const { id, address, index, error } of snapshots) {
+      const node = `Node ${id} at ${address}`;
+      if (error === null) io.stdout.write(`${node} has a snapshot up to entry ${index}.\n`);
+      else io.stderr.write(`octopii: ${node} failed to take a snapshot: ${error}\n`);
+    }
+  return snapshots.every(({ error }) => error === null) ? 0 : 1;
 }

@@ -5,6 +5,8 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import { runChange } from "../client/requests.js";
 import { parseNodeId } from "../command/argument-parsers.js";
 import type { CommandContext } from "../command/command.js";
+import { printResult } from "../terminal/output.js";
+import { requireMember } from "./members-command.js";
 
 const help = `
 The leader first brings the target up to date, so no data is lost and the
@@ -25,26 +27,22 @@ export function addTransferCommand(program: Command, { io }: CommandContext): vo
 }
 
 async function transfer(id: number, call: ClusterCall): Promise<void> {
-  const { client, config, timeoutMs, json, io } = call;
+  const { client, config, timeoutMs } = call;
   const status = await fetchLeaderStatus(client, config, timeoutMs);
-  const problem = findTargetProblem(status, id);
+  const problem = requireMember(id)(status) ?? findTargetProblem(status, id);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
-  const what = `node ${id} is the leader`;
   if (status.leaderId !== id)
     await runChange((limits) => client.transferLeadership(id, limits), {
-      what,
+      what: `node ${id} is the leader`,
       check: "octopii status",
       timeoutMs,
     });
-  io.stdout.write(json ? `${JSON.stringify({ leader: id })}\n` : `Node ${id} is the leader.\n`);
+  printResult(call, { leader: id }, `Node ${id} is the leader.`);
 }
 
-/** Returns why the node cannot become leader, or null if it can. */
+/** Returns why a member cannot become leader, or null if it can. */
 function findTargetProblem({ members }: NodeStatus, id: number): string | null {
-  const member = members.find((candidate) => candidate.id === id);
-  if (member === undefined)
-    return `Node ${id} is not a member. Run "octopii members" to list the members.`;
-  return member.membership === "learner"
+  return members.find((member) => member.id === id)?.membership === "learner"
     ? `Node ${id} is a learner and cannot become leader. Run "octopii members promote ${id}" first.`
     : null;
 }

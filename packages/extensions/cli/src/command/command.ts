@@ -36,3 +36,13 @@ export function setDefaultAction(group: Command, action: () => Promise<void>): v
     throw usageError(`unknown command '${unknown}'${suggest(unknown, names)}`);
   });
 }
+
+/** Converts the `RangeError` for an invalid cluster or client name into a usage error. */
+export async function withUsageErrors<T>(create: () => Promise<T>): Promise<T> {
+  try {
+    return await create();
+  } catch (error) {
+    if (error instanceof RangeError) throw usageError(error.message);
+    throw error;
+  }
+}

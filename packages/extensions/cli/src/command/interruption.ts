@@ -1,4 +1,4 @@
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { limitBlockedOutput } from "../terminal/output.js";
 
 /**
@@ -13,37 +13,38 @@ export const signalDebounceMs = 500;
  */
 const stopTimeoutMs = 8_000;
 
-/** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
-export class Interruption {
-  readonly #controller = new AbortController();
-  readonly #message: string;
-
-  /** @param message - The message of the abort reason. */
-  constructor(message: string) {
-    this.#message = message;
-    process.on("SIGINT", this.#onSignal);
-    process.on("SIGTERM", this.#onSignal);
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  /**
-   * Removes the signal handlers. If a signal has already arrived, the process is still killed
-   * unless it exits within `stopTimeoutMs` of that signal.
-   */
-  release(): void {
-    process.off("SIGINT", this.#onSignal);
-    process.off("SIGTERM", this.#onSignal);
-  }
-
-  readonly #onSignal = (signal: NodeJS.Signals): void => {
-    if (this.signal.aborted) killProcess(signal);
+/**
+ * Calls `run` with a signal that SIGINT or SIGTERM aborts. A second signal exits the process
+ * immediately. After the first, the process is killed unless it exits within `stopTimeoutMs`, even
+ * if `run` has returned.
+ * @param message - The message of the abort reason.
+ */
+export async function withInterruption<Result>(
+  message: string,
+  run: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const controller = new AbortController();
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (controller.signal.aborted) killProcess(signal);
     setTimeout(killProcess, stopTimeoutMs, signal).unref();
     limitBlockedOutput();
-    this.#controller.abort(new CliError("OCTOPII_CLI_FAILED", this.#message));
+    controller.abort(failedError(message));
   };
+  process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
+  try {
+    return await run(controller.signal);
+  } finally {
+    process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
+  }
+}
+
+/** Like {@link withInterruption}, for a command that a signal ends without an error. */
+export function runUntilInterrupted(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  return withInterruption("Interrupted.", (signal) =>
+    run(signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    }),
+  );
 }
 
 /**

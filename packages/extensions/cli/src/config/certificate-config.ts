@@ -4,10 +4,15 @@ import {
   isCertificatesError,
   selectCertificateFiles,
 } from "@octopii/certificates";
+import { integer } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { type ConfigFile, describeFileError } from "./config-file.js";
 
-const fileFields = ["certificate", "privateKey", "authorities"] as const;
+export const fileFields = ["certificate", "privateKey", "authorities"] as const;
+
+/** Whether a configuration names a certificate. */
+export const hasCertificate = (file: ConfigFile): boolean =>
+  (file.get("certificates") ?? file.get("certificate")) !== undefined;
 
 const mapFields = (get: (name: keyof TlsCredentials) => string): TlsCredentials => ({
   certificate: get("certificate"),
@@ -23,7 +28,7 @@ export function findCertificateFiles(file: ConfigFile): CertificateFiles {
   if (file.get("certificates") === undefined) return mapFields((name) => file.filePath(name));
   const directory = readDirectoryField(file);
   const id = file.get("id");
-  const nodeId = Number.isSafeInteger(id) && (id as number) > 0 ? (id as number) : undefined;
+  const nodeId = integer(1).accepts(id) ? (id as number) : undefined;
   try {
     if (directory !== "") return selectCertificateFiles(directory, readdirSync(directory), nodeId);
   } catch (error) {

@@ -1,18 +1,15 @@
 import { readdirSync } from "node:fs";
 import {
   type CertificateFiles,
-  identifyForCluster,
   loadDevCertificates,
   readCertificate,
   readCertificateFiles,
   selectCertificateFiles,
-  withCertificateReload,
 } from "@octopii/certificates";
-import { getErrorMessage, objectOrEmpty } from "@octopii/common";
+import { getErrorMessage, integer, objectOrEmpty } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { type Client, type ClientOptions, createClient } from "@octopii/core";
 import type { ClientDependencies } from "@octopii/core/client";
-import type { TlsCredentials } from "@octopii/interfaces";
 import { connect as connectToStore } from "@octopii/store";
 import {
   type AdminClient,
@@ -22,9 +19,9 @@ import {
 } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import type { CoordinationClient } from "../client/coordination-client.js";
-import { parseNodeAddress, parsePath } from "../command/argument-parsers.js";
+import { parseNodeAddresses, parsePath } from "../command/argument-parsers.js";
 import { usageError } from "../command/command.js";
-import { readCredentials } from "./certificate-config.js";
+import { fileFields, hasCertificate, readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
 import { findProjectNode } from "./find-project-node.js";
 import { nodeConfigFields, readNodeVariables } from "./node-config.js";
@@ -41,18 +38,15 @@ import {
   type TransportChoice,
 } from "./select-transport.js";
 import {
-  createConfiguredTransport,
+  type ClusterIdentity,
+  createClusterTransport,
   readTransportConfig,
   type TransportConfig,
 } from "./transport-config.js";
 
 /** The settings that a client needs to connect to a cluster. */
-export interface ClientConfig extends TransportConfig {
-  readonly cluster: string;
+export interface ClientConfig extends TransportConfig, ClusterIdentity {
   readonly addresses: readonly string[];
-  readonly credentials: TlsCredentials;
-  /** The paths from which `credentials` were read. The client reloads them when they change. */
-  readonly certificates?: CertificateFiles;
   /**
    * How long to wait for one member before trying the next. Default: the client's default, which
    * allows for packet loss.
@@ -76,9 +70,7 @@ export function addClientOptions(command: Command): Command {
     .addOption(createTransportOption())
     .option("--directory <dir>", "the data directory of a single node of startNode()", parsePath)
     .option("--dev", "with --addresses, use the development certificates")
-    .option("--addresses <list>", "the nodes, as host:port,host:port", (list) =>
-      list.split(",").map(parseNodeAddress),
-    )
+    .option("--addresses <list>", "the nodes, as host:port,host:port", parseNodeAddresses)
     .option("--certificates <dir>", "with --addresses, replaces --config", parsePath);
 }
 
@@ -154,13 +146,11 @@ export function selectSecretConfig(
 ): ConfigFile | undefined {
   const isGiven = findSecretSource(secretFile, process.env) !== undefined;
   const file = named ?? new ConfigFile(process.env.OCTOPII_CONFIG?.trim() || undefined);
-  const hasCertificate = (file.get("certificates") ?? file.get("certificate")) !== undefined;
-  const usesSecret = hasSecret(file) || secretFile !== undefined || (isGiven && !hasCertificate);
-  if (!usesSecret) return undefined;
+  const hasOwnSecret = hasSecret(file) || secretFile !== undefined;
+  if (!hasOwnSecret && (!isGiven || hasCertificate(file))) return undefined;
   file.rejectUnknown(anyConfigFields);
   // The variables may describe another cluster than a file that is complete.
-  const isComplete =
-    (hasSecret(file) || secretFile !== undefined) && findAddresses(file).length > 0;
+  const isComplete = hasOwnSecret && findAddresses(file).length > 0;
   if (!isComplete) file.addDefaults(readNodeVariables(storeFields));
   return file;
 }
@@ -246,9 +236,7 @@ async function readClientFields(
     "transportOptions",
     "connectTimeoutMs",
     "certificates",
-    "certificate",
-    "privateKey",
-    "authorities",
+    ...fileFields,
   ];
   file.rejectUnknown(known);
   const cluster = readClusterName(file);
@@ -271,7 +259,7 @@ async function readClientFields(
 function readConnectTimeout(file: ConfigFile): Pick<ClientConfig, "connectTimeoutMs"> {
   const value = file.get("connectTimeoutMs");
   if (value === undefined) return {};
-  if (!Number.isSafeInteger(value) || (value as number) <= 0)
+  if (!integer(1).accepts(value))
     file.problems.push(
       `connectTimeoutMs must be a positive integer, but it is ${formatValue(value)}`,
     );
@@ -301,8 +289,8 @@ export function readClusterName(file: ConfigFile): string {
  * @param requestTimeoutMs - For calls that take no timeout, such as a backup.
  */
 export async function connect(config: ClientConfig, requestTimeoutMs?: number): Promise<Client> {
-  const { options, dependencies } = await toClientArguments(config);
-  return createClient({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
+  const { options, dependencies } = await toClientArguments(config, requestTimeoutMs);
+  return createClient(options, dependencies);
 }
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */
@@ -322,29 +310,26 @@ export async function connectAdminClient(
   config: ClientConfig,
   requestTimeoutMs?: number,
 ): Promise<AdminClient> {
-  const { options, dependencies } = await toClientArguments(config);
-  return connectAdmin({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
+  const { options, dependencies } = await toClientArguments(config, requestTimeoutMs);
+  return connectAdmin(options, dependencies);
 }
 
-async function toClientArguments(config: ClientConfig): Promise<{
+async function toClientArguments(
+  config: ClientConfig,
+  requestTimeoutMs?: number,
+): Promise<{
   options: ClientOptions;
   dependencies: ClientDependencies;
 }> {
-  const { cluster, addresses, certificates, credentials, connectTimeoutMs, directory } = config;
-  const options = { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) };
-  if (directory !== undefined)
-    return { options, dependencies: { transport: createOwnerTransport({ directory }) } };
-  const transport = await createConfiguredTransport(config, {
-    credentials,
-    identify: identifyForCluster({ cluster }),
-    idleTimeoutMs,
-  });
-  return {
-    options,
-    dependencies: {
-      transport: certificates
-        ? withCertificateReload(transport, { certificates, credentials })
-        : transport,
-    },
+  const { addresses, connectTimeoutMs, directory } = config;
+  const options = {
+    addresses,
+    ...(connectTimeoutMs && { connectTimeoutMs }),
+    ...(requestTimeoutMs && { requestTimeoutMs }),
   };
+  const transport =
+    directory === undefined
+      ? await createClusterTransport(config, { idleTimeoutMs })
+      : createOwnerTransport({ directory });
+  return { options, dependencies: { transport } };
 }

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { isDirectoryLocked } from "@octopii/system";
 import { usageError } from "../command/command.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 
 const root = ".octopii";
 
@@ -26,6 +26,7 @@ export async function findProjectNode(): Promise<string | undefined> {
   const hasData = (directory: string): boolean =>
     ["log", "client.json"].some((name) => existsSync(join(directory, name)));
   if (running.length > 0 || !directories.some(hasData)) return running[0];
-  const message = `No node is running in ${resolve(root)}. Start the application or "octopii dev".`;
-  throw new CliError("OCTOPII_CLI_FAILED", message);
+  throw failedError(
+    `No node is running in ${resolve(root)}. Start the application or "octopii dev".`,
+  );
 }

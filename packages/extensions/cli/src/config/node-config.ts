@@ -10,22 +10,16 @@ import {
 } from "@octopii/core";
 import { nodeOptionNames } from "@octopii/core/internal";
 import type { InvalidOption } from "@octopii/interfaces";
+import { Option } from "commander";
 import { usageError } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
-import { readCertificatesOption } from "./certificate-config.js";
+import { fileFields, readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
 import { hasSecret, readSecretSource } from "./secret-config.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
-const paths = [
-  "directory",
-  "secretFile",
-  "certificates",
-  "certificate",
-  "privateKey",
-  "authorities",
-];
+const paths = ["directory", "secretFile", "certificates", ...fileFields];
 /** The identity that a store gives a node that has only a directory. */
 const singleNode = {
   id: 1,
@@ -38,6 +32,10 @@ const ownFields = [...paths, "allowFileClients"];
 export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...ownFields].filter(
   (name) => name !== "credentials",
 );
+
+/** Creates the `--config` of a command that runs a node, or works on a stopped one's files. */
+export const createNodeConfigOption = (description: string): Option =>
+  new Option("--config <file>", description).env("OCTOPII_CONFIG");
 
 /** `allowFileClients` belongs in the node's dependencies. */
 type NodeConfig = NodeOptions & { readonly allowFileClients?: true };

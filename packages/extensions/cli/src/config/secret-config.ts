@@ -3,6 +3,7 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import { Option } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
 import type { Io } from "../command/command.js";
+import { fileFields } from "./certificate-config.js";
 import type { ConfigFile } from "./config-file.js";
 
 /** The options `secret` and `secretFile`. */
@@ -35,7 +36,7 @@ export const hasSecret = (file: ConfigFile): boolean =>
 
 /** Returns the secret that a configuration names, and records any problems. */
 export function readSecretSource(file: ConfigFile): SecretSource {
-  for (const name of ["certificates", "certificate", "privateKey", "authorities"])
+  for (const name of ["certificates", ...fileFields])
     if (file.get(name) !== undefined)
       file.problems.push(`${name} cannot be combined with a secret: set only one`);
   const secret = file.get("secret") as string | undefined;

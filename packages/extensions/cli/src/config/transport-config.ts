@@ -1,7 +1,12 @@
+import {
+  type CertificateFiles,
+  identifyForCluster,
+  withCertificateReload,
+} from "@octopii/certificates";
 import { OptionValidator } from "@octopii/common";
 import { createTransport } from "@octopii/core";
 import type { TransportOptions } from "@octopii/core/internal";
-import type { RotatingTransport, TlsTransportOptions } from "@octopii/interfaces";
+import type { RotatingTransport, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { ConfigFile } from "./config-file.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
@@ -51,9 +56,28 @@ export async function readTransportConfig(
 }
 
 /** Creates the configured transport. Its `transportOptions` override `options`. */
-export function createConfiguredTransport(
+function createConfiguredTransport(
   { transport = "auto", transportOptions }: TransportConfig,
   options: TlsTransportOptions,
 ): Promise<RotatingTransport> {
   return createTransport({ ...options, ...transportOptions, transport });
+}
+
+/** The identity with which a command connects or listens. */
+export interface ClusterIdentity {
+  readonly cluster: string;
+  readonly credentials: TlsCredentials;
+  /** The paths from which `credentials` were read. They are reloaded when they change. */
+  readonly certificates?: CertificateFiles;
+}
+
+/** Creates the configured transport, which accepts only peers of the same cluster. */
+export async function createClusterTransport(
+  config: TransportConfig & ClusterIdentity,
+  defaults: Pick<TlsTransportOptions, "idleTimeoutMs"> = {},
+): Promise<RotatingTransport> {
+  const { cluster, credentials, certificates } = config;
+  const identify = identifyForCluster({ cluster });
+  const transport = await createConfiguredTransport(config, { ...defaults, credentials, identify });
+  return certificates ? withCertificateReload(transport, { certificates, credentials }) : transport;
 }

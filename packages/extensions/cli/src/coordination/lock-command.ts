@@ -9,11 +9,11 @@ import {
 import { isStoreError } from "@octopii/store";
 import type { Command } from "commander";
 import { type StoreCall, withClient } from "../client/cluster-command.js";
-import { integerParser } from "../command/argument-parsers.js";
+import { integerParser, parseSeconds } from "../command/argument-parsers.js";
 import { type CommandContext, usageError } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
+import { withInterruption } from "../command/interruption.js";
 import { addClientOptions, connectLocks } from "../config/client-config.js";
-import { CliError, inputError } from "../errors.js";
+import { failedError, inputError } from "../errors.js";
 import { runGuarded } from "./run-guarded.js";
 
 const help = `
@@ -42,14 +42,17 @@ interface LockOptions {
 }
 
 export function addLockCommand(program: Command, context: CommandContext): void {
-  const seconds = integerParser(1, 86_400);
   const command = addClientOptions(program.command("lock"))
     .description("Run a command while holding a cluster-wide lock")
     .usage("[options] <name> -- <command...>")
     .argument("<name>", "name of the lock")
     .argument("<command...>", "the command and its arguments")
-    .option("--timeout <seconds>", "how long to wait for the lock (default: no limit)", seconds)
-    .option("--ttl <seconds>", "how long the lock lasts without a keep-alive", seconds, 10)
+    .option(
+      "--timeout <seconds>",
+      "how long to wait for the lock (default: no limit)",
+      parseSeconds,
+    )
+    .option("--ttl <seconds>", "how long the lock lasts without a keep-alive", parseSeconds, 10)
     .option("--kill-after <seconds>", "time from SIGTERM to SIGKILL", integerParser(0, 86_400), 2)
     .addHelpText("after", help);
   command.action(async (name: string, words: string[], options: LockOptions) => {
@@ -79,7 +82,7 @@ async function runLocked(
   } catch (cause) {
     if (isCoordinationError(cause, "OCTOPII_COORDINATION_NOT_HELD")) {
       const message = `The lock may have been lost before the command finished. Check its work. Cause: ${cause.message}`;
-      throw new CliError("OCTOPII_CLI_FAILED", message, { cause });
+      throw failedError(message, { cause });
     }
     if (isStoreError(cause, "OCTOPII_UNKNOWN_NAME")) {
       const message = `This cluster's store has no locks. Add coordination() of @octopii/coordination to the "include" of its definition.`;
@@ -95,13 +98,12 @@ async function runLocked(
   }
 }
 
-async function acquire(
+function acquire(
   coordinator: Coordinator,
   name: string,
   ttlMs: number,
   { client, timeoutMs, io }: StoreCall,
 ): Promise<Lock> {
-  const interruption = new Interruption("Interrupted. The command was not started.");
   // lock() retries silently, so the user cannot tell an unreachable cluster from a lock that is
   // taken. Read an arbitrary lock in parallel, and print a warning if that fails.
   const probe = new AbortController();
@@ -109,13 +111,10 @@ async function acquire(
     if (probe.signal.aborted || isStoreError(error, "OCTOPII_UNKNOWN_NAME")) return;
     io.stderr.write(`octopii: Still waiting for the cluster. Cause: ${getErrorMessage(error)}\n`);
   });
-  try {
-    const lock = await coordinator.lock(name, { ttlMs, timeoutMs, signal: interruption.signal });
+  return withInterruption("Interrupted. The command was not started.", async (signal) => {
+    const lock = await coordinator.lock(name, { ttlMs, timeoutMs, signal });
     // An interrupted process is about to end, so it must not start the command.
-    interruption.signal.throwIfAborted();
+    signal.throwIfAborted();
     return lock;
-  } finally {
-    probe.abort();
-    interruption.release();
-  }
+  }).finally(() => probe.abort());
 }

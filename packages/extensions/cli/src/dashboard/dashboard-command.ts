@@ -2,13 +2,13 @@ import { once } from "node:events";
 import { getErrorMessage } from "@octopii/common";
 import type { Client } from "@octopii/core";
 import { createDashboardHandler, type MemberReport } from "@octopii/http";
-import { isStoreError } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
+import { closeAfter } from "../client/cluster-command.js";
 import { isTimeoutOrUnavailable } from "../client/requests.js";
 import { parseHttpAddress } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
+import { runUntilInterrupted } from "../command/interruption.js";
 import {
   addClientOptions,
   type ClientConfig,
@@ -16,9 +16,10 @@ import {
   connectAdminClient,
   loadClientConfig,
 } from "../config/client-config.js";
-import { serveDataDashboard } from "../dashboard/serve-data-dashboard.js";
+import { isOtherMachine } from "../data/calls.js";
 import { oneLine } from "../errors.js";
 import { pollNodes } from "../status/status-command.js";
+import { serveDataDashboard } from "./serve-data-dashboard.js";
 
 const help = `
 It shows the cluster of any state machine. For a store, it also shows tables,
@@ -52,24 +53,14 @@ export function addDashboardCommand(program: Command, { io }: CommandContext): v
 async function serve(config: ClientConfig, address: string | undefined, io: Io): Promise<void> {
   const client = await connect(config);
   const admin = await connectAdminClient(config);
-  const interruption = new Interruption("Interrupted.");
-  const { signal } = interruption;
-  try {
-    const poll = createPoll(client, config.addresses);
-    const server = await serveDataDashboard(admin, createDashboardHandler(poll), address);
-    try {
-      io.stdout.write(`The dashboard is at ${server.url}\n`);
+  const cluster = createDashboardHandler(createPoll(client, config.addresses));
+  await runUntilInterrupted((signal) =>
+    closeAfter(serveDataDashboard(admin, cluster, address), async ({ url }) => {
+      io.stdout.write(`The dashboard is at ${url}\n`);
       io.stderr.write(`${await describeAccess(admin, signal)} Ctrl-C stops the dashboard.\n`);
       if (!signal.aborted) await once(signal, "abort");
-    } finally {
-      await server.close();
-    }
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  } finally {
-    await Promise.all([client.close(), admin.close()]);
-    interruption.release();
-  }
+    }),
+  ).finally(() => Promise.all([client.close(), admin.close()]));
 }
 
 /**
@@ -82,7 +73,7 @@ async function describeAccess(admin: AdminClient, signal: AbortSignal): Promise<
       ? "This certificate is an admin's, so the pages can change data."
       : "The pages are read-only, because this certificate is not an admin's.";
   } catch (error) {
-    if (isStoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH"))
+    if (isOtherMachine(error))
       return "It shows only the cluster, because the data pages need a store.";
     if (!isTimeoutOrUnavailable(error)) throw error;
     return `The cluster does not respond: ${oneLine(getErrorMessage(error))}`;

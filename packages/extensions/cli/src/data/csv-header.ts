@@ -1,6 +1,6 @@
 import { getErrorMessage } from "@octopii/common";
-import { showValue } from "./json.js";
-import { listNamedFields, type RecordMapping, show } from "./records.js";
+import { show, showValue } from "./json.js";
+import { listNamedFields, type RecordMapping } from "./records.js";
 import {
   type CsvRecord,
   decodeFields,

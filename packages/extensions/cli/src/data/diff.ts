@@ -38,10 +38,18 @@ export async function diffRows(
  * @throws {StoreError} `INVALID_VALUE` before the first row, if a bound has the wrong type.
  */
 export async function* readPastRows(past: BackupReader, range: TableRange): AsyncGenerator<Row> {
+  if (await hasRange(past, range)) yield* past.rows([range.table]);
+}
+
+/**
+ * Whether a backup has the range's table.
+ * @throws {StoreError} `INVALID_VALUE` if a bound has another type than the keys.
+ */
+export async function hasRange(past: BackupReader, range: TableRange): Promise<boolean> {
   const { tables } = await past.describe();
-  if (!tables.some(({ name }) => name === range.table)) return;
+  if (!tables.some(({ name }) => name === range.table)) return false;
   if (hasBound(range)) await past.page({ ...range, limit: 1 });
-  yield* past.rows([range.table]);
+  return true;
 }
 
 /** Yields the past rows within a range: those that differ from an empty table. */

@@ -6,7 +6,7 @@ import type { BackupInfo, Client, NodeStatus } from "@octopii/core";
 import { countBackupFiles } from "@octopii/core/internal";
 import { usageError } from "../command/command.js";
 import { type ProgressLine, withProgress } from "../lane/progress.js";
-import { type Output, printNote } from "../terminal/output.js";
+import type { Output } from "../terminal/output.js";
 import { endMark } from "./export-header.js";
 import { withTemporaryDirectory, writeOutput } from "./replace-file.js";
 
@@ -118,10 +118,4 @@ export async function writeItems<Item>(
   if (!(await writeOutput(file, formatChunks(), io, signal))) return undefined;
   progress.clear();
   return count;
-}
-
-export function printSummary(subject: string, result: object, { file, io, json }: Export): void {
-  const isStdout = file === "-";
-  const text = `Exported ${subject} to ${isStdout ? "stdout" : file}.`;
-  printNote(isStdout ? io.stderr : io.stdout, `${json ? JSON.stringify(result) : text}\n`);
 }

@@ -1,5 +1,6 @@
-import type { StoreDescription, TableDescription } from "@octopii/store/admin";
+import type { Row, StoreDescription, TableDescription } from "@octopii/store/admin";
 import { systemClock } from "@octopii/system";
+import { showValue } from "./json.js";
 
 /** Says where the rows of an export came from. The first line is `{"$export": HEADER}`. */
 export interface ExportHeader {
@@ -59,4 +60,15 @@ export function describeOmissions({ omitted }: ExportHeader): string {
   if (byReason.size === 0) return "";
   const lists = Array.from(byReason, ([reason, tables]) => `${tables.join(", ")} (${reason})`);
   return `The export leaves out these tables, which have rows: ${lists.join("; ")}. To copy the whole store, use "octopii backup" and "octopii restore".\n`;
+}
+
+/** Formats a row without a line break. The result is safe in a terminal. */
+export function formatLine(table: string, { key, value, expiresAt, hasDefaultTtl }: Row): string {
+  return showValue({
+    table,
+    key,
+    value,
+    expiresAt: expiresAt ?? null,
+    ...(hasDefaultTtl && { hasDefaultTtl }),
+  });
 }

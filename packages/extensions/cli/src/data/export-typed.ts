@@ -5,11 +5,11 @@ import type { ClusterCall } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { usageError } from "../command/command.js";
 import { inputError } from "../errors.js";
+import { printSummary } from "../terminal/output.js";
 import {
   type Export,
   type ExportRequest,
   type Formatter,
-  printSummary,
   runExport,
   runLiveExport,
   takeBackup,
@@ -65,7 +65,7 @@ async function writeState(path: string, backup: BackupInfo, run: Export): Promis
   };
   const values = await writeItems(splitState(state, fields), formatter, run);
   if (values === undefined) return;
-  printSummary(`the state at log index ${index}`, { values, index }, run);
+  printSummary(run, { values, index }, `Exported the state at log index ${index}`);
 }
 
 async function* readState(path: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {

@@ -6,15 +6,14 @@ import { closeAfter } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { usageError } from "../command/command.js";
 import { connect } from "../config/client-config.js";
-import { CliError } from "../errors.js";
-import { printNote } from "../terminal/output.js";
+import { failedError } from "../errors.js";
+import { printNote, printSummary } from "../terminal/output.js";
 import { type AdminCall, formatRowCount, type TableRow, validateTables } from "./calls.js";
 import { CsvLayout } from "./csv-layout.js";
 import {
   type Export,
   type ExportRequest,
   type Formatter,
-  printSummary,
   runExport,
   runLiveExport,
   takeBackup,
@@ -22,9 +21,13 @@ import {
   warnOfFiles,
   writeItems,
 } from "./export-file.js";
-import { createExportHeader, describeOmissions, type ExportHeader } from "./export-header.js";
+import {
+  createExportHeader,
+  describeOmissions,
+  type ExportHeader,
+  formatLine,
+} from "./export-header.js";
 import { showValue } from "./json.js";
-import { formatLine } from "./lines.js";
 import { TableCopier } from "./table-copier.js";
 
 export async function exportCluster(
@@ -129,8 +132,9 @@ const selectTables = ({ tables }: StoreDescription, names: readonly string[]): s
 /** An export states one version, so an import would migrate already converted rows again. */
 function validateVersion({ version, isMigrating }: StoreDescription): void {
   if (!isMigrating) return;
-  const message = `The rows are partly migrated from version ${version} to ${version + 1}. Export them when the migration has finished, or from another backup.`;
-  throw new CliError("OCTOPII_CLI_FAILED", message);
+  throw failedError(
+    `The rows are partly migrated from version ${version} to ${version + 1}. Export them when the migration has finished, or from another backup.`,
+  );
 }
 
 /** @param readRows - Yields the rows of one revision. Each call yields all of them again. */
@@ -160,7 +164,7 @@ async function writeRows(
   const isChosen = header.omitted.every(({ reason }) => reason === "not selected");
   if (isChosen) printNote(io.stderr, describeOmissions(header));
   else io.stderr.write(describeOmissions(header));
-  printSummary(`${formatRowCount(rows)} of revision ${revision}`, { rows, revision }, run);
+  printSummary(run, { rows, revision }, `Exported ${formatRowCount(rows)} of revision ${revision}`);
 }
 
 async function layOutCsv(

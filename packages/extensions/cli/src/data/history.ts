@@ -7,10 +7,10 @@ import {
   type TableRange,
 } from "@octopii/store/admin";
 import { type MomentOptions, type PastSource, withBackupFile } from "../backup/backup-source.js";
-import { usageError } from "../command/command.js";
+import { type Io, usageError } from "../command/command.js";
 import { writeAndDrain } from "../terminal/output.js";
 import type { ReadCall } from "./calls.js";
-import { hasBound } from "./diff.js";
+import { hasBound, hasRange } from "./diff.js";
 import { showValue } from "./json.js";
 import { formatChange } from "./watch.js";
 
@@ -56,11 +56,7 @@ export async function listChanges(
         `For the changes in the history before this one, add --history ${previous}.\n`,
       );
     if (count > 0 && !hasBound(range)) return;
-    const last = await openBackup(path);
-    const { tables } = await last.describe();
-    const isKnown = tables.some(({ name }) => name === range.table);
-    // A scan throws if a bound has another type than the keys.
-    if (isKnown && hasBound(range)) await last.page({ ...range, limit: 1 });
+    const isKnown = await hasRange(await openBackup(path), range);
     if (count > 0) return;
     io.stderr.write(`No changes.${isKnown ? "" : " The table is empty or does not exist."}\n`);
   });
@@ -81,7 +77,7 @@ export async function findLaterChanges(
   range: TableRange,
   revision: number,
   source: PastSource,
-  io: ReadCall["io"],
+  io: Io,
 ): Promise<LaterChanges> {
   const later = new Map<string, number>();
   const observe = (machine: StateMachine): void =>

@@ -5,7 +5,7 @@ import { types } from "node:util";
 import { describeCause } from "@octopii/common";
 import type { Key } from "@octopii/store";
 import { inputError } from "../errors.js";
-import { escapeText } from "../terminal/text.js";
+import { escapeText, truncate } from "../terminal/text.js";
 
 /** A value that `JSON.stringify` and `JSON.parse` preserve. */
 export type JsonValue = null | boolean | number | string | JsonValue[] | JsonObject;
@@ -207,6 +207,9 @@ export function showKey(key: Key): string {
 export function showValue(value: unknown, indent?: number): string {
   return JSON.stringify(toJson(value), null, indent).split("\n").map(escapeText).join("\n");
 }
+
+/** Like {@link showValue}, but shortens a long value for an error message. */
+export const show = (value: unknown): string => truncate(showValue(value).slice(0, 800), 200);
 
 const isNumeral = (text: string): boolean =>
   Number.isFinite(Number(text)) && String(Number(text)) === text;

@@ -3,6 +3,7 @@ import { withAdmin, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import type { Io } from "../command/command.js";
 import { describeError } from "../errors.js";
+import { printResult } from "../terminal/output.js";
 
 /** Each member waits for the backup and writes a snapshot. */
 const purgeTimeoutMs = 60_000;
@@ -31,7 +32,7 @@ export async function purgeData(data: Command, io: Io): Promise<number> {
     };
     const status = await fetchLeaderStatus(client, config, timeoutMs);
     const members = await Promise.all(status.members.map((m) => purgeMember(m.id, m.address)));
-    if (json) io.stdout.write(`${JSON.stringify({ revision, members })}\n`);
+    if (json) printResult({ io, json }, { revision, members });
     else {
       io.stdout.write(`Dropped the history up to revision ${revision}.\n`);
       for (const { id, error } of members) {

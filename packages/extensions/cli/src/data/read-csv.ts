@@ -1,6 +1,7 @@
 import type { ImportRow } from "@octopii/store/admin";
 import { type CsvHeader, isBlank, unescapeFormula } from "./csv-header.js";
-import { type RecordMapping, show, toRow } from "./records.js";
+import { show } from "./json.js";
+import { type RecordMapping, toRow } from "./records.js";
 import { type CsvRecord, decodeFields, type InputFile, splitCsv } from "./split-file.js";
 
 /** Yields the records below the header, except empty rows and repetitions of the header. */

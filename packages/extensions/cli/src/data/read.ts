@@ -1,13 +1,12 @@
 import type { Key } from "@octopii/store";
 import type { Row, RowSelection, TableDescription, TableSize } from "@octopii/store/admin";
 import { runQuery } from "../client/requests.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { writeAndDrain } from "../terminal/output.js";
 import { escapeText, formatSize } from "../terminal/text.js";
 import { describeStore, type ReadCall } from "./calls.js";
-import { hasData } from "./export-header.js";
+import { formatLine, hasData } from "./export-header.js";
 import { parseKey, parseValue, showKey, showValue } from "./json.js";
-import { formatLine } from "./lines.js";
 import { renderColumns, renderRows, showTime } from "./row-table.js";
 
 const maxPageRows = 1_000;
@@ -80,7 +79,7 @@ export async function requireRow(table: string, key: Key, call: ReadCall): Promi
   const row = await runQuery((limits) => call.client.get(table, key, limits), call);
   if (row !== undefined) return row;
   const hint = typeof key === "number" ? ` If the key is a string, write '"${key}"'.` : "";
-  throw new CliError("OCTOPII_CLI_FAILED", `Table ${table} has no row ${showKey(key)}.${hint}`);
+  throw failedError(`Table ${table} has no row ${showKey(key)}.${hint}`);
 }
 
 const boundNames = ["prefix", "gt", "gte", "lt", "lte"] as const;

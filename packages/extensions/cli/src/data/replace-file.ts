@@ -6,7 +6,7 @@ import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem, rename, rmSync, syncHandle, tryRemoveSync } from "@octopii/system";
 import { type Io, usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
 import { writeAndDrain } from "../terminal/output.js";
@@ -69,8 +69,7 @@ export async function replaceFile(
         getSystemErrorMap()
           .get(cause.errno ?? 0)
           ?.join(": ") ?? cause.message;
-      const message = `Cannot create ${path}: ${reason}. Check its directory.`;
-      throw new CliError("OCTOPII_CLI_FAILED", message);
+      throw failedError(`Cannot create ${path}: ${reason}. Check its directory.`);
     });
     try {
       giveOpenFileToDirectoryOwner(file.fd, temporary);

@@ -5,10 +5,10 @@
 import { inputError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
 import type { CsvHeader } from "./csv-header.js";
-import { mayHaveTags } from "./json.js";
+import { mayHaveTags, show } from "./json.js";
 import { readCsvFields, readCsvRecords } from "./read-csv.js";
 import { type ImportInput, readLines } from "./read-import.js";
-import { type FieldType, type RecordMapping, show } from "./records.js";
+import type { FieldType, RecordMapping } from "./records.js";
 import { SplitError } from "./split-file.js";
 
 /** What is known about the table of an import. */

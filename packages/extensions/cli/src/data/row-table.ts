@@ -1,6 +1,6 @@
 import type { Row } from "@octopii/store/admin";
 import { measureWidth, truncate } from "../terminal/text.js";
-import { showKey, showValue } from "./json.js";
+import { isRecord, showKey, showValue } from "./json.js";
 
 const maxFields = 12;
 const maxCellColumns = 60;
@@ -67,8 +67,8 @@ function measureColumns(lines: readonly string[][]): number[] {
 function listFields(rows: readonly Row[]): string[] | undefined {
   const names = new Set<string>();
   for (const { value } of rows) {
-    if (value === null || Object.getPrototypeOf(value) !== Object.prototype) return undefined;
-    for (const name of Object.keys(value as object)) names.add(name);
+    if (!isRecord(value)) return undefined;
+    for (const name of Object.keys(value)) names.add(name);
     if (names.size > maxFields) return undefined;
   }
   return names.size === 0 ? undefined : [...names];

@@ -3,7 +3,7 @@ import { deserialize, serialize } from "node:v8";
 import { isStoreError } from "@octopii/store";
 import type { ChangePosition, Row, RowChangePage, StoreDescription } from "@octopii/store/admin";
 import { runQuery } from "../client/requests.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { type AdminCall, describeStore, type TableRow } from "./calls.js";
 import { showValue } from "./json.js";
 
@@ -122,7 +122,7 @@ export class TableCopier {
     } catch (cause) {
       if (!isStoreError(cause, "OCTOPII_STORE_REVISION_UNAVAILABLE")) throw cause;
       const message = `Table ${name} changed during the export, and its history no longer has those changes. ${remedy}, or raise maxHistoryBytes.`;
-      throw new CliError("OCTOPII_CLI_FAILED", message, { cause });
+      throw failedError(message, { cause });
     }
   }
 
@@ -130,7 +130,7 @@ export class TableCopier {
     if (!changed.has(key)) this.#changedKeyBytes += 2 * key.length + mapEntryBytes;
     changed.set(key, revision);
     if (this.#changedKeyBytes <= maxChangedKeyBytes) return;
-    throw new CliError("OCTOPII_CLI_FAILED", `Too many rows changed during the export. ${remedy}.`);
+    throw failedError(`Too many rows changed during the export. ${remedy}.`);
   }
 
   async #append(pages: Extent[], rows: readonly Row[]): Promise<void> {

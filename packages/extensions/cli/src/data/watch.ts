@@ -2,7 +2,7 @@ import type { Change } from "@octopii/store";
 import type { LoggedChange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
-import { Interruption } from "../command/interruption.js";
+import { runUntilInterrupted } from "../command/interruption.js";
 import { writeAndDrain } from "../terminal/output.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { showKey, showValue } from "./json.js";
@@ -34,9 +34,7 @@ export async function watchTable(
   const store = await describeStore(call);
   validateTables([table], store);
   const start = afterRevision ?? store.revision;
-  const interruption = new Interruption("Interrupted.");
-  const { signal } = interruption;
-  try {
+  await runUntilInterrupted(async (signal) => {
     const changes = client.watch(table, {
       ...(prefix !== undefined && { prefix: parsePrefix(prefix) }),
       afterRevision: start,
@@ -49,11 +47,7 @@ export async function watchTable(
       const line = formatChange(change, json);
       if (!(await writeAndDrain(io.stdout, `${line}\n`)) || ++printed === count) return;
     }
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  } finally {
-    interruption.release();
-  }
+  });
 }
 
 /** Returns the line of `watch` or `history` for a change. Only the latter knows its time. */

@@ -5,7 +5,7 @@ import { pipeline } from "node:stream/promises";
 import { getErrorMessage } from "@octopii/common";
 import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
 import type { ProgressLine } from "../lane/progress.js";
 import { withTemporaryPath } from "./replace-file.js";
@@ -49,8 +49,9 @@ export function withRegularFile(
       await pipeline(source, showProgress, copy, { signal });
     } catch (error) {
       signal.throwIfAborted();
-      const message = `Cannot copy the input to ${root}: ${getErrorMessage(error)}. Set TMPDIR to a directory with room for it.`;
-      throw new CliError("OCTOPII_CLI_FAILED", message);
+      throw failedError(
+        `Cannot copy the input to ${root}: ${getErrorMessage(error)}. Set TMPDIR to a directory with room for it.`,
+      );
     }
     await run(path);
   });

@@ -90,10 +90,7 @@ function readPair(paths: KeyPairPaths): IssuedCertificate | null {
 }
 
 /** Writes the key first, so that a crash never leaves a certificate without a key. */
-function writePair(
-  paths: Pick<KeyPairPaths, "certificate" | "privateKey">,
-  { certificate, privateKey }: IssuedCertificate,
-): void {
+function writePair(paths: KeyPairPaths, { certificate, privateKey }: IssuedCertificate): void {
   writeFileAtomic(paths.privateKey, privateKey, 0o600);
   writeFileAtomic(paths.certificate, certificate, 0o644);
 }

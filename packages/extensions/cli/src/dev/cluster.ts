@@ -1,6 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import {
   aFunction,
@@ -12,6 +13,8 @@ import {
   boolean,
   checkArgument,
   checkOptions,
+  getErrorCode,
+  getErrorMessage,
   onAbort,
   type Rules,
   rule,
@@ -167,7 +170,7 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
     nodes,
     basePort,
     cluster = "dev",
-    program = getOwnExecutable(),
+    program = fileURLToPath(new URL("./main.js", import.meta.url)),
     onChange = () => undefined,
     onOutput,
     signal,
@@ -217,10 +220,6 @@ function listServing(watches: readonly NodeWatch[]): number[] {
   return (ready.length > 0 ? ready : up).map(({ id }) => id);
 }
 
-function getOwnExecutable(): string {
-  return fileURLToPath(new URL("./main.js", import.meta.url));
-}
-
 /** Locks the directory, so that only one supervisor uses it. */
 async function lockDirectory(directory: string): Promise<FileLock> {
   validateDirectoryOwner(directory, { mayCreate: true });
@@ -233,10 +232,10 @@ async function lockDirectory(directory: string): Promise<FileLock> {
     await lock.confirm();
     return lock;
   } catch (error) {
-    const isLocked = (error as NodeJS.ErrnoException).code === "ELOCKED";
+    const isLocked = getErrorCode(error) === "ELOCKED";
     const message = isLocked
       ? `A cluster is already running from ${directory}. Stop it first, or choose another --directory.`
-      : `Cannot use the directory ${directory}: ${oneLine((error as Error).message)}. Choose another --directory.`;
+      : `Cannot use the directory ${directory}: ${oneLine(getErrorMessage(error))}. Choose another --directory.`;
     throw inputError(message, { cause: error });
   }
 }
@@ -298,7 +297,7 @@ async function createCluster(
           const message = `No leader was elected within ${timeoutMs} ms; see the logs in ${description.directory}/node-*/log.txt.`;
           throw new CliError("OCTOPII_CLI_UNAVAILABLE", message);
         }
-        await new Promise((next) => setTimeout(next, pollMs));
+        await sleep(pollMs);
       }
     },
     kill: (id) => getProcess(id).kill(),

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { connectToPort } from "./app-proxy.js";
 import type { DevCluster } from "./cluster.js";
 
@@ -49,10 +49,7 @@ async function waitUntilReady(
     if (hasCaughtUp && (!servesHttp || (await isListening(cluster, id)))) return;
     await sleep(pollMs, undefined, { signal });
   }
-  throw new CliError(
-    "OCTOPII_CLI_FAILED",
-    `Node ${id} did not become ready. See ${find(id)?.log}.`,
-  );
+  throw failedError(`Node ${id} did not become ready. See ${find(id)?.log}.`);
 }
 
 async function isListening({ appUrl }: DevCluster, id: number): Promise<boolean> {

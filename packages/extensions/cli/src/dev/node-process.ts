@@ -66,6 +66,7 @@ export class NodeProcess {
   readonly id: number;
   readonly address: string;
   readonly paths: NodePaths;
+  state: ProcessState = "down";
   /** The last line that the process logged before it exited. Null while it runs. */
   lastLogLine: string | null = null;
   /** Why the process exited, such as `exit code 1` or `SIGKILL`. Null while it runs. */
@@ -76,7 +77,6 @@ export class NodeProcess {
   onOutput: ((line: string) => void) | null = null;
   readonly #program: string | AppLaunch;
   #onStarted: () => void = () => undefined;
-  #state: ProcessState = "down";
   #child: ChildProcess | null = null;
   #ended: Promise<void> = Promise.resolve();
   /** The state to enter on exit, if the supervisor requested the exit. */
@@ -88,10 +88,6 @@ export class NodeProcess {
     this.address = address;
     this.paths = paths;
     this.#program = program;
-  }
-
-  get state(): ProcessState {
-    return this.#state;
   }
 
   get pid(): number | null {
@@ -112,7 +108,7 @@ export class NodeProcess {
 
   /** Records that a starting node is up. */
   markStarted(): void {
-    if (this.#state !== "starting") return;
+    if (this.state !== "starting") return;
     this.#setState("up");
     this.#onStarted();
   }
@@ -173,7 +169,7 @@ export class NodeProcess {
     await Promise.race([started, this.#ended]);
     clearTimeout(slow);
     // A requested exit during startup is not an error.
-    if (this.#state === "rejected" || this.#state === "crashed") throw this.#createStartError();
+    if (this.state === "rejected" || this.state === "crashed") throw this.#createStartError();
   }
 
   /** Sends SIGKILL. Resolves when the process has exited. */
@@ -199,7 +195,7 @@ export class NodeProcess {
   }
 
   #setState(state: ProcessState): void {
-    this.#state = state;
+    this.state = state;
     this.onChange?.();
   }
 
@@ -225,9 +221,9 @@ export class NodeProcess {
       this.lastLogLine?.replace(/^octopii: /, "") ??
       `its process exited (${this.exitCause}). See ${this.paths.log}.`;
     const remedy =
-      this.#state === "rejected" ? " If old data is the cause, --fresh deletes it." : "";
+      this.state === "rejected" ? " If old data is the cause, --fresh deletes it." : "";
     const details = { node: this.id, log: this.paths.log };
-    const kind = this.#state === "rejected" ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED";
+    const kind = this.state === "rejected" ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED";
     return new CliError(kind, `Node ${this.id} failed to start: ${reason}${remedy}`, { details });
   }
 }

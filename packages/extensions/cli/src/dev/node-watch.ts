@@ -37,7 +37,7 @@ export class NodeWatch {
    * process.
    */
   #client: Promise<Client> | null = null;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(process: NodeProcess, clientConfig: ClientConfig, onChange: () => void) {
     this.process = process;
@@ -101,7 +101,7 @@ export class NodeWatch {
     const client = this.#client;
     this.#client = null;
     this.#status = null;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    clearTimeout(this.#timer);
     await client?.then((opened) => opened.close());
   }
 }

@@ -1,4 +1,5 @@
 import { dirname, relative } from "node:path";
+import { integer, objectOrEmpty } from "@octopii/common";
 import type { Member } from "@octopii/core";
 import { inputError } from "../errors.js";
 import { readIfExists, writeFileAtomic } from "../files/files.js";
@@ -59,12 +60,10 @@ export async function prepareCluster(
     { cluster, addresses, ...getCredentialFields(layout.client, layout) },
     { connectTimeoutMs },
   );
+  const nodes = ports.map((port, i) => ({ id: i + 1, port }));
+  const manifest: Manifest = { format: formatVersion, cluster, nodes };
   // Written last, so that an existing manifest implies that all other files exist.
-  writeManifest(layout.manifest, {
-    format: 1,
-    cluster,
-    nodes: ports.map((port, i) => ({ id: i + 1, port })),
-  });
+  writeFileAtomic(layout.manifest, `${JSON.stringify(manifest, null, 2)}\n`, 0o644);
   return members;
 }
 
@@ -135,39 +134,25 @@ const formatVersion = 1;
 function readManifest(path: string): Manifest | null {
   const text = readIfExists(path);
   if (text === null) return null;
-  const manifest = parseManifest(text);
-  if (manifest === null) {
+  const { format, cluster, nodes } = parseManifest(text);
+  if (typeof format === "number" && format !== formatVersion)
     throw inputError(
-      `${path} is corrupt. Remove its directory to start over, or choose another directory.`,
+      `${path} has format ${format}, but this release supports format ${formatVersion}. Use the release that wrote it, or choose another directory.`,
     );
-  }
-  if (manifest.format !== formatVersion) {
-    throw inputError(
-      `${path} has format ${String(manifest.format)}, but this release supports format ${formatVersion}. Use the release that wrote it, or choose another directory.`,
-    );
-  }
-  return manifest;
-}
-
-function writeManifest(path: string, manifest: Manifest): void {
-  writeFileAtomic(path, `${JSON.stringify(manifest, null, 2)}\n`, 0o644);
-}
-
-function parseManifest(text: string): Manifest | null {
-  let value: Partial<Manifest> | null;
-  try {
-    value = JSON.parse(text) as Partial<Manifest> | null;
-  } catch {
-    return null;
-  }
-  if (typeof value !== "object" || value === null || typeof value.format !== "number") return null;
-  if (value.format !== formatVersion) return value as Manifest;
-  const { cluster, nodes } = value;
-  const isPort = (port: unknown): boolean =>
-    Number.isSafeInteger(port) && (port as number) > 0 && (port as number) <= 65_535;
-  const isValid =
-    typeof cluster === "string" &&
+  const hasNodes =
     Array.isArray(nodes) &&
-    nodes.every((node, i) => node?.id === i + 1 && isPort(node.port));
-  return isValid ? (value as Manifest) : null;
+    nodes.every((node, i) => node?.id === i + 1 && integer(1, 65_535).accepts(node.port));
+  if (format === formatVersion && typeof cluster === "string" && hasNodes)
+    return { format, cluster, nodes };
+  throw inputError(
+    `${path} is corrupt. Remove its directory to start over, or choose another directory.`,
+  );
+}
+
+function parseManifest(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return objectOrEmpty(JSON.parse(text));
+  } catch {
+    return {};
+  }
 }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { createLineEditor } from "../terminal/output.js";
 import { csi, measureWidth, type Paint } from "../terminal/text.js";
 
+const prompt = "octopii> ";
 const hideCursor = `${csi}?25l`;
 const showCursor = `${csi}?25h`;
 /** Synchronized output: a terminal that supports it draws the frame at once. Others ignore it. */
@@ -28,7 +29,6 @@ export interface ScreenHandlers {
 export class Screen {
   readonly #output: NodeJS.WriteStream;
   readonly #paint: Paint;
-  readonly #prompt: string;
   readonly #readline: Interface;
   #block: readonly string[] = [];
   /** The block as currently displayed, or null before the first draw. */
@@ -43,11 +43,10 @@ export class Screen {
   ) {
     this.#output = output;
     this.#paint = paint;
-    this.#prompt = "octopii> ";
     this.#readline = createLineEditor(output, {
       input,
       terminal: true,
-      prompt: this.#prompt,
+      prompt,
       historySize: 200,
       removeHistoryDuplicates: true,
     });
@@ -95,8 +94,8 @@ export class Screen {
    * redraws the block below it.
    */
   #entered(text: string): void {
-    const rows = Math.floor(measureWidth(this.#prompt + text) / this.columns) + 1;
-    const echo = this.#paint("quiet", this.#prompt) + text;
+    const rows = Math.floor(measureWidth(prompt + text) / this.columns) + 1;
+    const echo = this.#paint("quiet", prompt) + text;
     this.#draw(text.trim() === "" ? [] : [echo], rows);
   }
 
@@ -107,10 +106,11 @@ export class Screen {
   #draw(history: readonly string[], rowsBelow: number = this.#readline.getCursorPos().rows): void {
     if (this.#closed) return;
     const up = this.#drawnRows() + rowsBelow;
-    const lines = [...history, ...this.#getVisibleLines()]
+    const room = Math.max(1, (this.#output.rows || 24) - 2);
+    this.#drawn = this.#block.slice(-room);
+    const lines = [...history, ...this.#drawn]
       .map((line) => `${line}${clearToEndOfLine}\n`)
       .join("");
-    this.#drawn = this.#getVisibleLines();
     this.#output.cork();
     this.#output.write(
       `${beginFrame}${hideCursor}${toLineStart}${up > 0 ? `${csi}${up}A` : ""}${lines}${clearBelow}`,
@@ -120,11 +120,6 @@ export class Screen {
     this.#readline.prompt(true);
     this.#output.write(`${showCursor}${endFrame}`);
     this.#output.uncork();
-  }
-
-  #getVisibleLines(): readonly string[] {
-    const room = Math.max(1, (this.#output.rows || 24) - 2);
-    return this.#block.length <= room ? this.#block : this.#block.slice(-room);
   }
 
   /**

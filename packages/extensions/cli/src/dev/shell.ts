@@ -41,7 +41,6 @@ export class Shell {
   readonly #harm = { found: [] as string[], accepted: [] as string[] };
   readonly #cluster: DevCluster;
   readonly #output: ShellOutput;
-  readonly #quit: () => void;
   readonly #signal: AbortSignal;
   readonly #commands: ReadonlyMap<string, ShellCommand>;
 
@@ -58,7 +57,6 @@ export class Shell {
   ) {
     this.#cluster = cluster;
     this.#output = output;
-    this.#quit = quit;
     this.#signal = signal;
     const keyCommands: ShellCommand[] = [
       {
@@ -73,20 +71,18 @@ export class Shell {
       },
       { usage: "del KEY", description: "remove a key", run: (rest) => this.#delete(rest) },
     ];
-    const appCommands: ShellCommand[] = [
-      {
-        usage: "deploy",
-        description: "restart the nodes one at a time, with the current code",
-        run: (rest) =>
-          rest === "saved"
-            ? this.#deploySaved(schema)
-            : rest === "force"
-              ? this.#forceDeploy()
-              : this.#deploy(schema),
-      },
-    ];
+    const deployCommand: ShellCommand = {
+      usage: "deploy",
+      description: "restart the nodes one at a time, with the current code",
+      run: (rest) =>
+        rest === "saved"
+          ? this.#deploySaved(schema)
+          : rest === "force"
+            ? this.#forceDeploy()
+            : this.#deploy(schema),
+    };
     const commands: ShellCommand[] = [
-      ...(cluster.appUrl ? appCommands : keyCommands),
+      ...(cluster.appUrl ? [deployCommand] : keyCommands),
       { usage: "kill N", description: "send SIGKILL to node N", run: (rest) => this.#kill(rest) },
       {
         usage: "restart N",
@@ -98,7 +94,7 @@ export class Shell {
       {
         usage: "quit",
         description: "stop all nodes and exit (same as Ctrl-C)",
-        run: () => this.#quit(),
+        run: quit,
       },
     ];
     this.#commands = new Map(

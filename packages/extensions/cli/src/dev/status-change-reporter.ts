@@ -29,46 +29,21 @@ export class StatusChangeReporter {
   }
 
   #detectProcessChange(report: NodeReport): StatusChange[] {
-    const { id, state, pid, lastLogLine } = report;
+    const { id, state, pid, lastLogLine, exitCause, log } = report;
     const before = this.#before.find((one) => one.id === id);
     if (before === undefined || before.state === state) return [];
-    const leadership = this.#leader?.id === id ? ", the leader" : "";
-    switch (state) {
-      case "up":
-        return [{ text: `node ${id} is up, pid ${pid}`, tone: "quiet" }];
-      case "killed":
-        return [
-          {
-            text: `node ${id}${leadership}, pid ${before.pid}, was killed by SIGKILL`,
-            tone: "bad",
-          },
-        ];
-      case "stopped":
-        return [{ text: `node ${id} closed cleanly`, tone: "quiet" }];
-      case "crashed":
-        return [
-          {
-            text: `node ${id}${leadership}, pid ${before.pid}, ${this.#describeCrash(report)}`,
-            tone: "bad",
-          },
-        ];
-      case "rejected":
-        return [
-          {
-            text: `node ${id} failed to start: ${(lastLogLine ?? "no output").replace(/^octopii: /, "")}`,
-            tone: "bad",
-          },
-        ];
-      case "down":
-      case "starting":
-      case "stopping":
-        return [];
-    }
-  }
-
-  #describeCrash({ exitCause, lastLogLine, log }: NodeReport): string {
+    const exited = `node ${id}${this.#leader?.id === id ? ", the leader" : ""}, pid ${before.pid},`;
     const last = lastLogLine === null ? "" : `; last log line: ${lastLogLine}`;
-    return `exited unexpectedly (${exitCause ?? "unknown cause"})${last} (log: ${log})`;
+    const texts: Partial<Record<NodeReport["state"], string>> = {
+      up: `node ${id} is up, pid ${pid}`,
+      stopped: `node ${id} closed cleanly`,
+      killed: `${exited} was killed by SIGKILL`,
+      crashed: `${exited} exited unexpectedly (${exitCause ?? "unknown cause"})${last} (log: ${log})`,
+      rejected: `node ${id} failed to start: ${(lastLogLine ?? "no output").replace(/^octopii: /, "")}`,
+    };
+    const text = texts[state];
+    const tone = state === "up" || state === "stopped" ? "quiet" : "bad";
+    return text === undefined ? [] : [{ text, tone }];
   }
 
   #detectLeaderChange(reports: readonly NodeReport[]): StatusChange[] {

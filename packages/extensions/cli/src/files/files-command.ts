@@ -9,11 +9,11 @@ import { type CommandContext, usageError } from "../command/command.js";
 import { showKey } from "../data/json.js";
 import { writeOutput } from "../data/replace-file.js";
 import { showTime } from "../data/row-table.js";
-import { CliError, inputError } from "../errors.js";
+import { failedError, inputError } from "../errors.js";
 import { withProgress } from "../lane/progress.js";
 import { findMembersLackingFiles } from "../status/cluster-health.js";
 import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
-import { printNote, withExactStdout, writeAndDrain } from "../terminal/output.js";
+import { printNote, printResult, withExactStdout, writeAndDrain } from "../terminal/output.js";
 
 const help = `
 The path "-" is stdin or stdout. --timeout limits the time without progress.
@@ -33,7 +33,6 @@ export function addFilesCommand(program: Command, context: CommandContext): void
   const { io } = context;
   const files = addClusterOptions(program.command("files"))
     .description("Store and read the replicated files of a cluster")
-    .enablePositionalOptions(false)
     .addHelpText("after", help);
   files
     .command("put <name> <path>")
@@ -68,7 +67,7 @@ export function addFilesCommand(program: Command, context: CommandContext): void
 }
 
 async function put(name: string, path: string, replace: boolean, call: ClusterCall): Promise<void> {
-  const { client, timeoutMs, json, io } = call;
+  const { client, timeoutMs, io } = call;
   const file = path === "-" ? null : await open(path);
   try {
     const info = await withProgress(io, "The put was interrupted.", (progress, signal) =>
@@ -84,11 +83,12 @@ async function put(name: string, path: string, replace: boolean, call: ClusterCa
         { what: `${showKey(name)} was stored`, check: "octopii files list", timeoutMs },
       ),
     );
-    if (json) io.stdout.write(`${JSON.stringify(info)}\n`);
+    printResult(call, info);
   } catch (error) {
     if (!isCoreError(error, "OCTOPII_CORE_FILE_EXISTS")) throw error;
-    const message = `${showKey(name)} exists with other content. Use another name, or pass --replace.`;
-    throw new CliError("OCTOPII_CLI_FAILED", message);
+    throw failedError(
+      `${showKey(name)} exists with other content. Use another name, or pass --replace.`,
+    );
   } finally {
     await file?.close();
   }
@@ -137,14 +137,15 @@ async function list(prefix: string, { client, timeoutMs, json, io }: ClusterCall
   }
 }
 
-async function remove(name: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
+async function remove(name: string, call: ClusterCall): Promise<void> {
+  const { client, timeoutMs } = call;
   const existed = await runChange((limits) => client.files.delete(name, limits), {
     what: `${showKey(name)} was deleted`,
     check: "octopii files list",
     timeoutMs,
   });
-  if (json) io.stdout.write(`${JSON.stringify({ name, existed })}\n`);
-  if (!existed) throw new CliError("OCTOPII_CLI_FAILED", `File ${showKey(name)} not found.`);
+  printResult(call, { name, existed });
+  if (!existed) throw failedError(`File ${showKey(name)} not found.`);
 }
 
 /** @returns The exit code. */

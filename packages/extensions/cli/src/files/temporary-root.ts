@@ -2,7 +2,7 @@ import { accessSync, constants } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { getErrorMessage } from "@octopii/common";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 
 /**
  * Returns the directory for temporary files. In a container with a read-only root, only the node's
@@ -24,8 +24,7 @@ export function findTemporaryRoot(): string {
     }
   }
   const variable = process.platform === "win32" ? "TEMP" : "TMPDIR";
-  throw new CliError(
-    "OCTOPII_CLI_FAILED",
+  throw failedError(
     `Cannot create temporary files: ${causes.join("; ")}. Set ${variable} to a writable directory.`,
   );
 }

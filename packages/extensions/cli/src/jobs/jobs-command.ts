@@ -1,14 +1,16 @@
 import type { Job, JobSelection, JobState, JobTypeStatus } from "@octopii/store";
 import { type Command, Option } from "commander";
+import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
-import type { CommandContext } from "../command/command.js";
+import { type CommandContext, setDefaultAction } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
 import { showTime } from "../data/row-table.js";
-import { CliError, inputError } from "../errors.js";
+import { failedError, inputError } from "../errors.js";
 import { escapeText, truncate } from "../terminal/text.js";
 import {
-  addQueueCommand,
+  addChangeCommand,
+  addLimitOption,
   type Change,
   printFields,
   printList,
@@ -52,7 +54,6 @@ const changes: readonly Change[] = [
     description: "Queue dead letters again, or start delayed jobs now",
     verb: "retried",
     refusal: "is not a failed job, or a delayed one that may start",
-    explain: describeState,
     apply: async ({ jobs }, id, options) =>
       (await jobs.retry(id, options)) || jobs.promote(id, options),
     bulk: {
@@ -67,7 +68,6 @@ const changes: readonly Change[] = [
     description: "Cancel unfinished jobs, and abort their handlers",
     verb: "cancelled",
     refusal: "is not an unfinished job",
-    explain: describeState,
     apply: ({ jobs }, id, options) => jobs.cancel(id, options),
     bulk: {
       states: unfinishedStates,
@@ -81,7 +81,6 @@ const changes: readonly Change[] = [
     description: "Delete finished jobs, such as dead letters",
     verb: "deleted",
     refusal: "is not a finished job",
-    explain: describeState,
     apply: ({ jobs }, id, options) => jobs.delete(id, options),
     bulk: {
       states: finishedStates,
@@ -111,27 +110,30 @@ interface ListOptions {
 }
 
 export function addJobsCommand(program: Command, { io }: CommandContext): void {
-  addQueueCommand(program, io, {
-    name: "jobs",
-    description: "Inspect, retry, cancel and pause jobs",
-    help,
-    status: { description: "Count the jobs of each type by state (the default)", run: printStatus },
-    list: {
-      usage: "list [type]",
-      description: "List jobs by state, starting with the dead letters",
-      filters: [
-        new Option("--state <state>", "only jobs in this state").choices(states),
-        new Option("--group <id>", "only jobs of this group"),
-      ],
-      run: list,
-    },
-    show: {
-      usage: "show <id>",
-      description: "Print a job with its input, result and error",
-      run: show,
-    },
-    changes,
-  });
+  const jobs = addClusterOptions(program.command("jobs"))
+    .description("Inspect, retry, cancel and pause jobs")
+    .addHelpText("after", help);
+  const showStatus = () => withAdmin(jobs, io, printStatus);
+  jobs
+    .command("status")
+    .description("Count the jobs of each type by state (the default)")
+    .action(showStatus);
+  addLimitOption(
+    jobs
+      .command("list [type]")
+      .addOption(new Option("--state <state>", "only jobs in this state").choices(states))
+      .option("--group <id>", "only jobs of this group"),
+  )
+    .description("List jobs by state, starting with the dead letters")
+    .action((type: string | undefined, filter: ListOptions) =>
+      withAdmin(jobs, io, (call) => list(type, filter, call)),
+    );
+  jobs
+    .command("show <id>")
+    .description("Print a job with its input, result and error")
+    .action((id: string) => withAdmin(jobs, io, (call) => show(id, call)));
+  for (const change of changes) addChangeCommand(jobs, io, { ...change, explain: describeState });
+  setDefaultAction(jobs, showStatus);
 }
 
 async function printStatus(call: AdminCall): Promise<void> {
@@ -180,14 +182,18 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
   printList(call, found, columns, filter.limit);
 }
 
+const getJob = (id: string, call: AdminCall): Promise<Job | undefined> =>
+  runQuery((options) => call.client.jobs.get(id, options), call);
+
 async function describeState(id: string, call: AdminCall): Promise<string> {
-  const job = await runQuery((options) => call.client.jobs.get(id, options), call);
+  const job = await getJob(id, call);
   return job === undefined ? "No job has this ID." : `Its state is ${job.state}.`;
 }
 
 async function show(id: string, call: AdminCall): Promise<void> {
-  const job = await runQuery((options) => call.client.jobs.get(id, options), call);
+  const job = await getJob(id, call);
   if (job !== undefined) return printFields(call, job);
-  const message = `Job ${showValue(id)} does not exist, or is no longer kept. See "octopii jobs list".`;
-  throw new CliError("OCTOPII_CLI_FAILED", message);
+  throw failedError(
+    `Job ${showValue(id)} does not exist, or is no longer kept. See "octopii jobs list".`,
+  );
 }

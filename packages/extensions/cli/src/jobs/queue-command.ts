@@ -1,25 +1,23 @@
 // The subcommands and output formats that `octopii jobs` and `octopii timers` share.
+
 import type { CallOptions, JobState } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
-import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
+import { withAdmin } from "../client/cluster-command.js";
 import { runChange, runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
-import { type Io, setDefaultAction } from "../command/command.js";
+import type { Io } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
 import { renderColumns, showTime } from "../data/row-table.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
 
-interface Subcommand {
+/** A subcommand that applies one change to each of its arguments. */
+export interface Change {
   /** The name and arguments in commander's syntax, such as `retry <id...>`. */
   readonly usage: string;
   readonly description: string;
-}
-
-/** A subcommand that applies one change to each of its arguments. */
-export interface Change extends Subcommand {
   /** The past participle for messages, such as `retried`. Also the field name in JSON output. */
   readonly verb: string;
   /** Why `apply` may return false. Completes "because it …", as in `is not a failed job`. */
@@ -46,53 +44,12 @@ interface BulkChange {
   ): Promise<number>;
 }
 
-/** The parts in which `octopii jobs` and `octopii timers` differ. */
-interface QueueCommand<ListOptions> {
-  readonly name: string;
-  readonly description: string;
-  readonly help: string;
-  /** Also runs if no subcommand is given. */
-  readonly status: { readonly description: string; run(call: AdminCall): Promise<void> };
-  readonly list: Subcommand & {
-    /** The options that `list` takes besides `--limit`. */
-    readonly filters: readonly Option[];
-    run(name: string | undefined, options: ListOptions, call: AdminCall): Promise<void>;
-  };
-  readonly show: Subcommand & { run(id: string, call: AdminCall): Promise<void> };
-  readonly changes: readonly Change[];
-}
-
-const defaultLimit = 100;
 const maxPageItems = 1_000;
 
-/** Adds a command with the subcommands `status`, `list` and `show`, and one for each change. */
-export function addQueueCommand<ListOptions>(
-  program: Command,
-  io: Io,
-  { name, description, help, status, list, show, changes }: QueueCommand<ListOptions>,
-): void {
-  const group = addClusterOptions(program.command(name))
-    .description(description)
-    .enablePositionalOptions(false)
-    .addHelpText("after", help);
-  const printStatus = () => withAdmin(group, io, (call) => status.run(call));
-  group.command("status").description(status.description).action(printStatus);
-  const listCommand = group.command(list.usage).description(list.description);
-  for (const filter of list.filters) listCommand.addOption(filter);
-  listCommand
-    .option("--limit <count>", "list at most this many", integerParser(1), defaultLimit)
-    .action((selected: string | undefined, options: ListOptions) =>
-      withAdmin(group, io, (call) => list.run(selected, options, call)),
-    );
-  group
-    .command(show.usage)
-    .description(show.description)
-    .action((id: string) => withAdmin(group, io, (call) => show.run(id, call)));
-  for (const change of changes) addChangeCommand(group, io, change);
-  setDefaultAction(group, printStatus);
-}
+export const addLimitOption = (list: Command): Command =>
+  list.option("--limit <count>", "list at most this many", integerParser(1), 100);
 
-function addChangeCommand(group: Command, io: Io, change: Change): void {
+export function addChangeCommand(group: Command, io: Io, change: Change): void {
   const { usage, description, verb, refusal, bulk, explain, apply } = change;
   const run = async (targets: string[], state: JobState | undefined, call: AdminCall) => {
     const { client, timeoutMs, json } = call;
@@ -117,8 +74,9 @@ function addChangeCommand(group: Command, io: Io, change: Change): void {
     if (first === undefined) return;
     const detail = explain === undefined ? "" : ` ${await explain(first, call)}`;
     const others = refused.length > 1 ? ` ${refused.length - 1} more were not ${verb}.` : "";
-    const message = `${showValue(first)} was not ${verb}, because it ${refusal}.${detail}${others} See "octopii ${group.name()} list".`;
-    throw new CliError("OCTOPII_CLI_FAILED", message);
+    throw failedError(
+      `${showValue(first)} was not ${verb}, because it ${refusal}.${detail}${others} See "octopii ${group.name()} list".`,
+    );
   };
   const command = group.command(usage).description(description);
   if (bulk !== undefined) {

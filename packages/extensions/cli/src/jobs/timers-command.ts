@@ -1,15 +1,17 @@
 import type { PendingTimer } from "@octopii/store/admin";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
+import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
-import type { CommandContext } from "../command/command.js";
+import { type CommandContext, setDefaultAction } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
 import { showTime } from "../data/row-table.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { escapeText, truncate } from "../terminal/text.js";
 import {
-  addQueueCommand,
+  addChangeCommand,
+  addLimitOption,
   type Change,
   printFields,
   printList,
@@ -72,24 +74,33 @@ interface ListOptions {
 }
 
 export function addTimersCommand(program: Command, { io }: CommandContext): void {
-  addQueueCommand(program, io, {
-    name: "timers",
-    description: "Inspect, run, cancel and pause timers",
-    help,
-    status: { description: "Count the timers of each command (the default)", run: printStatus },
-    list: {
-      usage: "list [command]",
-      description: "List pending timers by command and due time",
-      filters: [
-        new Option("--within <seconds>", "only those due within this time (0: overdue)").argParser(
-          integerParser(0),
-        ),
-      ],
-      run: list,
-    },
-    show: { usage: "show <key>", description: "Print a timer with its input", run: show },
-    changes,
-  });
+  const timers = addClusterOptions(program.command("timers"))
+    .description("Inspect, run, cancel and pause timers")
+    .addHelpText("after", help);
+  const showStatus = () => withAdmin(timers, io, printStatus);
+  timers
+    .command("status")
+    .description("Count the timers of each command (the default)")
+    .action(showStatus);
+  addLimitOption(
+    timers
+      .command("list [command]")
+      .option(
+        "--within <seconds>",
+        "only those due within this time (0: overdue)",
+        integerParser(0),
+      ),
+  )
+    .description("List pending timers by command and due time")
+    .action((command: string | undefined, filter: ListOptions) =>
+      withAdmin(timers, io, (call) => list(command, filter, call)),
+    );
+  timers
+    .command("show <key>")
+    .description("Print a timer with its input")
+    .action((key: string) => withAdmin(timers, io, (call) => show(key, call)));
+  for (const change of changes) addChangeCommand(timers, io, change);
+  setDefaultAction(timers, showStatus);
 }
 
 async function printStatus(call: AdminCall): Promise<void> {
@@ -125,6 +136,7 @@ async function list(
 async function show(key: string, call: AdminCall): Promise<void> {
   const timer = await runQuery((options) => call.client.timers.get(key, options), call);
   if (timer !== undefined) return printFields(call, timer);
-  const message = `No pending timer has the key ${showValue(key)}. If it failed, see "octopii jobs list --state failed".`;
-  throw new CliError("OCTOPII_CLI_FAILED", message);
+  throw failedError(
+    `No pending timer has the key ${showValue(key)}. If it failed, see "octopii jobs list --state failed".`,
+  );
 }

@@ -1,5 +1,5 @@
-import { identifyForCluster, readCertificate, withCertificateReload } from "@octopii/certificates";
-import { getErrorMessage, hasTransportCode } from "@octopii/common";
+import { readCertificate } from "@octopii/certificates";
+import { getErrorMessage, hasTransportCode, integer } from "@octopii/common";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { readCredentials } from "../config/certificate-config.js";
 import {
@@ -12,7 +12,7 @@ import {
 import type { ConfigFile } from "../config/config-file.js";
 import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.js";
 import type { TransportChoice } from "../config/select-transport.js";
-import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
+import { createClusterTransport, readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
 
 /**
@@ -45,11 +45,7 @@ export async function openTransport(
     file.problems.push('certificate must be a node certificate (see "octopii certs issue --node")');
   }
   file.check();
-  const created = await createConfiguredTransport(transport, {
-    credentials,
-    identify: identifyForCluster({ cluster }),
-  });
-  return withCertificateReload(created, { certificates, credentials });
+  return createClusterTransport({ ...transport, cluster, credentials, certificates });
 }
 
 async function openWithSecret(
@@ -59,7 +55,7 @@ async function openWithSecret(
 ): Promise<Transport> {
   const transport = await readTransportConfig(file, override);
   const nodeId = file.get("id") as number;
-  if (mustListen && !(Number.isSafeInteger(nodeId) && nodeId > 0))
+  if (mustListen && !integer(1).accepts(nodeId))
     file.problems.push(
       "id must be a positive integer, because a receiver needs a node certificate",
     );
@@ -67,8 +63,7 @@ async function openWithSecret(
   const credentials = await (mustListen
     ? secret.issueNodeCredentials({ nodeId })
     : issueAdminCredentials(secret));
-  const identify = identifyForCluster({ cluster: secret.cluster });
-  return createConfiguredTransport(transport, { credentials, identify });
+  return createClusterTransport({ ...transport, cluster: secret.cluster, credentials });
 }
 
 /**
@@ -84,19 +79,15 @@ export async function connectTo(
   try {
     return await transport.connect(address, { signal });
   } catch (error) {
-    signal.throwIfAborted();
-    if (!isUnreachable(error)) throw error;
+    // These codes suggest that nothing is listening at the address with this transport.
+    const isUnreachable = hasTransportCode(
+      error,
+      "OCTOPII_TRANSPORT_CONNECT_REFUSED",
+      "OCTOPII_TRANSPORT_UNREACHABLE",
+      "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
+    );
+    if (!isUnreachable) throw error;
     const message = `Cannot connect to ${address}. Check that a node or "octopii receive" is listening there with the same transport. Cause: ${getErrorMessage(error)}`;
     throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause: error });
   }
-}
-
-/** Whether the error suggests that nothing is listening at the address with this transport. */
-function isUnreachable(error: unknown): boolean {
-  return hasTransportCode(
-    error,
-    "OCTOPII_TRANSPORT_CONNECT_REFUSED",
-    "OCTOPII_TRANSPORT_UNREACHABLE",
-    "OCTOPII_TRANSPORT_HANDSHAKE_FAILED",
-  );
 }

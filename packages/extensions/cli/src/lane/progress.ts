@@ -1,7 +1,7 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
 import type { Io } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
+import { withInterruption } from "../command/interruption.js";
 import { printNote } from "../terminal/output.js";
 import { csi, escapeText, formatSize } from "../terminal/text.js";
 
@@ -81,17 +81,13 @@ export function formatSummary({
  * Runs a long task that SIGINT or SIGTERM aborts, and clears its progress line afterwards.
  * @param message - The message of the abort reason.
  */
-export async function withProgress<Result>(
+export function withProgress<Result>(
   io: Io,
   message: string,
   run: (progress: ProgressLine, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const progress = new ProgressLine(io);
-  const interruption = new Interruption(message);
-  try {
-    return await run(progress, interruption.signal);
-  } finally {
-    progress.clear();
-    interruption.release();
-  }
+  return withInterruption(message, (signal) => run(progress, signal)).finally(() =>
+    progress.clear(),
+  );
 }

@@ -1,19 +1,27 @@
+import { access, mkdir } from "node:fs/promises";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { formatLogLine, noopLogger, sanitizeText } from "@octopii/common";
+import { formatLogLine, getErrorCode, noopLogger, onAbort, sanitizeText } from "@octopii/common";
 import type { Connection, Logger } from "@octopii/interfaces";
-import { createShippingLane } from "@octopii/shipping-lane";
+import {
+  createShippingLane,
+  type IncomingOffer,
+  type OnProgress,
+  type SaveResult,
+  type SinkFunction,
+} from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
+import { withInterruption } from "../command/interruption.js";
+import { describeFileError } from "../config/config-file.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
-import { CliError, describeError } from "../errors.js";
-import { openTransport } from "../lane/endpoint.js";
-import { type InboxEvent, type InboxOptions, openInbox, pipeFirstOffer } from "../lane/inbox.js";
-import { formatSummary, ProgressLine } from "../lane/progress.js";
-import { withExactStdout } from "../terminal/output.js";
+import { describeError, failedError, inputError } from "../errors.js";
+import { type Output, printResult, withExactStdout } from "../terminal/output.js";
 import { formatSize } from "../terminal/text.js";
-import { toJson } from "./send-command.js";
+import { openTransport } from "./endpoint.js";
+import { formatSummary, ProgressLine } from "./progress.js";
+import { interruptedMessage, toJson } from "./send-command.js";
 
 const help = `
 Accepts files from the cluster's nodes and its admin and read-write clients,
@@ -45,7 +53,11 @@ input.`;
 /** How long to wait for senders to disconnect after the last file has arrived. */
 const disconnectTimeoutMs = 2_000;
 
-interface ReceiveOptions extends InboxOptions {
+interface ReceiveOptions {
+  readonly replace?: boolean;
+  readonly recursive?: boolean;
+  readonly links?: boolean;
+  readonly maxBytes?: number;
   readonly transport?: TransportChoice;
   readonly config: string;
   readonly listen: string;
@@ -90,45 +102,48 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
 }
 
 async function receive(options: ReceiveOptions, io: Io): Promise<void> {
-  const { config, listen, directory, stdout = false, json = false } = options;
+  const { config, listen, directory, stdout, json } = options;
   const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
   const transport = await openTransport(config, options.transport, { mustListen: true });
-  const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);
   const lane = createShippingLane({ logger: createFileWarningLogger(line) });
   const connections = new Set<Promise<unknown>>();
+  const onConnection = (connection: Connection): void => {
+    connections.add(connection.closed);
+    void connection.closed.then(() => connections.delete(connection.closed));
+    lane.serve(connection);
+  };
+  let isStdoutTaken = false;
   let ended = 0;
   let pipeError: unknown = null;
-  let finish: () => void = () => undefined;
-  const over = new Promise<void>((resolve) => {
-    finish = resolve;
-    interruption.signal.addEventListener("abort", () => resolve());
-  });
-  const onEvent = (update: InboxEvent): void => {
-    const { aborted, reason } = interruption.signal;
-    const event = update.event === "failed" && aborted ? { ...update, error: reason } : update;
-    if (stdout && event.event === "failed") pipeError = event.error;
-    else report(event, line, options, io);
-    if (event.event === "received" || pipeError !== null) ended += 1;
-    if (ended >= count) finish();
-  };
-  try {
-    const onOffer = stdout
-      ? pipeFirstOffer(io.stdout, options, onEvent)
-      : await openInbox(directory, options, onEvent);
-    lane.onOffer = (offer) =>
-      offer.peer.role === "read-only"
-        ? offer.reject("a read-only client may not send files. Use a read-write certificate.")
-        : onOffer(offer);
-    const onConnection = (connection: Connection): void => {
-      connections.add(connection.closed);
-      void connection.closed.then(() => connections.delete(connection.closed));
-      lane.serve(connection);
-    };
+  await withInterruption(interruptedMessage, async (signal) => {
+    const over = new Promise<void>((finish) => {
+      onAbort(signal, () => finish());
+      lane.onOffer = async (offer) => {
+        if (offer.peer.role === "read-only")
+          return offer.reject(
+            "a read-only client may not send files. Use a read-write certificate.",
+          );
+        if (offer.entries !== null && !options.recursive)
+          return offer.reject('only "octopii receive --recursive" accepts a directory.');
+        if (isStdoutTaken) return offer.reject("this receiver accepts only one transfer.");
+        isStdoutTaken = stdout === true;
+        try {
+          if (await accept(offer, options, line, io)) ended += 1;
+        } catch (error) {
+          const cause = signal.aborted ? signal.reason : error;
+          if (!stdout) return reportFailure(offer, cause, line, { io, json });
+          pipeError = cause;
+          ended += 1;
+        }
+        if (ended >= count) finish();
+      };
+    });
+    if (!stdout) await makeDirectory(directory);
     const { address } = await transport.listen({ address: listen, onConnection });
     const action = stdout ? "writing to stdout" : `storing files in ${directory}`;
     line.printLine(`Listening on ${address} and ${action}. Press Ctrl-C to stop.`);
-    if (json) io.stdout.write(`${JSON.stringify({ event: "listening", address })}\n`);
+    printResult({ io, json }, { event: "listening", address });
     await over;
     // Wait briefly for the senders to disconnect, so that the last one gets its acknowledgement.
     if (ended >= count)
@@ -137,18 +152,26 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
         pause(disconnectTimeoutMs, null, { ref: false }),
       ]);
     // With `--stdout`, an interruption leaves the output incomplete, so it must not exit with 0.
-    else if (stdout) interruption.signal.throwIfAborted();
+    else if (stdout) signal.throwIfAborted();
     // Wrap the error to exit with 1. Code 2 would blame this command's input for a sender's
     // mistake.
-    if (pipeError !== null) throw new CliError("OCTOPII_CLI_FAILED", describeError(pipeError));
-  } finally {
-    interruption.release();
-    await lane.close();
-    await transport.close();
+    if (pipeError !== null) throw failedError(describeError(pipeError));
+  }).finally(() => lane.close().then(() => transport.close()));
+}
+
+async function makeDirectory(directory: string): Promise<void> {
+  try {
+    await mkdir(directory, { recursive: true });
+    await access(directory);
+  } catch (error) {
+    const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
+    throw inputError(message, { cause: error });
   }
 }
 
-/** Prints the lane's warnings about files. {@link report} describes the transfers that fail. */
+/**
+ * Prints the lane's warnings about files. {@link reportFailure} describes the transfers that fail.
+ */
 function createFileWarningLogger(line: ProgressLine): Logger {
   return {
     ...noopLogger,
@@ -159,33 +182,68 @@ function createFileWarningLogger(line: ProgressLine): Logger {
   };
 }
 
-function report(update: InboxEvent, line: ProgressLine, options: ReceiveOptions, io: Io): void {
-  const { json = false, stdout = false } = options;
-  if (update.event === "progress")
-    return line.update(`${update.name} from ${update.peer}`, update.progress);
-  if (update.event === "failed") {
-    // The message may contain a path that the sender chose.
-    const message = sanitizeText(describeError(update.error), 8_192);
-    line.printLine(`octopii: Failed to receive ${update.name} from ${update.peer}: ${message}`);
-    const { code = null } = update.error as { code?: string };
-    if (json)
-      io.stdout.write(
-        `${JSON.stringify({ event: "failed", name: update.name, peer: update.peer, code })}\n`,
-      );
-    return;
-  }
-  const { result } = update;
-  const { name, path, peer, directory } = result;
+/**
+ * Receives an offer, and prints its progress and result.
+ * @returns False if it is a part of a directory that is not complete yet.
+ */
+async function accept(
+  offer: IncomingOffer,
+  options: ReceiveOptions,
+  line: ProgressLine,
+  io: Io,
+): Promise<boolean> {
+  const { maxBytes, replace = false, recursive = false, links = false, stdout, json } = options;
+  const { peer } = offer;
+  const onProgress: OnProgress = (progress) =>
+    line.update(`${offer.name} from ${peer.name}`, progress);
+  const limits = { ...(maxBytes !== undefined && { maxBytes }), onProgress };
+  // The transfer does not own stdout, so it must neither end nor destroy it.
+  const sink: SinkFunction = async (chunks) => {
+    for await (const chunk of chunks)
+      await new Promise<void>((resolve, reject) => {
+        io.stdout.write(chunk, (error) => (error ? reject(error) : resolve()));
+      });
+  };
+  const result: SaveResult = stdout
+    ? { ...(await offer.pipeTo(sink, limits)), path: "-" }
+    : await offer.saveTo(join(options.directory, offer.name), {
+        ...limits,
+        replace,
+        recursive,
+        links,
+      });
+  const { name, path, directory } = result;
   if (directory !== undefined) {
     const totals = `${formatSize(directory.bytes)}, ${directory.skippedEntries} skipped`;
     line.printLine(`Received ${name}/ from ${peer.name}: ${totals}`);
     const fields = { name, path, ...directory, peer: peer.name, nodeId: peer.nodeId };
-    io.stdout.write(`${json ? JSON.stringify({ event: "received", ...fields }) : `${path}/`}\n`);
-    return;
+    printResult({ io, json }, { event: "received", ...fields }, `${path}/`);
+    return true;
   }
-  line.printLine(`Received ${result.name} from ${result.peer.name}: ${formatSummary(result)}`);
-  if (stdout) return;
-  io.stdout.write(
-    `${json ? JSON.stringify({ event: "received", ...toJson(result) }) : `${result.checksum}  ${result.path}`}\n`,
-  );
+  if (offer.entries !== null) return false;
+  line.printLine(`Received ${name} from ${peer.name}: ${formatSummary(result)}`);
+  if (!stdout)
+    printResult(
+      { io, json },
+      { event: "received", ...toJson(result) },
+      `${result.checksum}  ${path}`,
+    );
+  return true;
+}
+
+function reportFailure(
+  { name, peer }: IncomingOffer,
+  error: unknown,
+  line: ProgressLine,
+  output: Output,
+): void {
+  // The message may contain a path that the sender chose.
+  const message = sanitizeText(describeError(error), 8_192);
+  line.printLine(`octopii: Failed to receive ${name} from ${peer.name}: ${message}`);
+  printResult(output, {
+    event: "failed",
+    name,
+    peer: peer.name,
+    code: getErrorCode(error) ?? null,
+  });
 }

@@ -13,13 +13,14 @@ import {
 import type { Command } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
+import { withInterruption } from "../command/interruption.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { describeFileError } from "../config/config-file.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { describeError, inputError } from "../errors.js";
-import { connectTo, openTransport } from "../lane/endpoint.js";
-import { formatSummary, ProgressLine } from "../lane/progress.js";
+import { printResult } from "../terminal/output.js";
+import { connectTo, openTransport } from "./endpoint.js";
+import { formatSummary, ProgressLine } from "./progress.js";
 
 const help = `
 When the command succeeds, every file is verified and synced to the receiver's
@@ -45,6 +46,8 @@ Examples:
   tar c photos | octopii send - --name photos.tar --to 10.0.0.2:7700
 
 Exit codes: 0 all files were sent; 1 a file was not sent; 2 invalid input.`;
+
+export const interruptedMessage = "Interrupted. Send the file again to resume the transfer.";
 
 interface SendOptions {
   readonly to: string;
@@ -89,11 +92,10 @@ async function send(
   );
   const transport = await openTransport(config, override);
   const lane = createShippingLane({ logger: noopLogger }, { maxBytesPerSecond });
-  const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
-  const { signal } = interruption;
-  // Close the lane instead of cancelling the transfer, so that the receiver keeps the partial file.
-  signal.addEventListener("abort", () => void lane.close());
-  try {
+  const sendAll = async (signal: AbortSignal): Promise<0 | 1> => {
+    // Close the lane instead of cancelling the transfer, so that the receiver keeps the partial
+    // file.
+    signal.addEventListener("abort", () => void lane.close());
     const connection = await connectTo(transport, to, signal);
     const line = new ProgressLine(io);
     let code: 0 | 1 = 0;
@@ -109,30 +111,26 @@ async function send(
           ? lane.sendStream(connection, io.stdin, { name: name ?? "stdin", onProgress })
           : lane.sendFile(connection, file, { ...(name !== undefined && { name }), onProgress }));
         line.printLine(`Sent ${result.name} to ${result.peer.name}: ${formatSummary(result)}`);
-        io.stdout.write(
-          `${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`,
-        );
+        printResult({ io, json }, toJson(result), `${result.checksum}  ${result.name}`);
       } catch (error) {
         // Continue with the next file, so that a rerun gets past files that were already delivered
         // or will always be rejected.
         if (!isLaneError(error) || !isPerFileError(error, files.length)) throw error;
         line.printLine(`octopii: ${file}: ${describeError(error)}`);
-        if (json)
-          io.stdout.write(
-            `${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`,
-          );
+        printResult(
+          { io, json },
+          { event: "failed", name: name ?? basename(file), code: error.code },
+        );
         code = 1;
       }
     }
     return code;
-  } catch (error) {
-    signal.throwIfAborted();
-    throw error;
-  } finally {
-    interruption.release();
-    await lane.close();
-    await transport.close();
-  }
+  };
+  return withInterruption(interruptedMessage, (signal) =>
+    sendAll(signal).catch((error: unknown) => {
+      throw signal.aborted ? signal.reason : error;
+    }),
+  ).finally(() => lane.close().then(() => transport.close()));
 }
 
 const skipReasons: Readonly<Record<string, string>> = {
@@ -159,7 +157,7 @@ async function sendDirectory(
   const { peer } = connection;
   const fields = { name, ...result, peer: peer.name, nodeId: peer.nodeId, durationMs };
   line.printLine(`Sent ${name}/ to ${peer.name}: ${formatSummary(fields)}`);
-  io.stdout.write(`${json ? JSON.stringify(fields) : `${name}/`}\n`);
+  printResult({ io, json }, fields, `${name}/`);
   return result.skipped.length;
 }
 

@@ -8,7 +8,7 @@ import { isObject } from "@octopii/common";
 import type { SchemaCheck, SchemaCheckOptions } from "@octopii/store/admin";
 import { withTemporaryDirectory } from "../data/replace-file.js";
 import { resolveLoaderArguments } from "../dev/app.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 
 /** How long the output of the checking process is read after it has exited. */
 const drainMs = 1_000;
@@ -67,8 +67,7 @@ export function runCheck(
     child.send({ ...target, module, backup, directory }, () => undefined);
     const [code, signalName] = await once(child, "close");
     if (response !== undefined && "result" in response) return response.result;
-    throw new CliError(
-      "OCTOPII_CLI_FAILED",
+    throw failedError(
       response?.error ??
         `The process that loads ${module} ended with ${signalName ?? `exit code ${code}`}. If it ran out of memory, install @octopii/store-lmdb in the project.`,
     );

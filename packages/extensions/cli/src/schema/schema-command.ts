@@ -1,14 +1,14 @@
 import type { SchemaCheck } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../client/cluster-command.js";
-import { integerParser, parsePath } from "../command/argument-parsers.js";
+import { integerParser, parsePath, parseSeconds } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
 import { showValue } from "../data/json.js";
 import { describeError, inputError } from "../errors.js";
 import { withProgress } from "../lane/progress.js";
-import { acceptFindings, formatCheck } from "../schema/format-check.js";
-import { runCheck } from "../schema/run-check.js";
 import { escapeText } from "../terminal/text.js";
+import { acceptFindings, formatCheck } from "./format-check.js";
+import { runCheck } from "./run-check.js";
 
 const help = `
 Migrates a temporary copy of the data, and lists what the deploy would do to its
@@ -39,7 +39,7 @@ export function addSchemaCommand(program: Command, context: CommandContext): voi
     .option("--export <name>", "the export to check, if there are several")
     .option("--backup <file>", "compare with a backup instead of a cluster", parsePath)
     .option("--accept <names...>", "exit with 0 despite the findings with these names")
-    .option("--max-migration <seconds>", "a longer one is harm", integerParser(1, 86_400), 600)
+    .option("--max-migration <seconds>", "a longer one is harm", parseSeconds, 600)
     .option("--max-entry-bytes <bytes>", "if the nodes set maxEntryBytes", integerParser(1_024))
     .addHelpText("after", help);
   check.action(async (module: string, { accept = [], json }: CheckFlags) => {

@@ -1,12 +1,13 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
-import { findNewestStatus, type NodeRow } from "./status-table.js";
+import {
+  findNewestStatus,
+  isStalled,
+  listNewestMembers,
+  listStatuses,
+  type NodeRow,
+} from "./status-table.js";
 
 type Responses = readonly Pick<NodeRow, "status" | "isLagging">[];
-
-const listStatuses = (rows: Responses): NodeStatus[] => rows.flatMap(({ status }) => status ?? []);
-
-const isStalled = ({ alarms }: NodeStatus): boolean =>
-  alarms.some(({ type }) => type === "stalled");
 
 /** Lists the nodes that claim to lead. A node that responded at several addresses appears once. */
 export function listLeaders(rows: Responses): NodeStatus[] {
@@ -85,7 +86,7 @@ export function findConfirmedLeader(rows: Responses): NodeStatus | undefined {
  * reports no files while another does has yet to learn of them.
  */
 export function findMembersLackingFiles(rows: Responses): NodeStatus[] {
-  const ids = findNewestStatus(rows)?.members.map(({ id }) => id) ?? [];
+  const ids = listNewestMembers(rows).map(({ id }) => id);
   const members = listStatuses(rows).filter(({ id }) => ids.includes(id));
   if (members.every(({ files }) => files === undefined)) return [];
   return members.filter(({ files }) => !files?.isComplete || files.lostCount > 0);

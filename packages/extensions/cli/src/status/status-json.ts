@@ -1,12 +1,5 @@
-import type { NodeStatus } from "@octopii/core";
-import {
-  findLeader,
-  findMembership,
-  getAddress,
-  getLag,
-  getLeaderCommitIndex,
-  type NodeRow,
-} from "./status-table.js";
+import type { MemberStatus, NodeStatus } from "@octopii/core";
+import { findLeader, findMembership, getAddress, getLag, type NodeRow } from "./status-table.js";
 
 /** One node in the `--json` output. Unknown values are null. */
 export interface NodeJson {
@@ -16,7 +9,7 @@ export interface NodeJson {
   readonly pid: number | null;
   readonly role: NodeStatus["role"] | null;
   /** Whether the node votes, according to the leader or else the most advanced node. */
-  readonly membership: NodeStatus["members"][number]["membership"] | null;
+  readonly membership: MemberStatus["membership"] | null;
   readonly term: number | null;
   readonly commitIndex: number | null;
   readonly appliedIndex: number | null;
@@ -54,13 +47,13 @@ export interface NodeJson {
   readonly unreachable: readonly UnreachableMember[];
 }
 
-type PendingVote = NodeStatus["members"][number]["pendingVote"];
+type PendingVote = MemberStatus["pendingVote"];
 
 export function findPendingVote(row: NodeRow, rows: readonly NodeRow[]): PendingVote {
   return findLeader(rows)?.status?.members.find(({ id }) => id === row.id)?.pendingVote;
 }
 
-type UnreachableMember = Pick<NodeStatus["members"][number], "id" | "address" | "connectionError">;
+type UnreachableMember = Pick<MemberStatus, "id" | "address" | "connectionError">;
 
 export function findUnreachable({ status }: NodeRow): UnreachableMember[] {
   return (status?.members ?? [])
@@ -76,8 +69,6 @@ export interface ClusterJson {
 }
 
 export function toStatusJson(cluster: string, rows: readonly NodeRow[]): ClusterJson {
-  const commit = getLeaderCommitIndex(rows);
-
   return {
     cluster,
     leader: findLeader(rows)?.id ?? null,
@@ -91,7 +82,7 @@ export function toStatusJson(cluster: string, rows: readonly NodeRow[]): Cluster
       term: row.status?.term ?? null,
       commitIndex: row.status?.commitIndex ?? null,
       appliedIndex: row.status?.appliedIndex ?? null,
-      lag: getLag(row, commit),
+      lag: getLag(row, rows),
       version: row.status?.version ?? null,
       release: row.status?.release ?? null,
       stateVersion: row.status?.stateVersion ?? null,

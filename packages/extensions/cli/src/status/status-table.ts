@@ -16,6 +16,8 @@ export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
   readonly isLagging?: boolean;
   /** Why this client could not query the node. */
   readonly error?: string | null;
+  /** The error that `error` describes. */
+  readonly cause?: unknown;
 };
 
 interface Cell {
@@ -37,7 +39,7 @@ interface Column {
 const nothing: Cell = { text: "-", tone: "quiet" };
 
 const columns: readonly Column[] = [
-  { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id ?? undefined) },
+  { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id) },
   { title: "role", rank: 0, cell: roleCell },
   { title: "term", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.term) },
   {
@@ -54,7 +56,7 @@ const columns: readonly Column[] = [
   },
   { title: "lag", numeric: true, rank: 0, cell: lagCell },
   { title: "address", rank: 1, cell: (row) => ({ text: getAddress(row) }) },
-  { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid ?? undefined) },
+  { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid) },
   { title: "state", rank: 0, cell: stateCell },
 ];
 
@@ -95,36 +97,40 @@ export function findLeader<Row extends Pick<NodeRow, "status">>(
   return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
 }
 
+export const listStatuses = (rows: readonly Pick<NodeRow, "status">[]): NodeStatus[] =>
+  rows.flatMap(({ status }) => status ?? []);
+
 /** Returns the status of the newest leader, or else of the node with the highest applied index. */
 export function findNewestStatus(rows: readonly Pick<NodeRow, "status">[]): NodeStatus | undefined {
-  const statuses = rows.flatMap(({ status }) => status ?? []);
-  const [furthest] = statuses.sort((a, b) => b.appliedIndex - a.appliedIndex);
+  const [furthest] = listStatuses(rows).sort((a, b) => b.appliedIndex - a.appliedIndex);
   return findLeader(rows)?.status ?? furthest;
 }
+
+export const listNewestMembers = (
+  rows: readonly Pick<NodeRow, "status">[],
+): readonly MemberStatus[] => findNewestStatus(rows)?.members ?? [];
+
+export const isStalled = ({ alarms }: NodeStatus): boolean =>
+  alarms.some(({ type }) => type === "stalled");
 
 type Membership = MemberStatus["membership"];
 
 /** Returns a node's membership in the newest configuration, or null if it is not listed there. */
 export function findMembership(row: NodeRow, rows: readonly NodeRow[]): Membership | null {
-  return findNewestStatus(rows)?.members.find(({ id }) => id === row.id)?.membership ?? null;
+  return listNewestMembers(rows).find(({ id }) => id === row.id)?.membership ?? null;
 }
 
 /** Lists the members of one kind in the newest configuration, including those that have no row. */
 export function listMemberIds(rows: readonly NodeRow[], membership: Membership): number[] {
-  const members = findNewestStatus(rows)?.members ?? [];
-  return members.filter((member) => member.membership === membership).map(({ id }) => id);
-}
-
-/** Returns the commit index of the leader, or null if there is no leader. */
-export function getLeaderCommitIndex(rows: readonly NodeRow[]): number | null {
-  return findLeader(rows)?.status?.commitIndex ?? null;
+  return listNewestMembers(rows)
+    .filter((member) => member.membership === membership)
+    .map(({ id }) => id);
 }
 
 /** Returns how many committed entries a node has not applied, or null if that is unknown. */
-export function getLag({ status }: NodeRow, leaderCommit: number | null): number | null {
-  return status === null || leaderCommit === null
-    ? null
-    : Math.max(0, leaderCommit - status.appliedIndex);
+export function getLag({ status }: NodeRow, rows: readonly NodeRow[]): number | null {
+  const leader = findLeader(rows)?.status;
+  return status && leader ? Math.max(0, leader.commitIndex - status.appliedIndex) : null;
 }
 
 function layOut(
@@ -143,8 +149,8 @@ function layOut(
   return lines.map((line) => ` ${line}`);
 }
 
-function numberCell(value: number | undefined): Cell {
-  return value === undefined ? nothing : { text: String(value) };
+function numberCell(value: number | null | undefined): Cell {
+  return typeof value === "number" ? { text: String(value) } : nothing;
 }
 
 function roleCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
@@ -159,16 +165,14 @@ function roleCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
 }
 
 function lagCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
-  const lag = getLag(row, getLeaderCommitIndex(rows));
-  if (lag === null) return nothing;
-  return lag === 0 ? { text: "0" } : { text: String(lag), tone: "warning" };
+  const lag = getLag(row, rows);
+  return lag ? { text: String(lag), tone: "warning" } : numberCell(lag);
 }
 
 function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
   if (status?.isRecovering) return { text: "recovering", tone: "bad" };
-  if (status?.alarms.some(({ type }) => type === "stalled"))
-    return { text: "stalled", tone: "bad" };
+  if (status && isStalled(status)) return { text: "stalled", tone: "bad" };
   if (status?.files?.isComplete === false) return { text: "lacks files", tone: "bad" };
   if (status?.alarms.length) return { text: "alarm", tone: "bad" };
   if (state === "up")

@@ -4,7 +4,7 @@ import { createInterface, type Interface, type ReadLineOptions } from "node:read
 import { Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import type { Io } from "../command/command.js";
-import { CliError } from "../errors.js";
+import { failedError } from "../errors.js";
 import { escapeText, revealControls } from "./text.js";
 
 const stdoutDescriptor = 1;
@@ -98,8 +98,7 @@ export async function withExactStdout(
     if (warnings !== "") stream.write(warnings);
   }
   if (warnings === "") return;
-  throw new CliError(
-    "OCTOPII_CLI_FAILED",
+  throw failedError(
     "The output is unusable, because it contains the warnings above: stderr goes to the same place as stdout, as with 2>&1 or nohup. Redirect stderr elsewhere, or name a file.",
   );
 }
@@ -129,6 +128,20 @@ export interface Output {
 export function printResult({ io, json }: Output, result: unknown, text?: string): void {
   const line = json ? JSON.stringify(result) : text;
   if (line !== undefined) io.stdout.write(`${line}\n`);
+}
+
+/**
+ * Like {@link printResult}, for a command that has written `file`. If that is "-", the result goes
+ * to stderr.
+ * @param action - Starts a sentence that ends with the file's name.
+ */
+export function printSummary(
+  { io, json, file }: Output & { readonly file: string },
+  result: object,
+  action: string,
+): void {
+  const [output, name] = file === "-" ? [io.stderr, "stdout"] : [io.stdout, file];
+  printNote(output, `${json ? JSON.stringify(result) : `${action} to ${name}.`}\n`);
 }
 
 /** Creates a line editor. Its output is not escaped, because it moves the cursor by itself. */

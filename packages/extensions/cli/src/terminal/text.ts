@@ -57,12 +57,7 @@ export function measureWidth(text: string): number {
  */
 export function truncate(text: string, columns: number): string {
   if (measureWidth(text) <= columns) return text;
-  let kept = "";
-  for (const character of text) {
-    if (measureWidth(kept) + measureWidth(character) > columns - 1) break;
-    kept += character;
-  }
-  return columns > 0 ? `${kept}…` : "";
+  return columns > 0 ? `${text.slice(0, measureFittingPrefix(text, columns - 1, -1))}…` : "";
 }
 
 /**

@@ -16,7 +16,7 @@ import { parsePath } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
 import { describeError } from "../errors.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
-import { isBrokenPipe } from "../terminal/output.js";
+import { isBrokenPipe, type Output, printResult } from "../terminal/output.js";
 
 const help = `
 Examples:
@@ -39,12 +39,10 @@ a log that is in use.`;
 /** Progress is printed each time this many more bytes have been read. */
 const progressBytes = 256 * 1024 * 1024;
 
-interface Call {
+interface Call extends Output {
   readonly directory: string;
-  readonly json: boolean;
-  readonly dryRun: boolean;
-  readonly acceptLoss: boolean;
-  readonly io: Io;
+  readonly dryRun?: boolean;
+  readonly acceptLoss?: boolean;
 }
 
 const subcommands = [
@@ -63,7 +61,6 @@ export function addWalCommand(program: Command, context: CommandContext): void {
   const wal = program
     .command("wal")
     .description("Inspect and repair a write-ahead log")
-    .enablePositionalOptions(false)
     .option("--json", "print JSON; for dump, one object per line")
     .addHelpText("after", help);
   for (const { name, description, action } of subcommands) {
@@ -76,15 +73,9 @@ export function addWalCommand(program: Command, context: CommandContext): void {
     command
       .description(description)
       .argument("<dir>", "directory of the log", parsePath)
-      .action(async (directory: string, { dryRun = false, acceptLoss = false }: Partial<Call>) => {
+      .action(async (directory: string) => {
         try {
-          context.exitCode = await action({
-            directory,
-            json: wal.opts().json === true,
-            dryRun,
-            acceptLoss,
-            io,
-          });
+          context.exitCode = await action({ ...command.optsWithGlobals(), directory, io });
         } catch (error) {
           // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
           // corruption, so they report it with 1.
@@ -100,7 +91,7 @@ async function info({ directory, json, io }: Call): Promise<number> {
   const log = await inspectWalrus(directory);
   if (log === null) return reportMissingLog(directory, io);
   if (json) {
-    io.stdout.write(`${JSON.stringify(log)}\n`);
+    printResult({ io, json }, log);
     return 0;
   }
   const { logId, clean, tornBytes, bytes, liveBytes, segments, topics, formatVersion } = log;
@@ -161,7 +152,7 @@ async function waitForDrain({ stdout }: Io, output: AbortController): Promise<vo
     );
 }
 
-function formatRecord(record: DumpedRecord, json: boolean): string {
+function formatRecord(record: DumpedRecord, json = false): string {
   if (json) return `${JSON.stringify(record)}\n`;
   const { segment, offset, type, topic, index, bytes, cursor, next } = record;
   const rest = cursor === undefined ? `${bytes} bytes` : JSON.stringify(cursor);
@@ -174,11 +165,8 @@ async function verify({ directory, json, io }: Call): Promise<number> {
   if (report.logId === null && report.problem === null) return reportMissingLog(directory, io);
   const { problem, ...rest } = report;
   if (json) {
-    const details =
-      problem === null
-        ? null
-        : { code: problem.code, message: problem.message, ...problem.details };
-    io.stdout.write(`${JSON.stringify({ ...rest, problem: details })}\n`);
+    const details = problem && { code: problem.code, message: problem.message, ...problem.details };
+    printResult({ io, json }, { ...rest, problem: details });
   } else if (problem === null) {
     const { segments, bytes, frames, records, tornBytes } = report;
     const tail = tornBytes > 0 ? `; the next open truncates a torn tail of ${tornBytes} bytes` : "";
@@ -193,7 +181,13 @@ async function verify({ directory, json, io }: Call): Promise<number> {
   return report.valid ? 0 : 1;
 }
 
-async function repair({ directory, json, dryRun, acceptLoss, io }: Call): Promise<number> {
+async function repair({
+  directory,
+  json,
+  dryRun = false,
+  acceptLoss = false,
+  io,
+}: Call): Promise<number> {
   validateDirectoryOwner(directory);
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const report = await repairWalrus(directory, {
@@ -202,7 +196,7 @@ async function repair({ directory, json, dryRun, acceptLoss, io }: Call): Promis
     onProgress: createProgressPrinter(io),
   });
   if (json) {
-    io.stdout.write(`${JSON.stringify(report)}\n`);
+    printResult({ io, json }, report);
     return 0;
   }
   const accepts = acceptLoss && !dryRun;
