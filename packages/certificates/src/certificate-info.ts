@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole, NodeId } from "@octopii/interfaces";
 import { unreadableError } from "./errors.js";
+import { parseValidity } from "./io/issue.js";
 import { type CertificateSubject, isName, parseSubject } from "./names.js";
 
 /** The parsed fields of a certificate. */
@@ -94,8 +95,8 @@ function describe(certificate: X509Certificate): CertificateInfo {
     // An empty subject is undefined.
     subject: (certificate.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",
     issuer: certificate.issuer.replaceAll("\n", ", "),
-    notBeforeMs: Date.parse(certificate.validFrom),
-    notAfterMs: Date.parse(certificate.validTo),
+    notBeforeMs: parseValidity(certificate.validFrom),
+    notAfterMs: parseValidity(certificate.validTo),
     fingerprint: certificate.fingerprint256,
     dnsNames: parseAlternativeNames(certificate.subjectAltName, "DNS:"),
     uris,

@@ -54,13 +54,17 @@ async function serve(config: ClientConfig, address: string | undefined, io: Io):
   const client = await connect(config);
   const admin = await connectAdminClient(config);
   const cluster = createDashboardHandler(createPoll(client, config.addresses));
-  await runUntilInterrupted((signal) =>
-    closeAfter(serveDataDashboard(admin, cluster, address), async ({ url }) => {
-      io.stdout.write(`The dashboard is at ${url}\n`);
-      io.stderr.write(`${await describeAccess(admin, signal)} Ctrl-C stops the dashboard.\n`);
-      if (!signal.aborted) await once(signal, "abort");
-    }),
-  ).finally(() => Promise.all([client.close(), admin.close()]));
+  try {
+    await runUntilInterrupted((signal) =>
+      closeAfter(serveDataDashboard(admin, cluster, address), async ({ url }) => {
+        io.stdout.write(`The dashboard is at ${url}\n`);
+        io.stderr.write(`${await describeAccess(admin, signal)} Ctrl-C stops the dashboard.\n`);
+        if (!signal.aborted) await once(signal, "abort");
+      }),
+    );
+  } finally {
+    await Promise.all([client.close(), admin.close()]);
+  }
 }
 
 /**

@@ -116,7 +116,7 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   let isStdoutTaken = false;
   let ended = 0;
   let pipeError: unknown = null;
-  await withInterruption(interruptedMessage, async (signal) => {
+  const serve = async (signal: AbortSignal): Promise<void> => {
     const over = new Promise<void>((finish) => {
       onAbort(signal, () => finish());
       lane.onOffer = async (offer) => {
@@ -156,7 +156,13 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
     // Wrap the error to exit with 1. Code 2 would blame this command's input for a sender's
     // mistake.
     if (pipeError !== null) throw failedError(describeError(pipeError));
-  }).finally(() => lane.close().then(() => transport.close()));
+  };
+  try {
+    await withInterruption(interruptedMessage, serve);
+  } finally {
+    await lane.close();
+    await transport.close();
+  }
 }
 
 async function makeDirectory(directory: string): Promise<void> {

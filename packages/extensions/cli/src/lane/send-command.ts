@@ -126,11 +126,16 @@ async function send(
     }
     return code;
   };
-  return withInterruption(interruptedMessage, (signal) =>
-    sendAll(signal).catch((error: unknown) => {
-      throw signal.aborted ? signal.reason : error;
-    }),
-  ).finally(() => lane.close().then(() => transport.close()));
+  try {
+    return await withInterruption(interruptedMessage, (signal) =>
+      sendAll(signal).catch((error: unknown) => {
+        throw signal.aborted ? signal.reason : error;
+      }),
+    );
+  } finally {
+    await lane.close();
+    await transport.close();
+  }
 }
 
 const skipReasons: Readonly<Record<string, string>> = {
