@@ -65,6 +65,7 @@ export {
   type Worker,
 } from "./definition/jobs.js";
 export type { LiveOptions, LiveResult } from "./definition/live.js";
+export type { OpenedStore } from "./definition/opened-store.js";
 export {
   type Callers,
   type CallOptions,
@@ -86,8 +87,8 @@ export type { Tracing } from "./definition/tracing.js";
 export type { Change, Watch, WatchProgress } from "./definition/watch.js";
 export { createStoreNode } from "./node/create-store-node.js";
 export { openStore } from "./node/open/io/open-store.js";
-export type { OpenedStore } from "./node/open/io/shared-store.js";
 export { restoreNode } from "./node/restore-node.js";
 export { type StartOptions, startNode } from "./node/start-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";
-export { type ConnectOptions, connect } from "./remote/client/connect.js";
+export { connect } from "./remote/client/connect.js";
+export type { ConnectOptions } from "./remote/client/connect-options.js";

@@ -1,5 +1,5 @@
 import type { EngineReader } from "../data/engine/engine.js";
-import type { Link } from "../remote/client/connect.js";
+import type { Link } from "../remote/client/link.js";
 import type { Monitor } from "../remote/rpc/monitor.js";
 
 /**

@@ -18,7 +18,7 @@ import {
 import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
 import type { LongPolls } from "../features/jobs/long-polls.js";
-import type { Link } from "../remote/client/connect.js";
+import type { Link } from "../remote/client/link.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import { type BatchRequest, handlerStatsMethod } from "../remote/rpc/protocol.js";
 import { forwardLiveQueries, serveFeed } from "../remote/rpc/serve-feed.js";

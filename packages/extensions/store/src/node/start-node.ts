@@ -14,7 +14,7 @@ import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
-import type { CertificateOptions } from "../remote/client/connect.js";
+import type { CertificateOptions } from "../remote/client/connect-options.js";
 import { checkNodeArguments } from "./check-arguments.js";
 import { createStoreNode } from "./create-store-node.js";
 import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";

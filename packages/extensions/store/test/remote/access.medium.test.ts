@@ -5,7 +5,7 @@ import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-
 import { beforeAll, beforeEach, describe, expect, expectTypeOf, it } from "vitest";
 import { connectAdmin } from "../../src/admin.js";
 import { defineModule, defineStore, table } from "../../src/index.js";
-import { openConnection } from "../../src/remote/client/connect.js";
+import { openConnection } from "../../src/remote/client/link.js";
 
 const other = defineModule({ commands: { foreign: { access: "internal", run: () => "foreign" } } });
 const app = defineStore({

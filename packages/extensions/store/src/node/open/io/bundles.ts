@@ -1,6 +1,7 @@
 import { createCallers } from "../../../definition/callers.js";
+import type { OpenedStore } from "../../../definition/opened-store.js";
 import type { Application } from "./candidate.js";
-import type { OpenedStore, SharedStore } from "./shared-store.js";
+import type { SharedStore } from "./shared-store.js";
 
 /** The code that one bundle has loaded last. */
 interface Bundle {
