@@ -40,8 +40,8 @@ describe("/livez and /readyz", () => {
   it("report a follower that lacks entries, although it has applied its own log", async () => {
     const { start } = createHosts();
     const [leader, follower] = await start();
-    const status = leader.node.status();
-    const ahead = vi.spyOn(leader.node, "status").mockReturnValue({ ...status, commitIndex: 99 });
+    const status = { ...leader.node.status(), commitIndex: 99 };
+    const ahead = vi.spyOn(follower.node, "memberStatus").mockResolvedValue(status);
     expect(await follower.get("/readyz")).toMatch(/^503 lagging: .* entry 99 more than 1000 ms/);
     ahead.mockRestore();
     expect(await follower.get("/readyz")).toBe("200 ok\n");
