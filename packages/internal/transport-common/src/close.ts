@@ -47,21 +47,3 @@ export function truncateReason(reason: string): string {
   // `encodeInto` writes only whole characters.
   return reason.slice(0, new TextEncoder().encodeInto(reason, new Uint8Array(maxReasonBytes)).read);
 }
-
-/** Closes that either transport can initiate. */
-export const closes: Readonly<
-  Record<"transportClosed" | "dialAborted" | "idleTimeout" | "handshakeTimeout", ConnectionClose>
-> = {
-  transportClosed: {
-    by: "local",
-    code: transportCodes.transportClosed,
-    reason: "transport closed",
-  },
-  dialAborted: { by: "local", code: transportCodes.transportClosed, reason: "dial aborted" },
-  idleTimeout: { by: "timeout", code: transportCodes.idleTimeout, reason: "idle timeout" },
-  handshakeTimeout: {
-    by: "timeout",
-    code: transportCodes.idleTimeout,
-    reason: "handshake timeout",
-  },
-};
