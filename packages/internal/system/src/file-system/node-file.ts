@@ -79,7 +79,8 @@ export interface FileCalls {
   fstat(fd: number, options: { bigint: true }, done: Done<BigIntStats>): void;
 }
 
-const poolCalls: FileCalls = {
+/** A program may replace functions of `node:fs` after this import, so each file looks them up. */
+const getPoolCalls = (): FileCalls => ({
   open,
   write,
   writev,
@@ -91,13 +92,13 @@ const poolCalls: FileCalls = {
   fchmod,
   futimes,
   fstat,
-};
+});
 
 /** Implements `FileSystem.open()`. */
 export async function openNodeFile(
   path: string,
   options: OpenOptions,
-  calls: FileCalls = poolCalls,
+  calls: FileCalls = getPoolCalls(),
 ): Promise<File> {
   const durable = options.durableWrites === true && options.mode !== "read";
   const flags = accessFlags[options.mode] | (durable ? durableFlags : 0);
