@@ -168,8 +168,10 @@ const timeouts = {
   },
 } as const;
 
-/** @param stage - the stage that the call was waiting for. */
-/** @param cause - The failure of the first snapshot, if the call was waiting for that. */
+/**
+ * @param stage - the stage that the call was waiting for.
+ * @param cause - the failure of the first snapshot, if the call was waiting for that.
+ */
 export function timeoutError(stage: keyof typeof timeouts, cause?: unknown): RaftError {
   const { outcome, message } = timeouts[stage];
   const reason =
