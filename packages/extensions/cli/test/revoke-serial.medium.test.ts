@@ -1,4 +1,5 @@
 import { writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { createAuthority, issueClientCertificate, readCertificate } from "@octopii/certificates";
 import { expect, it } from "vitest";
 import { octopii } from "./support/in-process.js";
@@ -26,6 +27,7 @@ it("revokes a serial number only if its checksum or a log confirms it", async ()
     [foreign],
     ...[foreign.slice(2), foreign.slice(0, -2), foreign.replace("5F", "5E")].map(listed),
     ...["1a:2b", "2b:3c"].map(listed),
+    ...[`${log}.absent`, dirname(log)].map((path) => [foreign, "--listed-in", path]),
   ])
     expect(await octopii("certs", "revoke", "--serial", ...args), args.join(" ")).toMatchObject({
       code: 2,

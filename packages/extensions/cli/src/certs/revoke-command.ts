@@ -7,6 +7,7 @@ import { addClusterOptions, withCluster } from "../client/cluster-command.js";
 import { runChange, runRead } from "../client/requests.js";
 import { parsePath } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
+import { describeFileError } from "../config/config-file.js";
 import { inputError } from "../errors.js";
 import { readIfExists } from "../files/files.js";
 import { printResult } from "../terminal/output.js";
@@ -110,6 +111,11 @@ async function validateSerialNumber(text: string, log: string | undefined): Prom
     `(?<![\\w-]|\\b[0-9a-f]{2}:)${digits.replace(/\w\w\B/g, "$&:?")}(?!:?\\w)`,
     "i",
   );
-  for await (const line of createInterface(createReadStream(log))) if (pattern.test(line)) return;
+  try {
+    for await (const line of createInterface(createReadStream(log))) if (pattern.test(line)) return;
+  } catch (cause) {
+    const message = `Cannot read the log, so nothing was revoked: ${describeFileError(cause, log)}. Correct --listed-in.`;
+    throw inputError(message, { cause });
+  }
   throw inputError(`${log} does not list ${text}, so nothing was revoked. Correct the number.`);
 }
