@@ -11,7 +11,7 @@ import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
 import { writeAndDrain } from "../terminal/output.js";
 
-/** The signals that end the process by default, except those that `Interruption` handles. */
+/** The signals that end the process by default, except those that `withInterruption` handles. */
 const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;
 const temporaryPaths = new Set<string>();
 

@@ -1,3 +1,8 @@
+/**
+ * Connects a store to OpenTelemetry. Requires `@opentelemetry/api`.
+ *
+ * @packageDocumentation
+ */
 import {
   type Context,
   context,
