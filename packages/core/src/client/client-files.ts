@@ -1,8 +1,10 @@
+import { linkSignals, quoteStart } from "@octopii/common";
 import type { CallTarget } from "@octopii/rpc";
 import type { ChannelCallOptions } from "@octopii/rpc/channel";
 import { createFiles } from "../protocol/create-files.js";
 import {
   fileCallMethod,
+  type OpenRequest,
   openFileMethod,
   type PutRequest,
   putFileMethod,
@@ -11,6 +13,7 @@ import {
 import { maxCallTimeoutMs, withOutcome } from "../protocol/retry.js";
 import { CoreError } from "../types/errors.js";
 import type { Files } from "../types/files.js";
+import type { ClientContext } from "./client-context.js";
 
 /**
  * Sends each call to one node, which runs it. The channel repeats a put or a delete only if it is
@@ -18,8 +21,32 @@ import type { Files } from "../types/files.js";
  */
 export function createClientFiles(
   channel: CallTarget<ChannelCallOptions>,
-  requestTimeoutMs: number,
+  { requestTimeoutMs, scheduler }: ClientContext,
 ): Files {
+  const open = (request: OpenRequest, signal: AbortSignal) =>
+    channel.stream(openFileMethod, [{ timeoutMs: requestTimeoutMs, ...request }], {
+      idempotent: true,
+      signal,
+    });
+  /** A deadline of the stream would also limit the transfer, so a timer limits only its start. */
+  async function* openWithin(timeoutMs: number, request: OpenRequest, signal: AbortSignal) {
+    const stop = new AbortController();
+    const unlink = linkSignals(stop, signal);
+    const timer = scheduler.setTimer(timeoutMs, () => stop.abort());
+    try {
+      for await (const message of open(request, stop.signal)) {
+        timer.cancel();
+        yield message;
+      }
+    } catch (error) {
+      if (signal.aborted || !stop.signal.aborted) throw error;
+      const message = `No member delivered the file ${quoteStart(request.name)} in time. Retry, or raise timeoutMs.`;
+      throw new CoreError("OCTOPII_TIMEOUT", message);
+    } finally {
+      timer.cancel();
+      unlink();
+    }
+  }
   return createFiles({
     call: ({ timeoutMs = requestTimeoutMs, ...call }, signal) =>
       channel.call(fileCallMethod, call, {
@@ -27,11 +54,12 @@ export function createClientFiles(
         idempotent: call.type !== "delete",
         ...(signal && { signal }),
       }),
-    open: (request, signal) =>
-      channel.stream(openFileMethod, [{ timeoutMs: requestTimeoutMs, ...request }], {
-        idempotent: true,
-        signal,
-      }),
+    open(request, signal) {
+      const { id, timeoutMs = requestTimeoutMs } = request;
+      // The channel gives up on an outage after `requestTimeoutMs`, and its error has the cause.
+      const needsTimer = id === undefined && timeoutMs < requestTimeoutMs;
+      return needsTimer ? openWithin(timeoutMs, request, signal) : open(request, signal);
+    },
     async put(name, source, { signal, onProgress, replace, timeoutMs = requestTimeoutMs }) {
       const request = { name, replace, timeoutMs, wantsProgress: onProgress !== undefined };
       const read: SourceState = { errors: [], isUnfinished: !ArrayBuffer.isView(source) };

@@ -347,3 +347,29 @@ it("opens past a paused member, and ends at its deadline if all are paused", asy
   await world.runFor(250);
   expect(outcome).toMatchObject({ message: expect.stringContaining("No member delivered") });
 });
+
+it("opens from a member that needs more than half of timeoutMs", async () => {
+  const { run, leader, follower, nodes, world, getProcess, settle, listCopies } =
+    await startFiles();
+  const { id, files } = follower();
+  await run(leader().files.put("f", large));
+  await settle();
+  const start = mib + mib / 2;
+  getProcess(id).disk.flipByte(listCopies(id)[0] as string, start, 1);
+  for (const other of nodes.filter((node) => node.id !== id))
+    world.network.configureLink(`n${other.id}`, `n${id}`, { minDelayMs: 240 });
+  const options = { consistency: "stale", timeoutMs: 400, start, end: start + 9 } as const;
+  expect(await run(readAll(files, "f", options))).toEqual(large.subarray(start, start + 10));
+});
+
+it("ends a client's open at its deadline if its node is paused", async () => {
+  const { run, node, connect, world, getProcess } = await startFiles();
+  await run(node(1).files.put("f", small));
+  const { files } = connect("admin");
+  await run(files.stat("f"));
+  for (const id of [1, 2, 3]) getProcess(id).pause();
+  let outcome: unknown;
+  files.open("f", { timeoutMs: 200 }).catch((error) => (outcome = error));
+  await world.runFor(250);
+  expect(outcome).toMatchObject({ code: "OCTOPII_TIMEOUT" });
+});

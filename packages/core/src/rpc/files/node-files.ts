@@ -1,4 +1,4 @@
-import { quoteStart, settlesWithin } from "@octopii/common";
+import { linkSignals, quoteStart, settlesWithin } from "@octopii/common";
 import type { FileBackend, PutSource } from "../../protocol/create-files.js";
 import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
 import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
@@ -72,23 +72,12 @@ export class NodeFiles implements FileBackend {
       const file = (await this.#catchUp(request, limits)).find(name);
       if (file === undefined || file.id !== (request.id ?? file.id))
         throw createNotFoundError(name, request.id !== undefined);
-      const end = Math.min(last + 1, file.size);
-      const { timeoutMs } = attempts.limits;
-      // One silent member must leave time to ask another.
-      const options = { start, end, signal, firstBytesMs: Math.ceil(timeoutMs / 2) };
-      const chunks = this.#host.expectRunning().files.reader.read(file, options);
-      const first = chunks.next().catch(async (error: unknown) => {
+      const range = { start, end: Math.min(last + 1, file.size), signal };
+      return this.#beginRead(file, range, attempts.limits).catch(async (error: unknown) => {
         if (!isCoreError(error, "OCTOPII_CORE_FILE_LOST")) throw error;
         const current = (await this.#catchUp({ name }, limits)).find(name);
         throw current?.id === file.id ? error : createChangedError(error);
       });
-      const { scheduler } = this.#host.context;
-      if (await settlesWithin(first, timeoutMs, scheduler))
-        return { file, chunks, first: await first };
-      // The read keeps the copy on the disk until it is closed.
-      chunks.return().catch(() => undefined);
-      const message = `No member delivered the file ${quoteStart(name)} in time. Retry, or raise timeoutMs.`;
-      throw new CoreError("OCTOPII_TIMEOUT", message);
     };
     const { file, chunks, first } = await read(attempts, attempt);
     try {
@@ -100,6 +89,47 @@ export class NodeFiles implements FileBackend {
       throw isCoreError(error, "OCTOPII_CORE_FILE_LOST") ? createChangedError(error) : error;
     } finally {
       await chunks.return();
+    }
+  }
+
+  /**
+   * Reads the first bytes. A member that has sent none after half of the time may be silent, or
+   * only slow. Its read therefore continues, while a second one begins with another member.
+   */
+  async #beginRead(
+    file: FileRecord,
+    range: { start: number; end: number; signal: AbortSignal },
+    { timeoutMs }: AttemptLimits,
+  ) {
+    const { files, scheduler } = this.#host.expectRunning();
+    const reads = new Map<AsyncGenerator<Uint8Array, void, void>, AbortController>();
+    const begin = async (isReversed: boolean) => {
+      const stop = new AbortController();
+      linkSignals(stop, range.signal);
+      const chunks = files.reader.read(file, { ...range, signal: stop.signal, isReversed });
+      reads.set(chunks, stop);
+      return { file, chunks, first: await chunks.next() };
+    };
+    const isInTime = (work: Promise<unknown>): Promise<boolean> =>
+      settlesWithin(work, Math.ceil(timeoutMs / 2), scheduler);
+    try {
+      let beginning = begin(false);
+      if (!(await isInTime(beginning))) {
+        beginning = Promise.race([beginning, begin(true)]);
+        if (!(await isInTime(beginning))) {
+          const message = `No member delivered the file ${quoteStart(file.name)} in time. Retry, or raise timeoutMs.`;
+          throw new CoreError("OCTOPII_TIMEOUT", message);
+        }
+      }
+      const begun = await beginning;
+      reads.delete(begun.chunks);
+      return begun;
+    } finally {
+      // A read keeps the copy on the disk until it is closed.
+      for (const [chunks, stop] of reads) {
+        stop.abort();
+        chunks.return().catch(() => undefined);
+      }
     }
   }
 

@@ -19,8 +19,8 @@ interface ReadOptions {
   /** Exclusive. */
   readonly end?: number;
   readonly signal?: AbortSignal | undefined;
-  /** How long a member may take to begin, before the read asks the next one. */
-  readonly firstBytesMs?: number;
+  /** Whether to ask the members in the opposite order, which ends with this node. */
+  readonly isReversed?: boolean;
 }
 
 interface CopyReaderOwner {
@@ -70,7 +70,10 @@ export class CopyReader {
     try {
       for (let start = options.start ?? 0; start < end; ) {
         const members = listMembers(group.raft.status().configuration);
-        const preferred = [ownId, ...members.filter((one) => one === node), ...members];
+        const preferred = [
+          ...new Set([ownId, ...members.filter((one) => one === node), ...members]),
+        ];
+        if (options.isReversed) preferred.reverse();
         const member = preferred.find((one) => !failures.has(one));
         if (member === undefined) {
           const error = createReadError(id, file.name, failures);
@@ -83,7 +86,7 @@ export class CopyReader {
         const request = { id, size, checksum, start, end };
         try {
           const chunks =
-            member === ownId ? this.readOwn(request) : this.#fetch(member, request, options);
+            member === ownId ? this.readOwn(request) : this.#fetch(member, request, signal);
           for await (const chunk of chunks) {
             signal?.throwIfAborted();
             failures.clear();
@@ -145,17 +148,16 @@ export class CopyReader {
     }
   }
 
-  async *#fetch(member: NodeId, request: CopyRequest, options: ReadOptions): Bytes {
-    const { signal, firstBytesMs = Infinity } = options;
+  async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {
     const { scheduler, memberCalls } = this.#node;
     const stop = new AbortController();
     const stopListening = onAbort(signal, (reason) => stop.abort(reason));
     // A member whose disk hangs keeps its connection. The caller's own pauses do not count.
-    const watch = (maxMs = Infinity) =>
-      scheduler.setTimer(Math.min(maxMs, this.#limits.noProgressTimeoutMs), () =>
+    const watch = () =>
+      scheduler.setTimer(this.#limits.noProgressTimeoutMs, () =>
         stop.abort(new Error("It stopped sending.")),
       );
-    let timer = watch(firstBytesMs);
+    let timer = watch();
     try {
       signal?.throwIfAborted();
       // These streams may be many and long, so they stay out of the slots of forwarded commands.
