@@ -46,7 +46,7 @@ async function connectEtcd({ home, address }: EtcdOptions): Promise<Database> {
     hosts: `https://${address}`,
     credentials: { rootCertificate: certChain, certChain, privateKey },
     // TLS forbids an IP address as the server's name.
-    grpcOptions: { "grpc.ssl_target_name_override": "bench" },
+    grpcOptions: { "grpc.ssl_target_name_override": "localhost" },
   });
   return {
     write: (key) => client.put(String(key)).value(document).exec(),
