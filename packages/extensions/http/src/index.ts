@@ -7,7 +7,7 @@ export {
   createDashboardHandler,
   type DashboardHandler,
 } from "./dashboard/create-dashboard-handler.js";
-export type { MemberReport } from "./dashboard/monitor.js";
+export type { MemberReport } from "./dashboard/member-report.js";
 export { HttpError, isHttpError } from "./errors.js";
 export { type HttpServer, serveHttp } from "./io/serve-http.js";
 export { collectMetrics, type MetricsCollector } from "./metrics/collect-metrics.js";

@@ -1,8 +1,9 @@
 import { aFunction, checkArgument } from "@octopii/common";
-import { getClusterPage } from "@octopii/dashboard";
 import { systemClock } from "@octopii/system";
-import { createReply, createRouter, type HttpHandler, type Routes } from "../router.js";
-import { Monitor, type PollMembers } from "./monitor.js";
+import { createRouter, type HttpHandler } from "../router.js";
+import type { PollMembers } from "./member-report.js";
+import { Monitor } from "./monitor.js";
+import { createDashboardRoutes } from "./page.js";
 
 /** A handler that serves only the dashboard. */
 export interface DashboardHandler extends HttpHandler {
@@ -22,21 +23,4 @@ export function createDashboardHandler(poll: PollMembers): DashboardHandler {
       await monitor.read();
     },
   });
-}
-
-/** Creates the routes of the page and of the data that it polls. */
-export function createDashboardRoutes(monitor: Monitor): Routes {
-  return {
-    "/": () => {
-      const { html, policy } = getClusterPage();
-      return createReply(200, html, {
-        "content-type": "text/html; charset=utf-8",
-        "content-security-policy": `${policy}; frame-ancestors 'self'`,
-      });
-    },
-    "/dashboard.json": async () =>
-      createReply(200, JSON.stringify(await monitor.read()), {
-        "content-type": "application/json",
-      }),
-  };
 }

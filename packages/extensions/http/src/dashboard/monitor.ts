@@ -2,17 +2,7 @@ import type { Alarm, NodeStatus } from "@octopii/core";
 import type { ClusterEvent, DashboardState, MemberRow, Sample } from "@octopii/dashboard";
 import type { Clock, NodeId } from "@octopii/interfaces";
 import { describeAlarm, findProblems } from "../problems.js";
-
-/** The result of polling one member. */
-export interface MemberReport {
-  readonly id: NodeId;
-  readonly address: string | null;
-  /** Null if the member did not respond. */
-  readonly status: NodeStatus | null;
-}
-
-/** Polls the members of a cluster. */
-export type PollMembers = () => readonly MemberReport[] | Promise<readonly MemberReport[]>;
+import type { MemberReport, PollMembers } from "./member-report.js";
 
 const maxEvents = 100;
 
