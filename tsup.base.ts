@@ -6,7 +6,7 @@ import type { Options } from "tsup";
  */
 export const base: Options = {
   format: ["esm"],
-  target: "node20",
+  target: "node26",
   platform: "node",
   sourcemap: true,
   clean: false,

@@ -1,6 +1,6 @@
 # Build from the repository's root: docker build -f deploy/Dockerfile -t octopii .
 # The QUIC binary needs glibc, so the image is based on Debian rather than Alpine.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /source
 COPY . .
 RUN npx -y pnpm@12 install --frozen-lockfile
@@ -10,7 +10,7 @@ RUN npx -y pnpm@12 --filter @octopii/cli add --save-prod @aws-sdk/client-s3@cata
   "@octopii/store-lmdb@workspace:*"
 RUN npx -y pnpm@12 --filter @octopii/cli deploy --prod /opt/octopii
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /opt/octopii /opt/octopii
 RUN ln -s /opt/octopii/dist/main.js /usr/local/bin/octopii \
   && install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups

@@ -75,7 +75,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       - run: npx -y pnpm@12 build
@@ -95,7 +95,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - run: npx -y pnpm@12 test:full build ${{ matrix.part }}
       - name: Upload the reports of failed simulations
         if: failure()
@@ -114,7 +114,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - run: npx -y pnpm@12 release:check
 
   conformance:
@@ -125,7 +125,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       # tools/conformance/fetch.ts pins the upstream releases and lists the excluded files.
       - run: npx -y pnpm@12 conformance:fetch
       - run: npx -y pnpm@12 conformance etcd-raft .cache/conformance/etcd-raft
@@ -143,7 +143,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - run: npx -y pnpm@12 test
       - run: npx -y pnpm@12 test:full medium
 

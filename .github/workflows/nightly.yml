@@ -16,7 +16,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       # The run number gives each night new seeds, even on the same commit. A rerun keeps its number.
       - name: Simulate clusters for an hour
         run: >-
@@ -79,7 +79,7 @@ jobs:
           fetch-depth: ${{ matrix.part == 'upgrade' && '0' || '1' }}
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       - run: npx -y pnpm@12 test:long build ${{ matrix.part }}
@@ -101,7 +101,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       # The base image is built from Debian's packages, whose signing keys Ubuntu lacks.

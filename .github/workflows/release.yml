@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
           package-manager-cache: false
       - run: npx -y pnpm@12 install --frozen-lockfile
       # Fails unless the commit has the tag of its version and no changeset is pending.
@@ -54,7 +54,7 @@ jobs:
       # would add a placeholder token, with which npm reports a failed exchange as a 404.
       - uses: actions/setup-node@v6
         with:
-          node-version: "24"
+          node-version: "26"
           package-manager-cache: false
       - uses: actions/download-artifact@v8
         with:

@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /app
 COPY package*.json pnpm-*.yaml ./
 COPY vendor vendor
@@ -11,7 +11,7 @@ RUN NEXT_TELEMETRY_DISABLED=1 READ_ONLY_ROOT=1 npm run build && rm -rf .next/cac
 # .next/standalone has its own copy of the parts of Next.js that the server needs.
 RUN cd node_modules && rm -rf next @next .pnpm/next@* .pnpm/@next+*
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # A new volume gets the owner of the directory on which it is mounted.
 RUN install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups
 # Next.js listens on HOSTNAME. tsx would keep its cache in /tmp, which is read-only.

@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /app
 COPY package*.json pnpm-*.yaml ./
 COPY vendor vendor
@@ -6,7 +6,7 @@ COPY vendor vendor
 RUN if [ -f pnpm-lock.yaml ]; then npx -y pnpm@12 install --prod --frozen-lockfile; \
   else npm install --omit=dev; fi
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # A new volume gets the owner of the directory on which it is mounted.
 RUN install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups
 # tsx would keep its cache in /tmp, which is read-only.

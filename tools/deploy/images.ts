@@ -17,7 +17,7 @@ import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
 import { runChecked } from "../shared/run.js";
 
-const baseImage = "docker.io/library/node:24-bookworm-slim";
+const baseImage = "docker.io/library/node:26-bookworm-slim";
 
 /** Returns why this machine cannot build images or lacks one of `programs`, if either is so. */
 export function findSkipReason(...programs: string[]): string | undefined {

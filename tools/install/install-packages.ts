@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
-import spawn from "cross-spawn";
+import { spawnSync } from "cross-spawn";
 import { parseDocument } from "yaml";
 import { callerDirectory, repositoryRoot } from "../shared/root.js";
 import { scriptCommand } from "../shared/run.js";
@@ -56,7 +56,7 @@ export function installPackages({ directory, manager }: Project, wanted: Selecti
   const selection = selectPackages(directory, wanted);
   console.error("Building the packages.");
   const [node, args] = scriptCommand("tools/build/main.ts");
-  const build = spawn.sync(node, args, { cwd: repositoryRoot, encoding: "utf8" });
+  const build = spawnSync(node, args, { cwd: repositoryRoot, encoding: "utf8" });
   if (build.status !== 0) throw new Error(`The build failed:\n${build.error ?? build.stderr}`);
   vendorPackages(directory, selection);
   if (manager === "pnpm" && selection.has("@octopii/store-lmdb"))
@@ -67,7 +67,7 @@ export function installPackages({ directory, manager }: Project, wanted: Selecti
   const { status, error } =
     manager === "yarn"
       ? runYarn(directory, env)
-      : spawn.sync(manager, ["install", ...options], { cwd: directory, env, stdio: "inherit" });
+      : spawnSync(manager, ["install", ...options], { cwd: directory, env, stdio: "inherit" });
   if (status !== 0)
     throw new Error(
       `"${manager} install" failed in ${directory}: ${error?.message ?? `exit code ${status}`}. ` +

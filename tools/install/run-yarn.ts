@@ -2,7 +2,7 @@ import type { SpawnSyncReturns } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import spawn from "cross-spawn";
+import { spawnSync } from "cross-spawn";
 import { readProject } from "./vendor-packages.js";
 
 /** Matches the optional packages that hold the native code of our dependencies. */
@@ -18,7 +18,7 @@ export function runYarn(cwd: string, variables: NodeJS.ProcessEnv): SpawnSyncRet
   const env = { ...variables, YARN_ENABLE_IMMUTABLE_INSTALLS: "false" };
   console.error("Running yarn install.");
   for (;;) {
-    const result = spawn.sync("yarn", ["install"], {
+    const result = spawnSync("yarn", ["install"], {
       cwd,
       env,
       encoding: "utf8",

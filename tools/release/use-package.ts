@@ -178,7 +178,7 @@ async function runExample(project: Project, { language, code }: Example): Promis
     writeFileSync(script, code);
   } else {
     writeFileSync(join(project.cwd, "example.mts"), code);
-    await runEsbuild(project, "example.mts", "--target=node20.19", `--outfile=${script}`);
+    await runEsbuild(project, "example.mts", "--target=node26", `--outfile=${script}`);
   }
   // Without `node_modules`, only `yarn node` can resolve the packages.
   const nodeArgs = project.manager === "yarn" ? [yarnScript, "node", script] : [script];

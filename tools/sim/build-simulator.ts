@@ -13,7 +13,7 @@ export async function buildSimulator(root: string, name: string): Promise<string
     entry: { [name]: join(root, "tools/sim/program.ts") },
     outDir,
     format: "esm",
-    target: "node20",
+    target: "node26",
     outExtension: () => ({ js: ".mjs" }),
     tsconfig: join(root, "tsconfig.sources.json"),
     // Real nodes load these lazily, and simulated ones never do.

@@ -14,7 +14,7 @@ const { outputFiles } = buildSync({
   bundle: true,
   platform: "node",
   format: "esm",
-  target: "node20",
+  target: "node26",
   write: false,
 });
 // An evaluated worker is a script, so it cannot have import statements.

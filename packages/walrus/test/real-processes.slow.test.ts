@@ -27,7 +27,7 @@ beforeAll(async () => {
     outDir: programs,
     outExtension: () => ({ js: ".mjs" }),
     format: "esm",
-    target: "node20",
+    target: "node26",
     noExternal: [/.*/],
     silent: true,
   });

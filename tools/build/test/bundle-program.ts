@@ -14,7 +14,7 @@ export async function bundleProgram(
     outDir,
     outExtension: () => ({ js: ".mjs" }),
     format: "esm",
-    target: "node20",
+    target: "node26",
     splitting: false,
     ...options,
   });

@@ -34,7 +34,7 @@ export function createHttpServer(handler: RequestListener, limits: HttpServerLim
     handler(request, response);
   });
   // The server's own listener attaches the HTTP parser, and accepts any duplex stream.
-  const parsers = server.listeners("connection");
+  const parsers = server.listeners("connection") as ((socket: Duplex) => void)[];
   return server.removeAllListeners("connection").on("connection", (tcp: Socket) => {
     const { remoteAddress, remotePort } = tcp;
     const socket = Object.assign(new QueuedSocket(tcp, pacer), { remoteAddress, remotePort });
