@@ -36,7 +36,7 @@ const env = {
   // Tests compare paths. The temporary directory is behind a symbolic link on macOS, and may have
   // an abbreviated name such as RUNNER~1 on Windows.
   [process.platform === "win32" ? "TEMP" : "TMPDIR"]: realpathSync.native(tmpdir()),
-  // With Node.js 22 or later, they share their compiled code.
+  // They share their compiled code.
   NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled"),
   // Loading extra CA certificates adds 100 ms to each start, and the processes connect only to this
   // machine. A test that uses the npm registry restores them.
@@ -85,10 +85,8 @@ export default defineConfig({
     ...(!hasQuic && { testNamePattern: titleWithoutQuic }),
     // Transforming the sources takes most of the time of a short run. The cache is not in its
     // default place, node_modules, because the mutation tool's copies share that folder.
-    experimental: {
-      fsModuleCache: true,
-      fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
-    },
+    fsModuleCache: true,
+    fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
     // Test files share processes and loaded modules, because isolating them took a third of the run
     // time. Only an isolated file can mock modules.
     projects: [

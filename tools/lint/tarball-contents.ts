@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { join, posix } from "node:path";
-import { extract, list } from "tar";
+import { extractSync, listSync } from "tar";
 import ts from "typescript";
 import { listEntries, type Manifest } from "../shared/workspace.js";
 
@@ -19,14 +19,13 @@ const scriptUrl = /(?<=new URL\(")[^"]+\.js(?=", import\.meta\.url\))/g;
 export function extractTarball(file: string, directory: string): Map<string, Buffer> {
   const entries: { path: string; type: string }[] = [];
   // List first, because a failed extraction leaves a file open, which Windows cannot delete.
-  list({
+  listSync({
     file,
     strict: true,
-    sync: true,
     onReadEntry: ({ path, type }) => entries.push({ path: path.replace(/^package\//, ""), type }),
   });
   mkdirSync(directory, { recursive: true });
-  extract({ file, cwd: directory, strip: 1, strict: true, sync: true });
+  extractSync({ file, cwd: directory, strip: 1, strict: true });
   return new Map(
     entries.map(({ path, type }) => {
       if (type !== "File")

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 // With a fixed seed, a property test cannot fail because of an unrelated change. Set PROPERTY_SEED
 // to generate other cases.

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import type { Clock, Random } from "@octopii/interfaces";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   checkValidity,
@@ -227,7 +227,7 @@ describe("certificates", () => {
     expect(at(7.5).message).toContain("expires in 12 hours");
   });
 
-  it("round-trips subject URIs and rejects malformed ones", () => {
+  it("round-trips subject URIs and rejects malformed ones", async () => {
     const name = fc.stringMatching(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/);
     const cluster = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);
     const subject = fc.oneof(
@@ -244,12 +244,12 @@ describe("certificates", () => {
         name,
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(subject, (value) => {
         expect(parseSubject(formatSubject(value))).toEqual(value);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         const parsed = parseSubject(`octopii://${text}`);
         expect(parsed === null || formatSubject(parsed) === `octopii://${text}`).toBe(true);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { cborCodec } from "../src/index.js";
 
@@ -42,7 +42,7 @@ describe("CBOR from another encoder", () => {
     expect(decode(digits)).toEqual(value);
   });
 
-  it("accepts all keys and strings that its own encoder writes", () => {
+  it("accepts all keys and strings that its own encoder writes", async () => {
     const odd = fc.constantFrom(
       "__proto__",
       "\ufeffa",
@@ -63,7 +63,7 @@ describe("CBOR from another encoder", () => {
       fc.string({ unit: "binary", maxLength: 40 }),
       fc.constant(0).map(() => ({})),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { maxLength: 50, size: "max" }), (keys) => {
         const entries = keys.map((one) => [one, one] as const);
         for (const value of [new Map(entries), Object.fromEntries(entries)]) {

@@ -1,6 +1,6 @@
 import { parse } from "node:querystring";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { cborCodec, isRpcError, textCodec } from "../src/index.js";
 
@@ -27,7 +27,7 @@ function succeeds(action: () => unknown): boolean {
 }
 
 describe("cborCodec", () => {
-  it("round-trips all supported value types", () => {
+  it("round-trips all supported value types", async () => {
     const scalar = fc.oneof(
       fc.string({ unit: "grapheme" }),
       fc.string({ unit: fc.constantFrom("\ufeff", "\ud83d", "\ude00", "x".repeat(70)) }),
@@ -59,7 +59,7 @@ describe("cborCodec", () => {
         .array(fc.tuple(fc.string(), tie("value")), { maxLength: 5 })
         .map((entries) => new Map(entries as [string, unknown][])),
     })).value;
-    fc.assert(
+    await fc.assert(
       fc.property(value, (original) => {
         expect(codec.decode(codec.encode(original))).toStrictEqual(original);
       }),
@@ -186,8 +186,8 @@ describe("cborCodec", () => {
     expect(codec.decode(hex("9f 01 9f 02 ff 81 03 ff"))).toEqual([1, [2], [3]]);
   });
 
-  it("throws only INVALID_ARGUMENT on random bytes", () => {
-    fc.assert(
+  it("throws only INVALID_ARGUMENT on random bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         try {
           codec.decode(bytes);

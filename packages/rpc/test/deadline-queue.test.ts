@@ -1,5 +1,5 @@
 import { type DeadlineEntry, DeadlineQueue } from "@octopii/common";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ManualTime } from "./support/manual-time.js";
 
@@ -23,32 +23,28 @@ describe("DeadlineQueue", () => {
   it("expires exactly the remaining entries at their deadlines", async () => {
     const step = fc.record({ delayMs: fc.integer({ min: 1, max: 500 }), removed: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(step, { maxLength: 60 }),
-        fc.nat(1_000_000),
-        async (steps, salt) => {
-          const time = new ManualTime();
-          const queue = new DeadlineQueue(time, time);
-          const entries = steps.map(({ delayMs, removed }) => ({
-            entry: new Entry(time, delayMs),
-            removed,
-          }));
-          for (const { entry } of entries) queue.add(entry);
-          const shuffled = [...entries].sort(
-            (a, b) => ((a.entry.deadline * salt) % 97) - ((b.entry.deadline * salt) % 97),
-          );
-          for (const { entry, removed } of shuffled) {
-            if (!removed) continue;
-            queue.remove(entry);
-            queue.remove(entry);
-          }
-          expect(queue.size).toBe(entries.filter(({ removed }) => !removed).length);
-          await time.advance(500);
-          for (const { entry, removed } of entries)
-            expect(entry.expiredAt).toBe(removed ? null : entry.deadline);
-          expect(queue.size).toBe(0);
-        },
-      ),
+      fc.property(fc.array(step, { maxLength: 60 }), fc.nat(1_000_000), async (steps, salt) => {
+        const time = new ManualTime();
+        const queue = new DeadlineQueue(time, time);
+        const entries = steps.map(({ delayMs, removed }) => ({
+          entry: new Entry(time, delayMs),
+          removed,
+        }));
+        for (const { entry } of entries) queue.add(entry);
+        const shuffled = [...entries].sort(
+          (a, b) => ((a.entry.deadline * salt) % 97) - ((b.entry.deadline * salt) % 97),
+        );
+        for (const { entry, removed } of shuffled) {
+          if (!removed) continue;
+          queue.remove(entry);
+          queue.remove(entry);
+        }
+        expect(queue.size).toBe(entries.filter(({ removed }) => !removed).length);
+        await time.advance(500);
+        for (const { entry, removed } of entries)
+          expect(entry.expiredAt).toBe(removed ? null : entry.deadline);
+        expect(queue.size).toBe(0);
+      }),
       { numRuns: 60 },
     );
   });

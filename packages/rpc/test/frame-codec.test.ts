@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frames/frame-decoder.js";
 import { encodePrefix, getPrefixSize, PlainFrame } from "../src/frames/frame-encoder.js";
@@ -63,8 +63,8 @@ function feed(
 }
 
 describe("frames", () => {
-  it("round-trips frames across arbitrary chunk boundaries", () => {
-    fc.assert(
+  it("round-trips frames across arbitrary chunk boundaries", async () => {
+    await fc.assert(
       fc.property(frames, fc.array(fc.nat(400), { maxLength: 12 }), (list, rawCuts) => {
         const stream = new Uint8Array(
           Buffer.concat(list.map((fields) => encode(new PlainFrame(fields)))),
@@ -106,8 +106,8 @@ describe("frames", () => {
     expect(bytewise.seen).toEqual(whole.seen);
   });
 
-  it("never throws or over-buffers on arbitrary bytes", () => {
-    fc.assert(
+  it("never throws or over-buffers on arbitrary bytes", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 20 }), (chunks) => {
         const decoder = new FrameDecoder(65_536, new Recorder());
         let sum = 0;
@@ -190,8 +190,8 @@ describe("metadata", () => {
     },
   );
 
-  it("round-trips and ignores trailing bytes", () => {
-    fc.assert(
+  it("round-trips and ignores trailing bytes", async () => {
+    await fc.assert(
       fc.property(metadata, fc.uint8Array({ maxLength: 5 }), (entries, trailing) => {
         const block = encodeMetadata(entries);
         expect(block.length === 0).toBe(Object.keys(entries).length === 0);
@@ -205,8 +205,8 @@ describe("metadata", () => {
     );
   });
 
-  it("returns a message instead of throwing for truncated or random input", () => {
-    fc.assert(
+  it("returns a message instead of throwing for truncated or random input", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const decoded = decodeMetadata(bytes, 0, bytes.length);
         if (typeof decoded !== "string") expect(decoded.next).toBeLessThanOrEqual(bytes.length);
@@ -225,8 +225,8 @@ describe("metadata", () => {
 });
 
 describe("request bodies", () => {
-  it("decodes or rejects arbitrary bytes without throwing", () => {
-    fc.assert(
+  it("decodes or rejects arbitrary bytes without throwing", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 40 }),
         fc.nat(3),

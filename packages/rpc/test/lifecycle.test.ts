@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createRpc, rpcStreamCodes } from "../src/index.js";
 import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
@@ -425,7 +425,7 @@ describe("protocol violations", () => {
       .map(([fields, rest]) => frame(...fields, 0, 0, 0, ...rest));
     const chunk = fc.oneof(plausible, plausible, fc.uint8Array({ maxLength: 30 }));
     await fc.assert(
-      fc.asyncProperty(fc.array(chunk, { maxLength: 12 }), async (chunks) => {
+      fc.property(fc.array(chunk, { maxLength: 12 }), async (chunks) => {
         const { client, server, caller, near, far, time } = createHarness();
         server.router.handle(bytesMethod("a"), (payload) => payload);
         server.router.onOneWay(bytesOneWay("a"), () => Promise.reject(new Error("on purpose")));

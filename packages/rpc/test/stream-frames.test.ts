@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameDecoder } from "../src/frames/frame-decoder.js";
 import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
@@ -92,7 +92,7 @@ describe("fuzzing", () => {
 
   it("ends the streams of both sides after arbitrary frames", async () => {
     await fc.assert(
-      fc.asyncProperty(frames, async (input) => {
+      fc.property(frames, async (input) => {
         const { server, caller, client, near, far, time } = createHarness();
         server.router.handleStream(chat, (requests) => requests);
         const toServer = openRawStream(near);
@@ -114,9 +114,9 @@ describe("fuzzing", () => {
     );
   });
 
-  it("reassembles interleaved fragments across arbitrary chunk boundaries", () => {
+  it("reassembles interleaved fragments across arbitrary chunk boundaries", async () => {
     const size = fc.integer({ min: 1, max: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 100 }),
         size,

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.js";
 import { featureBatch } from "../src/protocol/frame-format.js";
@@ -26,7 +26,7 @@ const digest = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const body = (frame: Uint8Array): Uint8Array => frame.subarray(4);
 
 describe("frame encoding", () => {
-  it("round-trips offers", () => {
+  it("round-trips offers", async () => {
     const offer = fc.record({
       id: fc.uint8Array({ minLength: 16, maxLength: 16 }),
       name: text,
@@ -36,7 +36,7 @@ describe("frame encoding", () => {
       features: u32,
       metadata: fc.dictionary(text, text, { maxKeys: 8 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(offer, text, ({ name, metadata, ...common }, checksum) => {
         const attributes = { permissions: 0o640, modifiedAtMs: 1.5 };
         const entries = [
@@ -80,9 +80,9 @@ describe("frame encoding", () => {
     expect(decodeChunk(frame)).toBe("a chunk has the unknown flags 1");
   });
 
-  it("round-trips chunks and detects any flipped bit", () => {
+  it("round-trips chunks and detects any flipped bit", async () => {
     const data = fc.uint8Array({ minLength: 1, maxLength: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(size, data, fc.nat(), (offset, bytes, flip) => {
         const frame = body(new Uint8Array(Buffer.concat(encodeChunk(offset, bytes))));
         expect(decodeChunk(frame)).toEqual({ offset: BigInt(offset), data: bytes });
@@ -93,8 +93,8 @@ describe("frame encoding", () => {
     );
   });
 
-  it("round-trips counts, totals and aborts", () => {
-    fc.assert(
+  it("round-trips counts, totals and aborts", async () => {
+    await fc.assert(
       fc.property(size, digest, fc.nat(65_535), fc.boolean(), (count, bytes, number, isUnknown) => {
         expect(decodeCount(body(encodeCount("ack", count)))).toBe(BigInt(count));
         expect(
@@ -120,8 +120,8 @@ describe("frame encoding", () => {
     );
   });
 
-  it("never throws on arbitrary bytes", () => {
-    fc.assert(
+  it("never throws on arbitrary bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         for (const decode of [decodeOffer, decodeChunk, decodeCount, decodeAbort])
           expect(() => decode(bytes)).not.toThrow();

@@ -1,5 +1,5 @@
 import { toDataView } from "@octopii/common";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { getUint64, setUint64 } from "../src/format/bytes.js";
 import { FrameKind, frameHeaderBytes, RecordType } from "../src/format/format.js";
@@ -89,7 +89,7 @@ test("round-trips a frame at any offset", async () => {
     seed: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
   });
   await fc.assert(
-    fc.asyncProperty(frames, async ({ records, position, seed }) => {
+    fc.property(frames, async ({ records, position, seed }) => {
       const { bytes, frame, columns } = build(records, position, seed);
       expect(bytes.length).toBe(frame.byteLength);
       const read = new FrameRecords();
@@ -122,7 +122,7 @@ test("rejects a frame at another offset, in another segment or with a flipped bi
     bit: fc.nat(7),
   });
   await fc.assert(
-    fc.asyncProperty(cases, async ({ records, shift, spot, bit }) => {
+    fc.property(cases, async ({ records, shift, spot, bit }) => {
       const { bytes } = build(records, 100, 5n);
       const at = (position: number, content: Uint8Array) =>
         Buffer.concat([new Uint8Array(position), content]);
@@ -147,7 +147,7 @@ test("never throws on random bytes, and finds a frame among them", async () => {
     magics: fc.nat(20),
   });
   await fc.assert(
-    fc.asyncProperty(cases, async ({ before, after, magics }) => {
+    fc.property(cases, async ({ before, after, magics }) => {
       const noise = Buffer.concat([
         before,
         ...Array.from({ length: magics }, () => Buffer.from("WLFR")),
@@ -183,9 +183,9 @@ test("finds a frame that straddles the edge of the window", async () => {
   }
 });
 
-test("round-trips every safe integer as a uint64", () => {
+test("round-trips every safe integer as a uint64", async () => {
   const view = new DataView(new ArrayBuffer(8));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.maxSafeNat(), (value) => {
       setUint64(view, 0, value);
       expect(getUint64(view, 0)).toBe(value);
@@ -194,14 +194,14 @@ test("round-trips every safe integer as a uint64", () => {
   );
 });
 
-test("round-trips a segment header in the documented layout", () => {
+test("round-trips a segment header in the documented layout", async () => {
   const headers = fc.record({
     version: fc.constantFrom(2, 3),
     number: safeIndex,
     logId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
     previous: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(headers, (header) => {
       const { bytes, checksum } = encodeSegmentHeader(header, hasher);
       expect(bytes.length).toBe(64);

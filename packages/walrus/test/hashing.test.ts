@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { FrameKind, RecordType, recordHeaderBytes } from "../src/format/format.js";
 import { Hasher, hasherBytes, openHasher, scratchBytes } from "../src/format/hasher.js";
@@ -106,8 +106,8 @@ const payloads = fc.array(
   },
 );
 
-test("builds the same frame whether or not checksums were computed ahead", () => {
-  fc.assert(
+test("builds the same frame whether or not checksums were computed ahead", async () => {
+  await fc.assert(
     fc.property(
       payloads,
       fc.array(fc.constantFrom(0, 64, 4096), { maxLength: 12 }),

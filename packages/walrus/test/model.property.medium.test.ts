@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RecordType } from "../src/format/format.js";
 import { openWalrus, type Walrus } from "../src/index.js";
@@ -42,7 +42,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 test("matches the model through truncation, deletion, reclaim, restarts and crashes", async () => {
   const options = { directory: "/log", segmentBytes: 4096 };
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       let disk = new CrashDisk();
       let log: Walrus = await openWalrus(options, { fileSystem: disk });
       const model = new Model();
@@ -173,7 +173,7 @@ function exercise(
   expect(segments.first).toBe(oldestLive);
 }
 
-test("tracks every entry and live segment through any truncation", () => {
+test("tracks every entry and live segment through any truncation", async () => {
   const moves = fc.array(
     fc.record({
       kind: fc.constantFrom(
@@ -189,5 +189,5 @@ test("tracks every entry and live segment through any truncation", () => {
       maxLength: 25,
     },
   );
-  fc.assert(fc.property(moves, exercise), { numRuns: 150 });
+  await fc.assert(fc.property(moves, exercise), { numRuns: 150 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
 import { memoryFile } from "./support/memory-file.js";
@@ -17,7 +17,7 @@ test("shows the same bytes with and without read-ahead, after any seek", async (
     { weight: 1, arbitrary: fc.record({ to: fc.nat(bytes.length) }) },
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { minLength: 1, maxLength: 12 }),
       fc.constantFrom(0, 1, 5, windowBytes),
       async (steps, cut) => {

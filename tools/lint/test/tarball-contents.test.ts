@@ -1,7 +1,7 @@
 import { readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
-import { create } from "tar";
+import { createSync } from "tar";
 import { beforeEach, describe, expect, it } from "vitest";
 import type { Manifest } from "../../shared/workspace.js";
 import { extractTarball, findReachableFiles, inspectContents } from "../tarball-contents.js";
@@ -119,7 +119,7 @@ describe("extractTarball", () => {
 
   function pack(paths: string[], gzip: boolean): string {
     const file = join(directory, "archive");
-    create({ file, cwd: directory, gzip, sync: true }, paths);
+    createSync({ file, cwd: directory, gzip }, paths);
     return file;
   }
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
-import { create } from "tar";
+import { createSync } from "tar";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { writeFiles } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
@@ -64,7 +64,7 @@ it("continues a publication that failed halfway, once and from the same commit",
   const gitHead = "1".repeat(40);
   const tarballs = ["a", "b"].map((name) => {
     write("package/package.json", JSON.stringify({ name, version: "1.0.0", gitHead }));
-    create({ cwd, file: join(cwd, `${name}.tgz`), gzip: true, sync: true }, ["package"]);
+    createSync({ cwd, file: join(cwd, `${name}.tgz`), gzip: true }, ["package"]);
     return { id: `${name}@1.0.0`, file: `${name}.tgz`, gitHead };
   });
   write("tarballs.json", JSON.stringify(tarballs));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { keyValueClient, keyValueStore, Rejection } from "../../src/index.js";
 import {
@@ -40,16 +40,16 @@ const createLocalStore = () => {
 };
 
 describe("key-value codec", () => {
-  it("round-trips every request", () => {
-    fc.assert(
+  it("round-trips every request", async () => {
+    await fc.assert(
       fc.property(request, (one) => {
         expect(decodeKeyValueRequest(encodeKeyValueRequest(one))).toEqual(one);
       }),
     );
   });
 
-  it("returns an error message for invalid bytes", () => {
-    fc.assert(
+  it("returns an error message for invalid bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         const decoded = decodeKeyValueRequest(bytes);
         if (typeof decoded === "string") expect(decoded).toMatch(/^[A-Z].*\.$/);
@@ -135,7 +135,7 @@ describe("key listing", () => {
     const short = fc.string({ unit: fc.constantFrom("a", "b", "\uFFFF", "🐙"), maxLength: 3 });
     const limits = fc.integer({ min: 1, max: 5 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(short, { size: "medium" }),
         short,
         fc.option(short),

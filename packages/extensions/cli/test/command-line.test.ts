@@ -71,7 +71,7 @@ describe("octopii", () => {
     ["constructor", "unknown command 'constructor'"],
     ["dev --nods 3", "unknown option '--nods' (Did you mean --nodes?)"],
     ["kv put flags -v", "unknown option '-v'"],
-    ["dev extra", "too many arguments for 'dev'. Expected 0 arguments but got 1"],
+    ["dev extra", "too many arguments for 'dev'. Expected 0 arguments but got 1: extra"],
     [
       "dev --nodes 0",
       "option '--nodes <n>' argument '0' is invalid. Expected an integer from 1 to 9",
@@ -109,7 +109,7 @@ describe("octopii", () => {
     ["kv put a", valueOrFile],
     ["kv put a b --file x", valueOrFile],
     ["kv get", "missing required argument 'key'"],
-    ["kv keys a b", "too many arguments for 'keys'. Expected 1 argument but got 2"],
+    ["kv keys a b", "too many arguments for 'keys'. Expected 1 argument but got 2: a, b"],
     ["kv get a --config", "option '--config <file>' argument missing"],
     ["kv get a --config --json", "option '--config <file>' argument missing"],
     ["kv get a --json=yes", "unknown option '--json=yes'"],

@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Row } from "@octopii/store/admin";
 import { parse } from "csv-parse/sync";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { readCsvHeader } from "../src/data/csv-header.js";
 import { CsvLayout } from "../src/data/csv-layout.js";
@@ -79,7 +79,7 @@ it("imports the same rows from a CSV export, or refuses it", async () => {
   });
   const table = fc.oneof(toRows(row), alike);
   let accepted = 0;
-  const property = fc.asyncProperty(table, fc.boolean(), async (rows, omitsKey) => {
+  const property = fc.property(table, fc.boolean(), async (rows, omitsKey) => {
     const key = write(rows);
     const imported = await read(key, { omit: omitsKey ? [key] : [] }).catch((error: unknown) => {
       expect(error).toMatchObject({ code: "OCTOPII_CLI_INVALID_INPUT" });
@@ -99,7 +99,7 @@ it("imports the same rows from a CSV export if the options state the types", asy
     const row = fc.record({ key: text, value }, { noNullPrototype: true });
     return fc.tuple(fc.constant(types), toRows(row));
   });
-  const property = fc.asyncProperty(table, async ([types, rows]) => {
+  const property = fc.property(table, async ([types, rows]) => {
     const key = write(rows);
     const options = { types: [...types, [key, "string"] as const], omit: [key], tags: true };
     expect(await read(key, options)).toStrictEqual(rows);

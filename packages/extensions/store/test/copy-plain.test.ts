@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { copyPlain, notPlain } from "../src/data/encoding/copy-plain.js";
 import { decodeValue, encodeValue } from "../src/data/encoding/values.js";
@@ -10,9 +10,9 @@ const aValue = fc.anything({
 });
 
 describe("copyPlain", () => {
-  it("returns what the codec returns, within the size limit, or leaves the value to it", () => {
+  it("returns what the codec returns, within the size limit, or leaves the value to it", async () => {
     let copied = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(aValue, fc.nat(2_000), (value, maxBytes) => {
         const copy = copyPlain(value, maxBytes);
         if (copy === notPlain) return;

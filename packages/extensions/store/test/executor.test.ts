@@ -1,5 +1,5 @@
 import { isRejection } from "@octopii/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { decodeEntry } from "../src/data/machine/entry.js";
 import { Overlay } from "../src/execution/executor/overlay.js";
@@ -83,7 +83,7 @@ describe("Executor", () => {
 
   it("applies each command once, however two leaders' entries are ordered", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(6), { minLength: 20, maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(fc.nat(6), { minLength: 20, maxLength: 60 }), async (steps) => {
         const log = createManualLog();
         const executors = [log.executor, log.createExecutor()];
         const results: Promise<number>[] = [];
@@ -227,14 +227,14 @@ describe("Executor", () => {
 });
 
 describe("StoreMachine", () => {
-  it("rejects a malformed entry without changing anything, and throws nothing else", () => {
+  it("rejects a malformed entry without changing anything, and throws nothing else", async () => {
     const source = createManualLog();
     void source.executor.submit(increment);
     source.turn();
     const valid = source.proposals[0]?.entry as Uint8Array;
     const damage = fc.tuple(fc.nat(valid.length), fc.nat(valid.length - 1), fc.nat(255));
     let rejections = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(damage, fc.boolean(), ([length, at, byte], isTruncated) => {
         const { machine } = createManualLog();
         try {

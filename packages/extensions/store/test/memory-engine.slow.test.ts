@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { EngineReader } from "../src/data/engine/engine.js";
 import { memoryEngine } from "../src/data/engine/memory-engine.js";
@@ -13,8 +13,8 @@ const aStep = fc.record({
 const describeValue = (value: Uint8Array | undefined): string | undefined =>
   value && `${value.length} bytes of ${value[0]} to ${value.at(-1)}`;
 
-it("reuses buffers without changing values that were read", () => {
-  fc.assert(
+it("reuses buffers without changing values that were read", async () => {
+  await fc.assert(
     fc.property(fc.array(aStep, { minLength: 30, maxLength: 60 }), (steps) => {
       const engine = memoryEngine();
       const model = new Map<string, Uint8Array>();
@@ -50,7 +50,7 @@ const aRun = fc.record({
 const toKey = (id: number): string =>
   `${String(id).padStart(3, "0")}${"\xff".repeat(id % 7 === 0 ? 1_000 : id % 3)}`;
 
-it("agrees with a sorted map while pages split, merge and move", () => {
+it("agrees with a sorted map while pages split, merge and move", async () => {
   const check = (reader: EngineReader, rows: Map<string, string>, from: string, to: string) => {
     const expected = [...rows]
       .filter(([key]) => from <= key && key < to)
@@ -82,7 +82,7 @@ it("agrees with a sorted map while pages split, merge and move", () => {
     }
     check(engine, model, "", "\xff");
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 it("never reads a row from the place where it used to be", async () => {

@@ -1,6 +1,6 @@
 import { systemScheduler } from "@octopii/system";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { encodeKey } from "../src/data/encoding/keys.js";
 import { CheckedRows, type RowsSnapshot } from "../src/data/machine/checked-rows.js";
@@ -75,7 +75,7 @@ describe("snapshots", () => {
     expect(dump(machine.rows)).toHaveLength(5);
   });
 
-  it("stay unchanged under any writes, and leave no saved rows behind", () => {
+  it("stay unchanged under any writes, and leave no saved rows behind", async () => {
     const aStep = fc.record({
       action: fc.constantFrom("put", "put", "delete", "open", "read", "read", "release", "scrub"),
       number: fc.nat(11),
@@ -108,7 +108,7 @@ describe("snapshots", () => {
       rows.scrub();
       expect([...engine.range("\xff", "\xff\xff", false)]).toEqual([]);
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it("save only the first old value of a row that changes", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { addLengthPrefix, concatBytes, FrameReader, markFreeable } from "../src/index.js";
 
@@ -10,8 +10,8 @@ function read(reader: FrameReader, chunk: ArrayLike<number>): Uint8Array[] {
 }
 
 describe("FrameReader", () => {
-  it("returns the same frames however the stream is split", () => {
-    fc.assert(
+  it("returns the same frames however the stream is split", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 20 }),
         fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),

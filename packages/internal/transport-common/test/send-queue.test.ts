@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SendQueue } from "../src/send-queue.js";
 
@@ -8,8 +8,8 @@ describe("SendQueue", () => {
     fc.uint8Array({ minLength: 4_000, maxLength: 6_000 }),
   );
 
-  it("returns every byte once and in order, however much is consumed", () => {
-    fc.assert(
+  it("returns every byte once and in order, however much is consumed", async () => {
+    await fc.assert(
       fc.property(
         fc.array(piece, { maxLength: 30 }),
         fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: 1 }),

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { encodeMessages, type Message } from "@octopii/raft";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameStream } from "../../src/network/frame-stream.js";
 import { snapshotProtocol } from "../../src/network/snapshot-transfers.js";
@@ -98,7 +98,7 @@ describe("a snapshot receiver", () => {
   });
 
   it("never accepts altered bytes", async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.constantFrom(0, 1, 3),
       fc.nat(),
       fc.integer({ min: 1, max: 255 }),

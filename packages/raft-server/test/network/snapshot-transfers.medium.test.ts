@@ -1,6 +1,6 @@
 import { transferWindowBytes } from "@octopii/common";
 import type { Connection } from "@octopii/interfaces";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { captureError } from "../support/promises.js";
 import { createContent, digest, digestChunks } from "../support/snapshot-harness.js";
@@ -41,7 +41,7 @@ async function expectReusable(harness: SnapshotTransferHarness, connection: Conn
 
 describe("a snapshot transfer", () => {
   it("delivers the message and the data for any chunk sizes", async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(fc.integer({ min: 0, max: 200_000 }), { maxLength: 5 }),
       async (lengths) => {
         const harness = await SnapshotTransferHarness.open();

@@ -2,7 +2,7 @@ import { cp, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeFileSystem } from "@octopii/system";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.js";
 import { captureError } from "../support/promises.js";
@@ -86,7 +86,7 @@ describe("FileSnapshotStorage on the real file system", () => {
   });
 
   it("round-trips data written in chunks of any size", async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(fc.integer({ min: 0, max: 600_000 }), { maxLength: 6 }),
       fc.integer({ min: 1, max: 2 ** 53 - 1 }),
       fc.integer({ min: 0, max: 2 ** 53 - 1 }),

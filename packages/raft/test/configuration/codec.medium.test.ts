@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   applyConfigurationChange,
@@ -45,8 +45,8 @@ const configurationArbitrary: fc.Arbitrary<Configuration> = fc
   .map(({ configuration }) => configuration);
 
 describe("round trips", () => {
-  it("round-trips storage IDs of 53 bits", () => {
-    fc.assert(
+  it("round-trips storage IDs of 53 bits", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (storageId) => {
         const configuration = createConfiguration({
           voters: [1, 2, 2 ** 40, 2 ** 41],
@@ -68,8 +68,8 @@ describe("round trips", () => {
     );
   });
 
-  it("round-trips configurations", () => {
-    fc.assert(
+  it("round-trips configurations", async () => {
+    await fc.assert(
       fc.property(configurationArbitrary, (configuration) => {
         expect(decodeConfiguration(encodeConfiguration(configuration))).toEqual({
           accepted: true,
@@ -80,8 +80,8 @@ describe("round trips", () => {
     );
   });
 
-  it("round-trips changes, also from a view into a larger buffer", () => {
-    fc.assert(
+  it("round-trips changes, also from a view into a larger buffer", async () => {
+    await fc.assert(
       fc.property(changeArbitrary, fc.nat(9), (change, offset) => {
         const bytes = encodeConfigurationChange(change);
         const around = new Uint8Array(bytes.length + offset + 3).fill(0xee);
@@ -252,14 +252,14 @@ describe("decoding invalid bytes", () => {
     });
   });
 
-  it("never throws, and re-encodes accepted input to the same bytes", () => {
+  it("never throws, and re-encodes accepted input to the same bytes", async () => {
     const anyBytes = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc
         .tuple(fc.constantFrom(configuration, change), fc.nat(60), fc.nat(255))
         .map(([bytes, at, value]) => bytes.with(at % bytes.length, value)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(anyBytes, fc.constantFrom("configuration", "change"), (bytes, kind) => {
         if (kind === "configuration") {
           const outcome = decodeConfiguration(bytes);

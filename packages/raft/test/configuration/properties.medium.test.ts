@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   applyConfigurationChange,
@@ -51,8 +51,8 @@ function findDisjointQuorum(before: Configuration, after: Configuration): NodeId
 }
 
 describe("joint consensus", () => {
-  it("gives the same result as applying the steps one by one (1,000 cases)", () => {
-    fc.assert(
+  it("gives the same result as applying the steps one by one (1,000 cases)", async () => {
+    await fc.assert(
       fc.property(
         stepsExceptNode1,
         stepsExceptNode1,
@@ -108,9 +108,9 @@ describe("random sequences of changes", () => {
     }
   }
 
-  it("makes every old quorum overlap every new one (1,000 cases)", () => {
+  it("makes every old quorum overlap every new one (1,000 cases)", async () => {
     let joint = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(histories, (history) => {
         play(history, (before, after) => {
           if (isJoint(after.configuration)) joint++;
@@ -134,8 +134,8 @@ describe("random sequences of changes", () => {
     ).toBeDefined();
   });
 
-  it("keeps the membership valid, complete and restorable (1,000 cases)", () => {
-    fc.assert(
+  it("keeps the membership valid, complete and restorable (1,000 cases)", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         play(history, (_, { configuration, progress }) => {
           expectEqual(findConfigurationError(configuration), null);
@@ -155,8 +155,8 @@ describe("random sequences of changes", () => {
     );
   });
 
-  it("reports added members without mutating its input (1,000 cases)", () => {
-    fc.assert(
+  it("reports added members without mutating its input (1,000 cases)", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         let membership = buildMembership("v1 v2 v3");
         for (const step of history) {

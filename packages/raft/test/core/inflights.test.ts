@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Inflights } from "../../src/core/inflights.js";
 
@@ -35,12 +35,12 @@ describe("Inflights", () => {
     expect([inflights.count, inflights.isFull]).toEqual([0, false]);
   });
 
-  it("matches a list model while growing and wrapping around", () => {
+  it("matches a list model while growing and wrapping around", async () => {
     const operation = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 50 }) }),
       fc.record({ free: fc.nat(8) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(operation, { maxLength: 200 }),
         fc.integer({ min: 1, max: 70 }),

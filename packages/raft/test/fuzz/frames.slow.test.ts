@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isWellFormed } from "../../src/core/well-formed.js";
 import { decodeMessages, encodeMessages, type Message } from "../../src/index.js";
@@ -9,8 +9,8 @@ import { join, message } from "../wire/generators.js";
 const frames = effort > 1 ? 2_000_000 : 150_000;
 
 /** Generates valid frames with all message types. */
-function goodFrames(): Uint8Array[] {
-  const batches = fc.sample(fc.array(message, { minLength: 1, maxLength: 5 }), {
+async function goodFrames(): Promise<Uint8Array[]> {
+  const batches = await fc.sample(fc.array(message, { minLength: 1, maxLength: 5 }), {
     seed: 11,
     numRuns: 300,
   });
@@ -62,9 +62,9 @@ const sumDataBytes = (decoded: readonly Message[]): number =>
 describe("corrupted frames", () => {
   it("decodes to an error message or to the messages that it encodes, and never throws", {
     timeout: 300_000,
-  }, () => {
+  }, async () => {
     const random = new SeededRandom(5);
-    const good = goodFrames();
+    const good = await goodFrames();
     let rejected = 0;
     for (let made = 0; made < frames; made++) {
       const frame = corrupt(random, random.pick(good), random.pick(good));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Entry } from "../../src/index.js";
 import { EntryCache } from "../../src/log/entry-cache.js";
@@ -104,14 +104,14 @@ describe("EntryCache", () => {
       expect(indexes(cache, index, index)).toEqual([index]);
   });
 
-  it("matches a plain list under random operations", () => {
+  it("matches a plain list under random operations", async () => {
     const change = fc.record({
       kind: fc.constantFrom("push", "push", "push", "truncate", "drop", "shrink"),
       count: fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 80 })),
       size: fc.integer({ min: 0, max: 50 }),
       place: fc.integer({ min: 0, max: 99 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 150 }), (changes) => {
         const cache = new EntryCache(1);
         let all: Entry[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { TermRuns } from "../../src/log/raft-log.js";
 
@@ -72,7 +72,7 @@ describe("TermRuns", () => {
     ]).toEqual([3, 3, 5]);
   });
 
-  it("matches a plain list under random operations", () => {
+  it("matches a plain list under random operations", async () => {
     const operation = fc.oneof(
       fc.record({
         kind: fc.constant("extend" as const),
@@ -82,7 +82,7 @@ describe("TermRuns", () => {
       fc.record({ kind: fc.constant("compact" as const), at: fc.nat(100) }),
       fc.record({ kind: fc.constant("truncate" as const), at: fc.nat(100) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
         const known = new TermRuns([{ firstIndex: 0, term: 0 }]);
         let first = 0;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Configuration, Entry, EntryKind, Message } from "../../src/index.js";
 
 /** 2 ** 52 is the largest valid term or index. */

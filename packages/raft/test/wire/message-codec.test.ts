@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isWellFormed } from "../../src/core/well-formed.js";
 import {
@@ -10,9 +10,9 @@ import {
 import { join, message } from "./generators.js";
 
 describe("message codec", () => {
-  it("round-trips every message type", () => {
+  it("round-trips every message type", async () => {
     const seen = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 8 }), (messages) => {
         for (const { type } of messages) seen.add(type);
         expect(decodeMessages(join(encodeMessages(messages)))).toEqual(messages);
@@ -44,8 +44,8 @@ describe("message codec", () => {
     ]);
   });
 
-  it("returns an error message for a frame truncated at any point", () => {
-    fc.assert(
+  it("returns an error message for a frame truncated at any point", async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), (one, cut) => {
         const frame = join(encodeMessages([one]));
         expect(decodeMessages(frame.subarray(0, cut % frame.length))).toBeTypeOf("string");
@@ -53,14 +53,14 @@ describe("message codec", () => {
     );
   });
 
-  it("never throws on random bytes or mutated frames", () => {
-    fc.assert(
+  it("never throws on random bytes or mutated frames", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decodeMessages(bytes);
       }),
       { numRuns: 2000 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         message,
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { maxVarintBytes, Reader, writeVarint } from "../../src/wire/bytes.js";
 import {
@@ -23,8 +23,8 @@ const safeInteger = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const bytes = (minLength: number, maxLength: number) => fc.uint8Array({ minLength, maxLength });
 
 describe("variable-length integers", () => {
-  it("round-trip", () => {
-    fc.assert(
+  it("round-trip", async () => {
+    await fc.assert(
       fc.property(safeInteger, (value) => {
         const out = new Uint8Array(maxVarintBytes);
         const reader = new Reader(out.subarray(0, writeVarint(out, 0, value)));
@@ -51,8 +51,8 @@ describe("variable-length integers", () => {
 describe("the preamble", () => {
   const name = fc.stringMatching(/^[\x20-\x7e]{1,64}$/);
 
-  it("round-trips regardless of the bytes that follow", () => {
-    fc.assert(
+  it("round-trips regardless of the bytes that follow", async () => {
+    await fc.assert(
       fc.property(name, bytes(0, 20), (protocol, rest) => {
         const encoded = encodePreamble(protocol);
         expect(decodePreamble(Uint8Array.from([...encoded, ...rest]))).toEqual({
@@ -94,8 +94,8 @@ describe("the control stream", () => {
     }),
   );
 
-  it("decodes the same messages however the input is split", () => {
-    fc.assert(
+  it("decodes the same messages however the input is split", async () => {
+    await fc.assert(
       fc.property(
         fc.array(message, { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }),
@@ -126,8 +126,8 @@ describe("the control stream", () => {
     expect(push()).toBeNull();
   });
 
-  it("never throws", () => {
-    fc.assert(
+  it("never throws", async () => {
+    await fc.assert(
       fc.property(bytes(0, 60), (input) => {
         new ControlDecoder().push(input, () => undefined);
       }),
@@ -161,8 +161,8 @@ describe("packet headers", () => {
     ]);
   };
 
-  it("round-trip", () => {
-    fc.assert(
+  it("round-trip", async () => {
+    await fc.assert(
       fc.property(id, id, bytes(0, 63), (destination, source, token) => {
         const header = parseLongHeader(
           long(1, 0, destination, source, [token.length, ...token, 1, 2, 3]),
@@ -189,8 +189,8 @@ describe("packet headers", () => {
     expect(parseLongHeader(long(1, 0, new Uint8Array(4), new Uint8Array(4), [63, 1]))).toBeNull();
   });
 
-  it("never make the parser throw", () => {
-    fc.assert(
+  it("never make the parser throw", async () => {
+    await fc.assert(
       fc.property(bytes(0, 100), (datagram) => {
         isLongHeader(datagram);
         expect(destinationKey(datagram)).toBeGreaterThanOrEqual(-1);
@@ -199,8 +199,8 @@ describe("packet headers", () => {
     );
   });
 
-  it("give short and long packets the same routing key", () => {
-    fc.assert(
+  it("give short and long packets the same routing key", async () => {
+    await fc.assert(
       fc.property(bytes(connectionIdBytes, connectionIdBytes), (own) => {
         const key = connectionKey(own, 0);
         expect(key).toBeGreaterThanOrEqual(0);
@@ -242,9 +242,9 @@ describe("Retry tokens", () => {
     expect(new RetryTokens(new Uint8Array(32), 1_000).check(token, binding, 5_001)).toBeNull();
   });
 
-  it("cannot be altered, truncated or forged", () => {
+  it("cannot be altered, truncated or forged", async () => {
     const token = tokens.mint(binding, original, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat({ max: token.length - 1 }),
         fc.integer({ min: 1, max: 255 }),
@@ -256,7 +256,9 @@ describe("Retry tokens", () => {
         },
       ),
     );
-    fc.assert(fc.property(bytes(0, 100), (random) => tokens.check(random, binding, 0) === null));
+    await fc.assert(
+      fc.property(bytes(0, 100), (random) => tokens.check(random, binding, 0) === null),
+    );
   });
 });
 

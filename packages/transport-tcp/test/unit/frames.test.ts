@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   encodeClose,
@@ -104,8 +104,8 @@ const anyFrame: fc.Arbitrary<readonly [Uint8Array, unknown]> = fc.oneof(
 );
 
 describe("frames", () => {
-  it("round-trip however the input is split", () => {
-    fc.assert(
+  it("round-trip however the input is split", async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
@@ -125,8 +125,8 @@ describe("frames", () => {
     );
   });
 
-  it("never make the reader throw", () => {
-    fc.assert(
+  it("never make the reader throw", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 20 }), (pieces) => {
         const reader = new FrameReader(recorder());
         for (const piece of pieces) if (reader.push(piece) !== null) return;

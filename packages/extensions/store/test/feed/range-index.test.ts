@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { RangeIndex } from "../../src/features/feed/range-index.js";
 
@@ -7,8 +7,8 @@ const aStep = fc
   .record({ from: aKey, to: fc.option(aKey, { freq: 3 }), key: aKey, removal: fc.nat(80) })
   .map((step) => ({ ...step, to: step.to ?? `${step.from}\0` }));
 
-it("finds the same ranges as a list, while ranges are added and removed", () => {
-  fc.assert(
+it("finds the same ranges as a list, while ranges are added and removed", async () => {
+  await fc.assert(
     fc.property(fc.array(aStep, { maxLength: 60, size: "max" }), (steps) => {
       const index = new RangeIndex<number>();
       const list: { id: number; from: string; to: string; remove: () => void }[] = [];

@@ -1,7 +1,7 @@
 import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Admission } from "../../src/execution/requests/admission.js";
 import type { Batch } from "../../src/execution/requests/batch.js";
@@ -47,7 +47,7 @@ it("applies exactly the calls that a response names, however entries are discard
   };
   // The first slice is always proposed before the other leader starts.
   const steps = fc.array(fc.nat(8), { minLength: 10, maxLength: 30 });
-  await fc.assert(fc.asyncProperty(steps, (rest) => check([1, ...rest])));
+  await fc.assert(fc.property(steps, (rest) => check([1, ...rest])));
 });
 
 let onWork: (id: number) => void = () => undefined;

@@ -1,6 +1,6 @@
 import type { StandardSchema } from "@octopii/rpc";
 import { type } from "arktype";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { z } from "zod";
@@ -127,39 +127,42 @@ const aRun = fc.record({
   style: fc.constantFrom("update", "spread", "rebuild"),
 });
 
-it.each(Object.entries(libraries))("a write commits exactly if it is valid: %s", (_, create) => {
-  const { machine } = createManualLog();
-  const schemas = new Map<string, StandardSchema>();
-  const define = (spec: Spec) => {
-    const schema = schemas.get(JSON.stringify(spec)) ?? create(spec);
-    schemas.set(JSON.stringify(spec), schema);
-    return table(schema);
-  };
-  const property = fc.property(
-    aRun,
-    ({ edited, isRollback, isPlain, readsOther, change, style }) => {
-      const next: Spec = Object.assign({}, base, ...edited);
-      const [writer, updater] = isRollback ? [next, base] : [base, next];
-      const tx = new Transaction(new Overlay(machine), 0, 1, 2 ** 20);
-      const stored = createRow(writer, isPlain);
-      tx.table("t", define(writer)).set("a", stored);
-      tx.table("t", define(writer)).set("b", createRow(writer, false));
+it.each(Object.entries(libraries))(
+  "a write commits exactly if it is valid: %s",
+  async (_, create) => {
+    const { machine } = createManualLog();
+    const schemas = new Map<string, StandardSchema>();
+    const define = (spec: Spec) => {
+      const schema = schemas.get(JSON.stringify(spec)) ?? create(spec);
+      schemas.set(JSON.stringify(spec), schema);
+      return table(schema);
+    };
+    const property = fc.property(
+      aRun,
+      ({ edited, isRollback, isPlain, readsOther, change, style }) => {
+        const next: Spec = Object.assign({}, base, ...edited);
+        const [writer, updater] = isRollback ? [next, base] : [base, next];
+        const tx = new Transaction(new Overlay(machine), 0, 1, 2 ** 20);
+        const stored = createRow(writer, isPlain);
+        tx.table("t", define(writer)).set("a", stored);
+        tx.table("t", define(writer)).set("b", createRow(writer, false));
 
-      tx.foreignFields = new ForeignFields();
-      const rows = tx.table("t", define(updater));
-      if (readsOther) rows.get("b");
-      const passed = style === "rebuild" ? rebuild(updater, stored) : stored;
-      const value = { ...passed, ...change(passed) };
-      if (style === "update") value.note ??= stored.note;
-      if (value.note === undefined) Reflect.deleteProperty(value, "note");
-      const expected = structuredClone({ ...value, email: value.email.toLowerCase() });
-      const write = () =>
-        style === "update" ? rows.update("a", change(passed)) : rows.set("a", value);
-      const commits = isValid(updater, value);
-      if (commits) write();
-      else expect(write).toThrow("got an invalid value");
-      expect(rows.get("a")).toEqual(commits ? expected : createRow(writer, isPlain));
-    },
-  );
-  fc.assert(property, { numRuns: 600 });
-});
+        tx.foreignFields = new ForeignFields();
+        const rows = tx.table("t", define(updater));
+        if (readsOther) rows.get("b");
+        const passed = style === "rebuild" ? rebuild(updater, stored) : stored;
+        const value = { ...passed, ...change(passed) };
+        if (style === "update") value.note ??= stored.note;
+        if (value.note === undefined) Reflect.deleteProperty(value, "note");
+        const expected = structuredClone({ ...value, email: value.email.toLowerCase() });
+        const write = () =>
+          style === "update" ? rows.update("a", change(passed)) : rows.set("a", value);
+        const commits = isValid(updater, value);
+        if (commits) write();
+        else expect(write).toThrow("got an invalid value");
+        expect(rows.get("a")).toEqual(commits ? expected : createRow(writer, isPlain));
+      },
+    );
+    await fc.assert(property, { numRuns: 600 });
+  },
+);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { updateCatalog } from "../../src/data/tables/row-access.js";
 import { deleteExpiredRows } from "../../src/data/tables/write-row.js";
@@ -167,7 +167,7 @@ function check(tx: Transaction, model: Model): void {
 it("keeps a table, its indexes and its expiries equal to a model", async () => {
   const states = new Set<string>();
   const someSteps = fc.array(aStep, { maxLength: 50, size: "max" });
-  const property = fc.asyncProperty(someSteps, async (steps) => {
+  const property = fc.property(someSteps, async (steps) => {
     const log = createManualLog();
     const model: Model = new Map();
     const results: Promise<unknown>[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeKey, encodeKey } from "../../src/data/encoding/keys.js";
 import type { RangeOptions } from "../../src/definition/table.js";
@@ -29,7 +29,7 @@ const aPart = fc.oneof(
 );
 
 describe("keys", () => {
-  it("keep their order and value when encoded", () => {
+  it("keep their order and value when encoded", async () => {
     const check = (a: Key, b: Key, order: number): void => {
       const [left, right] = [encodeKey("t", a), encodeKey("t", b)];
       expect(left < right ? -1 : Number(left !== right)).toBe(order);
@@ -37,11 +37,11 @@ describe("keys", () => {
       expect(Buffer.from(left, "latin1").toString("latin1")).toBe(left);
     };
     const aTuple = fc.array(aPart, { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(aPart, aPart, (a, b) => check(a, b, compareParts(a, b))),
       { numRuns: 1_000 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(aTuple, aTuple, (a, b) => check(a, b, compareTuples(a, b))),
       { numRuns: 1_000 },
     );
@@ -100,7 +100,7 @@ describe("range", () => {
         }
         return valid;
       });
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.tuple(someWrites, someWrites, someWrites),
       fc.array(someOptions, { minLength: 10 }),
       async (layers, scans) => {

@@ -1,5 +1,5 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { openBackup } from "../../src/admin.js";
 import { encodeKey, getPrefixRange } from "../../src/data/encoding/keys.js";
@@ -59,7 +59,7 @@ describe("shared structures", () => {
     const kinds = { withBigInt: true, withMap: true, withSet: true, withTypedArray: true };
     const aValue = fc.record({ value: fc.anything({ key, maxDepth: 3, ...kinds }) });
     await fc.assert(
-      fc.asyncProperty(aValue, async (value) => {
+      fc.property(aValue, async (value) => {
         const { commit, fill, get } = createTable();
         await commit((tx) => fill(tx, () => value));
         // Equal bytes mean equal values with the same order of fields.

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { DiskHarness } from "./disk-harness.js";
 
@@ -260,40 +260,36 @@ describe("crash model", () => {
       },
     );
     await fc.assert(
-      fc.asyncProperty(
-        fc.nat(1_000_000),
-        fc.array(change, { maxLength: 12 }),
-        async (seed, changes) => {
-          const harness = new DiskHarness(seed);
-          const file = await harness.durableFile("/f", "");
-          let states: Uint8Array[] = [new Uint8Array()];
-          for (const [index, { kind, at, length }] of changes.entries()) {
-            if (kind === "write")
-              await harness.wait(file.write([new Uint8Array(length).fill(index + 1)], at));
-            if (kind === "truncate") await harness.wait(file.truncate(at));
-            if (kind === "sync") await harness.wait(file.sync());
-            const state = harness.disk.readCached("/f") ?? new Uint8Array();
-            states = kind === "sync" ? [state] : [...states, state];
-          }
-          harness.crash();
-          const after = harness.disk.readCached("/f") ?? new Uint8Array();
-          // A torn write that extended the file ends at a sector boundary.
-          const sizes = states.map((state) => state.length);
-          expect(
-            sizes.includes(after.length) ||
-              (after.length % 512 === 0 && after.length < Math.max(...sizes)),
-            `size ${after.length}`,
-          ).toBe(true);
-          for (let start = 0; start < after.length; start += 512) {
-            const sector = after.slice(start, start + 512);
-            const known = states.some((state) =>
-              sector.every((byte, offset) => byte === 0 || byte === state[start + offset]),
-            );
-            expect(known, `sector at ${start}`).toBe(true);
-          }
-          expect(harness.disk.readDurable("/f")).toEqual(after);
-        },
-      ),
+      fc.property(fc.nat(1_000_000), fc.array(change, { maxLength: 12 }), async (seed, changes) => {
+        const harness = new DiskHarness(seed);
+        const file = await harness.durableFile("/f", "");
+        let states: Uint8Array[] = [new Uint8Array()];
+        for (const [index, { kind, at, length }] of changes.entries()) {
+          if (kind === "write")
+            await harness.wait(file.write([new Uint8Array(length).fill(index + 1)], at));
+          if (kind === "truncate") await harness.wait(file.truncate(at));
+          if (kind === "sync") await harness.wait(file.sync());
+          const state = harness.disk.readCached("/f") ?? new Uint8Array();
+          states = kind === "sync" ? [state] : [...states, state];
+        }
+        harness.crash();
+        const after = harness.disk.readCached("/f") ?? new Uint8Array();
+        // A torn write that extended the file ends at a sector boundary.
+        const sizes = states.map((state) => state.length);
+        expect(
+          sizes.includes(after.length) ||
+            (after.length % 512 === 0 && after.length < Math.max(...sizes)),
+          `size ${after.length}`,
+        ).toBe(true);
+        for (let start = 0; start < after.length; start += 512) {
+          const sector = after.slice(start, start + 512);
+          const known = states.some((state) =>
+            sector.every((byte, offset) => byte === 0 || byte === state[start + offset]),
+          );
+          expect(known, `sector at ${start}`).toBe(true);
+        }
+        expect(harness.disk.readDurable("/f")).toEqual(after);
+      }),
       { numRuns: 150 },
     );
   });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { createRandom } from "../../src/index.js";
 
@@ -30,11 +30,11 @@ describe("SeededRandom", () => {
     );
   });
 
-  test("keeps below and between in range and reaches both bounds", () => {
+  test("keeps below and between in range and reaches both bounds", async () => {
     const random = createRandom("range");
     const seen = new Set(Array.from({ length: 500 }, () => random.between(-2, 2)));
     expect([...seen].sort((a, b) => a - b)).toEqual([-2, -1, 0, 1, 2]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 2 ** 32 }), (bound) => {
         const drawn = random.below(bound);
         return Number.isInteger(drawn) && drawn >= 0 && drawn < bound;

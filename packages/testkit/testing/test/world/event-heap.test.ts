@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventHeap } from "../../src/world/event-heap.js";
 import { Lifetime, SimulatedEvent } from "../../src/world/simulated-event.js";
@@ -6,14 +6,14 @@ import { Lifetime, SimulatedEvent } from "../../src/world/simulated-event.js";
 const lifetime = new Lifetime("test", 0);
 const kind = "test";
 
-test("pops events by time and rank regardless of cancellations", () => {
+test("pops events by time and rank regardless of cancellations", async () => {
   const entry = fc.record({
     time: fc.nat(20),
     rank: fc.nat(20),
     cancel: fc.boolean(),
     popAfter: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 200 }), (entries) => {
       const heap = new EventHeap();
       const model: { time: number; rank: number; event: SimulatedEvent }[] = [];
