@@ -23,12 +23,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20.19", "22", "24", "26"]
+        # The oldest release that `engines` allows, and the latest.
+        node: ["26.0.0", "26"]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
           node-version: ${{ matrix.node }}
+          check-latest: true
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       # The conformance parts are skipped here. They run once, in their own job.

@@ -50,7 +50,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      # Trusted publishing needs npm 11.5.1, and Node.js 24 includes a later one. `registry-url`
+      # Trusted publishing needs npm 11.5.1, and Node.js 26 includes a later one. `registry-url`
       # would add a placeholder token, with which npm reports a failed exchange as a 404.
       - uses: actions/setup-node@v6
         with:
