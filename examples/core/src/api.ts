@@ -17,7 +17,8 @@ export function createApi(client: ReturnType<typeof licences.client>, adminToken
 
   api.put("/admin/licences/:customer", async (c) => {
     const customer = c.req.param("customer");
-    const body = await c.req.json();
+    // The body can be any JSON, even null. The command's schema validates the seats.
+    const body = await c.req.json<{ seats: number }>();
     const result = await client.issue({ customer, seats: body?.seats, newKey: randomUUID() });
     return c.json(result);
   });

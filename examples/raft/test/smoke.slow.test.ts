@@ -39,7 +39,7 @@ async function call(ids: number[], line: string) {
     running.get(id)?.child.stdin.write(`${line}\n`);
     const response = await running.get(id)?.lines.next();
     const output = response?.value;
-    if (/^\d+$/.test(output)) return { id, result: Number(output), attempts };
+    if (/^\d+$/.test(output ?? "")) return { id, result: Number(output), attempts };
     assert(output !== undefined && Date.now() < deadline, `Node ${id} failed: ${output}`);
     await sleep(20);
   }

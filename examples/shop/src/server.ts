@@ -9,6 +9,7 @@ import { createHttpHandler, toErrorResponse, toEventStream } from "@octopii/http
 import { defineService, unary } from "@octopii/rpc";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { mount } from "hono/mount";
 import { secureHeaders } from "hono/secure-headers";
 import { shop } from "./shop.js";
 
@@ -68,7 +69,7 @@ app.get("/api/nodes/:id{[1-9]}/photos", async (c) =>
   c.json(await node.service(copies, Number(c.req.param("id"))).get(undefined, { timeoutMs: 500 })),
 );
 
-app.mount("/dashboard", createHttpHandler(node).fetch);
+app.all("/dashboard/*", mount(createHttpHandler(node).fetch));
 app.use(serveStatic({ root: fileURLToPath(new URL("../public", import.meta.url)) }));
 
 // The shop has no login, so only this machine may reach it.

@@ -9,13 +9,11 @@ const once = (c: Context) => ({ idempotencyKey: c.req.header("Idempotency-Key") 
 export function createApi({ commands, queries, live }: Store<typeof store>): Hono {
   const api = new Hono();
   api.post("/deposits", async (c) => {
-    const input = await c.req.json();
-    const result = await commands.deposit(input, once(c));
+    const result = await commands.deposit(await c.req.json(), once(c));
     return c.json(result);
   });
   api.post("/transfers", async (c) => {
-    const input = await c.req.json();
-    const result = await commands.transfer(input, once(c));
+    const result = await commands.transfer(await c.req.json(), once(c));
     return c.json(result);
   });
   api.get("/accounts/:name", async (c) => {
