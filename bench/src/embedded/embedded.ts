@@ -28,10 +28,6 @@ const toCustomer = (step: number): string => `customer-${step % customerCount}`;
 export function benchEmbedded(): Promise<Row[]> {
   return withDirectory(async (directory) => {
     const sqlite = openSqlite(directory);
-    if (sqlite === null) {
-      console.error("embedded: skipped, because node:sqlite needs Node.js 22.13 or later.");
-      return [];
-    }
     const rows: Row[] = [];
     for (const engine of ["memory", "lmdb"] as const) {
       const node = await startOrders(directory, engine);

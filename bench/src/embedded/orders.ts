@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { defineStore, type StoreNode, startNode, table } from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
 import { planCluster } from "../store/cluster.js";
@@ -61,24 +62,9 @@ export interface SqliteOrders {
   close(): void;
 }
 
-/** The part of `node:sqlite` that the benchmark uses. The types of Node.js 20 lack the module. */
-interface Database {
-  exec(sql: string): void;
-  prepare(sql: string): {
-    run(row: Order): void;
-    get(key: string): Order;
-    all(...keys: string[]): Order[];
-  };
-  close(): void;
-}
-
-/** Creates and fills a database. Returns null before Node.js 22.13, which has no SQLite. */
-export function openSqlite(directory: string): SqliteOrders | null {
-  const sqlite = process.getBuiltinModule("node:sqlite") as
-    | { DatabaseSync: new (path: string) => Database }
-    | undefined;
-  if (sqlite === undefined) return null;
-  const db = new sqlite.DatabaseSync(join(directory, "sqlite"));
+/** Creates and fills a database. */
+export function openSqlite(directory: string): SqliteOrders {
+  const db = new DatabaseSync(join(directory, "sqlite"));
   const columns = Object.keys(createOrder(0));
   db.exec(`
     pragma journal_mode = wal; pragma synchronous = full; pragma cache_size = -200000;
@@ -94,8 +80,8 @@ export function openSqlite(directory: string): SqliteOrders | null {
   );
   return {
     name: `SQLite ${process.versions.sqlite}`,
-    get: (id) => get.get(id),
-    page: (customer) => page.all(customer),
+    get: (id) => get.get(id) as Order,
+    page: (customer) => page.all(customer) as Order[],
     close: () => db.close(),
   };
 }

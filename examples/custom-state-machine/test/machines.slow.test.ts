@@ -6,14 +6,11 @@ import { createClient, createTransport, Rejection } from "@octopii/core";
 import { testStateMachine } from "@octopii/simulator";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { createBank, createBankClient } from "../src/sqlite-bank.js";
 
-const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
-const reason = "the SQLite example needs Node.js 22.16 or newer";
 const names = ["Ada", "Barbara", "Grace", "Linus"];
 
-it("keeps the state machine contract in SQLite", async ({ skip }) => {
-  skip(lacksSqlite, reason);
-  const { createBank, createBankClient } = await import("../src/sqlite-bank.js");
+it("keeps the state machine contract in SQLite", async () => {
   const malformed = [
     "",
     "1",
@@ -38,12 +35,11 @@ it("keeps the state machine contract in SQLite", async ({ skip }) => {
   expect(rejected).toBeGreaterThan(20);
 });
 
-it("keeps the other files in the directory that SQLite is given", async ({ skip }) => {
-  skip(lacksSqlite, reason);
+it("keeps the other files in the directory that SQLite is given", async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-bank-`);
   onTestFinished(() => rm(directory, { recursive: true }));
   await writeFile(`${directory}/log`, "kept");
-  const bank = (await import("../src/sqlite-bank.js")).createBank(directory);
+  const bank = createBank(directory);
   await bank.reset?.();
   bank.close();
   expect(await readFile(`${directory}/log`, "utf8")).toBe("kept");
@@ -51,9 +47,7 @@ it("keeps the other files in the directory that SQLite is given", async ({ skip 
 
 it("keeps every deposit in SQLite through leader kills and a wiped node", {
   timeout: 180_000,
-}, async ({ skip }) => {
-  skip(lacksSqlite, reason);
-  const { createBankClient } = await import("../src/sqlite-bank.js");
+}, async () => {
   const { addresses, root, fork, issueClient } = await createRealCluster();
   const children = new Map<number, ChildProcess>();
   const start = async (id: number): Promise<void> => {

@@ -3,12 +3,9 @@ import { readdir, writeFile } from "node:fs/promises";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it } from "vitest";
 
-const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
-
 it.for(["core", "raft-server"])(
   "keeps each row once on %s, through kills, a broken snapshot() and a quarantine",
-  async (host, { skip }) => {
-    skip(lacksSqlite, "the SQLite example needs Node.js 22.16 or newer");
+  async (host) => {
     const { root, members, fork } = await createRealCluster({ size: 2 });
     async function start(id: number, changes: object = {}) {
       const script = new URL("bank-host.ts", import.meta.url);

@@ -2,9 +2,7 @@ import { prepareExample } from "@octopii/test-helpers/prepare-example";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it } from "vitest";
 
-it("runs as its README describes", async ({ skip }) => {
-  const lacksSqlite = !("backup" in (process.getBuiltinModule("node:sqlite") ?? {}));
-  skip(lacksSqlite, "the SQLite example needs Node.js 22.16 or newer");
+it("runs as its README describes", async () => {
   const [basePort] = await reservePorts(4);
   const example = prepareExample("custom-state-machine", { BASE_PORT: String(basePort) });
   const output = await example.run("main.ts");
