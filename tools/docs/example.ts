@@ -52,7 +52,7 @@ export function compileExample({ directory, file, files }: Example): string {
   const toOutputPath = (name: string) => join(directory, name.replace(/ts$/, "js"));
   const compilerOptions = {
     module: ts.ModuleKind.ESNext,
-    target: ts.ScriptTarget.ES2022,
+    target: ts.ScriptTarget.ES2025,
     rewriteRelativeImportExtensions: true,
   };
   for (const [name, source] of files)

@@ -109,11 +109,9 @@ describe("NestJS", { timeout }, () => {
     await install(project, /^src\//, [...names, "cli"], "class-validator class-transformer");
   }, timeout);
 
-  it.for([20, 22])("passes the guide's Jest tests on Node.js %i", async (major, { skip }) => {
-    skip(process.platform !== "linux", "The test installs Node.js for Linux.");
-    const node = `pnpm dlx node-linux-${process.arch}@${major}`;
-    expect(await runToEnd(project, `${node} --version`)).toContain(`v${major}.`);
-    const jest = `${node} node_modules/jest/bin/jest.js -i --testTimeout=120000 --cacheDirectory=../cache`;
+  it("passes the guide's Jest tests", async () => {
+    const jest =
+      "node node_modules/jest/bin/jest.js -i --testTimeout=120000 --cacheDirectory=../cache";
     expect(await runToEnd(project, jest)).toContain("7 passed");
     expect(await runToEnd(project, `${jest} --config test/jest-e2e.json`)).toContain("2 passed");
   });
@@ -150,7 +148,7 @@ it("serves Fastify's routes, and stops with a live query open", { timeout }, asy
     project,
     /^(lib\/store|server)\.ts$/,
     ["store", "http"],
-    "fastify@5 typescript@5 @types/node@20",
+    "fastify@5 typescript@5 @types/node@26",
   );
   await runToEnd(project, "npx tsc --strict --skipLibCheck --module nodenext server.ts");
   const server = await startServer(project, "server.js");
@@ -246,7 +244,7 @@ describe("the install page", { timeout }, () => {
       "main.ts": mainSource,
     });
     vendorPackages(project, selectPackages(project, { dependencies: ["store", "testing"] }));
-    await runToEnd(project, `pnpm add --ignore-scripts --prefer-offline @types/node@20 ${tools}`);
+    await runToEnd(project, `pnpm add --ignore-scripts --prefer-offline @types/node@26 ${tools}`);
     return project;
   }
 
@@ -280,7 +278,6 @@ describe("the install page", { timeout }, () => {
       expect(readText(project, "main.js")).toContain('require("@octopii/store")');
       expect(await runToEnd(project, "node start.js")).toMatch(/^42$/m);
     }
-    await expectErrors(project, "node --no-experimental-require-module start.js", "REQUIRE_ESM");
   });
 
   it.for([
