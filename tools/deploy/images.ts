@@ -79,7 +79,7 @@ runroot = "${this.#directory}/run"
     const mirrors = ["/etc/apt/sources.list.d/debian.sources"].filter(existsSync);
     await this.#run("mmdebstrap", "--variant=essential", "bookworm", root, ...mirrors);
     const prefix = [`--prefix=${root}/opt/node`, "--relocate-prefix=/opt/node"];
-    await this.#run("micromamba", "create", "-y", ...prefix, "-c", "conda-forge", "nodejs=24");
+    await this.#run("micromamba", "create", "-y", ...prefix, "-c", "conda-forge", "nodejs=26");
     for (const name of ["node", "npm", "npx"])
       symlinkSync(`/opt/node/bin/${name}`, join(root, "usr/local/bin", name));
     // The machine may reach the npm registry through a proxy that has a private authority.

@@ -8,15 +8,14 @@ const platform = `${process.platform}-${process.arch}`;
 const nodePackage = platform === "darwin-arm64" ? `node-bin-${platform}` : `node-${platform}`;
 
 /** The first is the oldest release that `engines` allows. */
-export const nodeVersions = ["20.19.0", "22.24.0", "24.24.0"] as const;
+export const nodeVersions = ["26.0.0", "26.15.1"] as const;
 export type NodeVersion = (typeof nodeVersions)[number];
 
 /** These take 600 MB, so they are installed on demand instead of as `devDependencies`. */
 const dependencies = {
   "@yarnpkg/cli-dist": "4.19.0",
   "esbuild-binary": `npm:@esbuild/${platform}@0.28.2`,
-  // Version 6.8 is the last to support Node.js 20.
-  verdaccio: "6.8.0",
+  verdaccio: "6.10.4",
   ...Object.fromEntries(nodeVersions.map((v) => [`node-${v}`, `npm:${nodePackage}@${v}`])),
 };
 

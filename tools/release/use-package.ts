@@ -229,8 +229,8 @@ async function checkTypes(project: Project): Promise<void> {
     skipLibCheck: false,
     noEmit: true,
     module: "nodenext",
-    target: "es2023",
-    lib: ["es2023"],
+    target: "es2025",
+    lib: ["es2025"],
     types: ["node"],
     typeRoots: [join(modules, "@types")],
   };

@@ -12,7 +12,7 @@ import { repositoryRoot } from "../shared/root.js";
 import { run, runStep } from "../shared/run.js";
 import { listPackages } from "../shared/workspace.js";
 
-const nodeVersion = "22.24.0";
+const nodeVersion = "26.15.0";
 const timeoutMs = 900_000;
 /** What the tests import besides the packages' dependencies. */
 const testDependencies = ["@peculiar/x509", "fast-check", "reflect-metadata", "vitest"];

@@ -14,7 +14,7 @@ it("raises all packages by one minor version and extends the changelog", async (
   // The pending changesets are included, because one that names a private package stops a release.
   for (const path of ["package.json", "pnpm-workspace.yaml", ".changeset", ...manifests])
     cpSync(join(repositoryRoot, path), join(root, path), { recursive: true });
-  // rpc has a peer dependency on this package, which by default causes a major release.
+  // rpc has a peer dependency on this package, which must not cause a major release.
   const changeset = '---\n"@octopii/transport-tcp": minor\n---\n\nTwo\nlines.\n';
   writeFileSync(join(root, ".changeset/change.md"), changeset);
   const [major, minor] = listPublicPackages(root)[0]?.manifest.version.split(".") ?? [];
