@@ -115,7 +115,8 @@ describe("a listener", () => {
     // TLS runs over a generic duplex rather than the socket, so that every byte goes through
     // `write`.
     const { Duplex } = await import("node:stream");
-    const duplex = Duplex.from({ readable: recording, writable: recording });
+    // Node.js documents this pair as an argument, but its types allow only web streams.
+    const duplex = Duplex.from({ readable: recording, writable: recording } as never);
     const tls = connectTls({
       socket: duplex,
       rejectUnauthorized: false,

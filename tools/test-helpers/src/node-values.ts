@@ -13,7 +13,7 @@ import { createGunzip, gzipSync } from "node:zlib";
 import { onTestFinished } from "vitest";
 
 /** Lines of text that fill several chunks of a file stream, but fit into a pipe. */
-export const sourceContent: Buffer = Buffer.from(
+export const sourceContent: Buffer<ArrayBuffer> = Buffer.from(
   Array.from({ length: 3_000 }, (_, row) => `row ${row}\n`).join(""),
 );
 

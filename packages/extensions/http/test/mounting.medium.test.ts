@@ -6,6 +6,7 @@ import { text as readText } from "node:stream/consumers";
 import { getRequestListener } from "@hono/node-server";
 import express from "express";
 import { Hono } from "hono";
+import { mount } from "hono/mount";
 import { Counter, Registry } from "prom-client";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createHttpHandler, serveHttp } from "../src/index.js";
@@ -22,7 +23,7 @@ async function listen(listener: RequestListener, address: number | string = 0): 
 
 function mountInHono(node: ObservedNode, prefix: string): RequestListener {
   const app = new Hono().get("/own", (context) => context.text("own"));
-  app.mount(prefix, createHttpHandler(node).fetch);
+  app.all(`${prefix}/*`, mount(createHttpHandler(node).fetch));
   const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
   return (request, response) => void listener(request, response);
 }

@@ -34,7 +34,7 @@ async function prepare() {
     });
     const messages = on(worker, "message");
     return {
-      next: async () => (await messages.next()).value[0],
+      next: async () => (await messages.next()).value?.[0],
       close: () => worker.send("close"),
     };
   };
