@@ -200,13 +200,9 @@ it("names the HTTP status of a response that is no S3 error", async () => {
   await expect(listBackups({ destination })).rejects.toThrow("HTTP status 403");
 });
 
-// Later releases of Node.js read the variables themselves, but only when they start.
-it("uses the proxy of NODE_USE_ENV_PROXY on a Node.js that ignores that variable", async () => {
-  vi.spyOn(process, "allowedNodeEnvironmentFlags", "get").mockReturnValue(new Set());
+it("uses the proxy of the process", async () => {
   const bucket = await serve();
   const proxy = await serve();
-  for (const name of ["no_proxy", "NO_PROXY", "npm_config_no_proxy"]) vi.stubEnv(name, undefined);
-  for (const name of ["http_proxy", "npm_config_http_proxy"]) vi.stubEnv(name, proxy.endpoint);
   /** Returns whether the bucket and the proxy received a request. */
   const copy = async (): Promise<boolean[]> => {
     const destination = await bucket.open();
@@ -215,11 +211,12 @@ it("uses the proxy of NODE_USE_ENV_PROXY on a Node.js that ignores that variable
     expect(bytes.equals((await destination.get("part")) as Uint8Array)).toBe(true);
     return [bucket, proxy].map(({ requests }) => requests.splice(0).length > 0);
   };
-  vi.stubEnv("NODE_USE_ENV_PROXY", "1");
+  // `NODE_USE_ENV_PROXY` has the same effect, but Node.js reads it only when it starts.
+  const restore = http.setGlobalProxyFromEnv({ http_proxy: proxy.endpoint });
+  onTestFinished(restore);
   expect(await copy()).toEqual([false, true]);
-  vi.stubEnv("NO_PROXY", "127.0.0.1");
+  http.setGlobalProxyFromEnv({ http_proxy: proxy.endpoint, no_proxy: "127.0.0.1" });
   expect(await copy()).toEqual([true, false]);
-  vi.stubEnv("NO_PROXY", undefined);
-  vi.stubEnv("NODE_USE_ENV_PROXY", undefined);
+  restore();
   expect(await copy()).toEqual([true, false]);
 });

@@ -29,7 +29,6 @@ export async function createS3Client(location: S3Location): Promise<S3Connection
   const sdk = await import(/* webpackIgnore: true */ "@aws-sdk/client-s3").catch(
     reportMissingPackage("a backup in S3", "@aws-sdk/client-s3"),
   );
-  const proxyAgent = await loadProxyAgent();
   const { env } = process;
   const { endpoint } = location;
   const hasEndpoint = Boolean(endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL);
@@ -53,11 +52,9 @@ export async function createS3Client(location: S3Location): Promise<S3Connection
     // Unlike the SDK's own agents, these use the process's proxy and close idle connections.
     requestHandler: {
       connectionTimeout: connectionTimeoutMs,
-      httpAgent: proxyAgent ?? http.globalAgent,
-      httpsAgent: proxyAgent ?? https.globalAgent,
+      httpAgent: http.globalAgent,
+      httpsAgent: https.globalAgent,
     },
-    // With an Expect header, that package's agent for HTTP sends a request's headers twice.
-    ...(proxyAgent !== undefined && { expectContinueHeader: false }),
     // The SDK cannot retry a streamed upload or a cut download, so `limitOperations` retries all.
     maxAttempts: 1,
     logger: noopLogger,
@@ -103,22 +100,6 @@ export async function createS3Client(location: S3Location): Promise<S3Connection
     throw new (isLasting ? DestinationError : Error)(message, { cause });
   };
   return { sdk, client, reportFailure };
-}
-
-/**
- * Before 22.21 and 24.5, the global agents of Node.js ignore `NODE_USE_ENV_PROXY`, so requests
- * would bypass the proxy. Returns an agent that obeys the variables there, and otherwise undefined.
- */
-async function loadProxyAgent(): Promise<https.Agent | undefined> {
-  const { env, allowedNodeEnvironmentFlags: flags } = process;
-  const hasProxy = env.HTTPS_PROXY || env.https_proxy || env.HTTP_PROXY || env.http_proxy;
-  if (env.NODE_USE_ENV_PROXY !== "1" || !hasProxy || flags.has("--use-env-proxy")) return undefined;
-  // Other tools often install this large package. A variable keeps bundlers from including it.
-  const name = "proxy-agent";
-  const { ProxyAgent } = (await import(/* webpackIgnore: true */ /* @vite-ignore */ name).catch(
-    reportMissingPackage(`NODE_USE_ENV_PROXY for S3 on Node.js ${process.versions.node}`, name),
-  )) as { ProxyAgent: new () => https.Agent };
-  return new ProxyAgent();
 }
 
 /** Reads the region of the selected AWS profile. The SDK's client does not export its reader. */
