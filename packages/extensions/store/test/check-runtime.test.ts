@@ -9,12 +9,12 @@ it.each([
   ["Deno", "Deno", {}],
   ["An edge runtime", "EdgeRuntime", "edge-runtime"],
   ["An edge runtime", "WebSocketPair", {}],
-  ["Node.js 18.20.4", "process", withVersions({ node: "18.20.4" })],
-  ["Node.js 20.18.3", "process", withVersions({ node: "20.18.3" })],
-  ["Bun 1.3.11", "process", withVersions({ node: "24.3.0", bun: "1.3.11" })],
+  ["Node.js 24.11.0", "process", withVersions({ node: "24.11.0" })],
+  ["Node.js 25.9.0", "process", withVersions({ node: "25.9.0" })],
+  ["Bun 1.3.11", "process", withVersions({ node: "26.3.0", bun: "1.3.11" })],
 ])("reports that %s is not supported, by the global %s", async (name, key, value) => {
   const definition = defineStore({ name: "app" });
-  const message = `${name} is not supported. Run the store on Node.js 20.19, Bun 1.4 or newer.`;
+  const message = `${name} is not supported. Run the store on Node.js 26, Bun 1.4 or newer.`;
   vi.stubGlobal(key, value);
   expect(() => openStore(definition)).toThrow(message);
   expect(() => connect({ directory: "data" })).toThrow(message);

@@ -1,10 +1,10 @@
 import { StoreError } from "../../../definition/errors.js";
 
-/** @throws {StoreError} `UNSUPPORTED_RUNTIME` unless this is at least Node.js 20.19 or Bun 1.4. */
+/** @throws {StoreError} `UNSUPPORTED_RUNTIME` unless this is at least Node.js 26 or Bun 1.4. */
 export function checkRuntime(): void {
   const name = findUnsupportedRuntime();
   if (name === null) return;
-  const message = `${name} is not supported. Run the store on Node.js 20.19, Bun 1.4 or newer. Code in other runtimes can call such a server over HTTP.`;
+  const message = `${name} is not supported. Run the store on Node.js 26, Bun 1.4 or newer. Code in other runtimes can call such a server over HTTP.`;
   throw new StoreError("OCTOPII_STORE_UNSUPPORTED_RUNTIME", message);
 }
 
@@ -14,7 +14,7 @@ function findUnsupportedRuntime(): string | null {
   if ("Deno" in globalThis) return "Deno";
   const { bun, node } = globalThis.process?.versions ?? {};
   if (bun !== undefined) return isAtLeast(bun, 1, 4) ? null : `Bun ${bun}`;
-  if (node !== undefined) return isAtLeast(node, 20, 19) ? null : `Node.js ${node}`;
+  if (node !== undefined) return isAtLeast(node, 26, 0) ? null : `Node.js ${node}`;
   return "This JavaScript runtime";
 }
 
