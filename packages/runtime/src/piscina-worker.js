@@ -70,7 +70,7 @@ function loadExports(path) {
     return createRequire(import.meta.url)(path);
   } catch (requireError) {
     return import(pathToFileURL(path).href).catch((error) => {
-      // On Node.js 20, tsx hooks only `require` in a thread, so that error has the real cause.
+      // If a loader such as `tsx/cjs` hooks only `require`, that error has the real cause.
       throw error?.code === "ERR_UNKNOWN_FILE_EXTENSION" ? requireError : error;
     });
   }

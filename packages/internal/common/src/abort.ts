@@ -23,7 +23,7 @@ function dispatch(event: Event): void {
  *
  * All listeners of a signal share one event listener. Thousands of calls may use the same signal,
  * but `addEventListener` takes linear time and Node.js warns about more than ten listeners.
- * `AbortSignal.any` is no alternative because it leaks memory in Node.js 20.
+ * `AbortSignal.any` is no alternative because each call takes several microseconds.
  */
 export function addAbortListener(signal: Signal, listener: AbortListener): void {
   const own = signal.abortListeners;

@@ -45,8 +45,7 @@ export function findOptionsError(
   if (options === undefined) return null;
   if (!anObject.accepts(options))
     return createArgumentError(call, `${name} must be an object, not ${formatValue(options)}`);
-  // The global `AbortSignal` is a getter in Node.js 20, and costs more than the other checks.
-  if ("aborted" in (options as object) && options instanceof AbortSignal)
+  if (options instanceof AbortSignal)
     return createArgumentError(call, `${name} must be an object such as { signal }, not a signal`);
   for (const key in options as object) {
     const value = (options as Record<string, unknown>)[key];

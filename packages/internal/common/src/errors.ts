@@ -61,7 +61,7 @@ export function getErrorCode(error: unknown): unknown {
 /** Returns the remedy, without a full stop, if Node's permission model denied a file operation. */
 export function findPermissionRemedy(error: unknown): string | undefined {
   if (getErrorCode(error) !== "ERR_ACCESS_DENIED") return undefined;
-  return "Start Node.js without --permission (or --experimental-permission), which disables fsync";
+  return "Start Node.js without --permission, which disables fsync";
 }
 
 /** Returns the message of an `Error`, or any other thrown value as a string. */

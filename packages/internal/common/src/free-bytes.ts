@@ -8,11 +8,6 @@ const minFreedBytes = 8 * 1024;
 const freeable: unique symbol = Symbol.for("octopii.freeable");
 type MarkedBuffer = ArrayBufferLike & { [freeable]?: true };
 
-/** The jsdom environment of Jest has none. */
-// oxlint-disable-next-line no-restricted-globals -- A closed port schedules nothing.
-const Channel = typeof MessageChannel === "undefined" ? undefined : MessageChannel;
-let closedPort: InstanceType<NonNullable<typeof Channel>>["port1"] | undefined;
-
 const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
   bytes.length >= minFreedBytes && bytes.length === bytes.buffer.byteLength;
 
@@ -21,15 +16,7 @@ const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
  * owner.
  */
 export function freeBytes(bytes: Uint8Array): void {
-  // Every chunk of an accepted connection comes here, and nearly all of them are small.
-  if (bytes.length < minFreedBytes) return;
-  if (!fillsLargeBuffer(bytes) || Channel === undefined) return;
-  if (closedPort === undefined) {
-    closedPort = new Channel().port1;
-    closedPort.close();
-  }
-  // A closed port detaches and drops what it is sent. Node.js 20 has no `ArrayBuffer.transfer`.
-  closedPort.postMessage(null, [bytes.buffer as ArrayBuffer]);
+  if (fillsLargeBuffer(bytes)) (bytes.buffer as ArrayBuffer).transfer(0);
 }
 
 /**

@@ -38,7 +38,7 @@ import { Dial } from "./dial.js";
 import { TrustStore } from "./trust-store.js";
 import { watchExpiry } from "./watch-expiry.js";
 
-/** The limit of macOS, which is the lowest. Node.js may silently truncate a longer path. */
+/** The limit of macOS, which is the lowest. A longer path fails there with EINVAL. */
 const maxSocketPathBytes = 103;
 
 /** Implements `connect()` and `close()` for both transports. Subclasses manage the sockets. */

@@ -82,8 +82,8 @@ export class NodeTlsSocket implements TlsSocket {
 
   peerChain(): readonly Uint8Array[] {
     const chain: Uint8Array[] = [];
-    // On a client socket in Node.js 20, `getPeerX509Certificate` returns a different certificate on
-    // each call, so it cannot be used.
+    // In Node.js 26.0, `getPeerX509Certificate` returns the whole chain only on its first call, so
+    // it cannot be used.
     let certificate: Partial<DetailedPeerCertificate> | undefined =
       this.#tls?.getPeerCertificate(true);
     while (certificate?.raw !== undefined && chain.length < maxChain) {

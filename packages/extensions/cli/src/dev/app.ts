@@ -66,8 +66,8 @@ export function findLoader(path: string, remedy: string): string | null {
   try {
     return pathToFileURL(createRequire(path).resolve("tsx")).href;
   } catch (cause) {
-    if (Reflect.get(process.features, "typescript")) return null;
-    const message = `Node.js ${process.versions.node} cannot run ${path}. Install tsx in its project, or name a JavaScript file.`;
+    if (process.features.typescript) return null;
+    const message = `Node.js cannot run ${path}, because type stripping is disabled. Install tsx in its project, or name a JavaScript file.`;
     throw inputError(message, { cause });
   }
 }

@@ -23,7 +23,7 @@ let onLimit: () => void = () => undefined;
  * example on a full disk), which Node's own stream ignores.
  */
 export function openStdout(): NodeJS.WriteStream {
-  // `bigint` avoids a bug in Node.js 20, which keeps the last non-bigint stat result in an array
+  // `bigint` avoids a bug in Node.js 26.0, which keeps the last non-bigint stat result in an array
   // that `realpathSync` also reads. If that result describes a pipe, `require` stops resolving
   // symlinks and cannot find pnpm's packages.
   if (!fstatSync(stdoutDescriptor, { bigint: true }).isFile()) return process.stdout;

@@ -5,4 +5,4 @@
 export const isDebugging = (): boolean =>
   process.env.NODE_ENV !== "production" &&
   process.features.inspector &&
-  process.getBuiltinModule?.("node:inspector").url() !== undefined;
+  process.getBuiltinModule("node:inspector").url() !== undefined;

@@ -3,14 +3,13 @@ import { isMap } from "node:util/types";
 
 /**
  * Returns the current values of every `AsyncLocalStorage`. Node.js copies them to each new
- * resource: under a symbol each before version 24, and as one map since then.
+ * resource, as one map under a symbol.
  */
 function readStores(): unknown[] {
   const resource = new AsyncResource("OctopiiProbe");
   return Object.getOwnPropertySymbols(resource)
     .flatMap((symbol) => {
       const value: unknown = Reflect.get(resource, symbol);
-      if (symbol.description === "kResourceStore") return [value];
       return isMap(value) ? [...value.values()] : [];
     })
     .filter((store) => store !== undefined);

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname } from "node:path";
 import { rm } from "./retry-while-busy.js";
 
-/** The smallest limit of any platform. Node.js 20 silently truncates a longer path. */
+/** The smallest limit of any platform. A longer path fails with EINVAL. */
 const maxSocketPathBytes = 103;
 
 /**

@@ -1,7 +1,6 @@
 // Every native array method works on a view, through the traps of its proxy. These replace the ones
 // that would move every item, and the common scans, for which the traps are about 20 times slower.
 import { absent } from "../state/stored-value.js";
-import { iteratorPrototype } from "./draft.js";
 import type { ListDraft } from "./list-draft.js";
 
 /** `call` has the arguments. */
@@ -73,7 +72,7 @@ class ListIterator implements Iterator<unknown> {
     return { value: done ? undefined : orUndefined(this.#draft.get(index)), done };
   }
 }
-Object.setPrototypeOf(ListIterator.prototype, iteratorPrototype);
+Object.setPrototypeOf(ListIterator.prototype, Iterator.prototype);
 
 export const arrayMethods: Record<string | symbol, Method> = {
   [Symbol.iterator]: (draft) => new ListIterator(draft),

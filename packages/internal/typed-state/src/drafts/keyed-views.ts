@@ -94,7 +94,7 @@ const setMembers = {
 };
 
 const readsCommonItems = new Set(["intersection", "isDisjointFrom", "isSupersetOf"]);
-// `union` and the other methods that Node.js 22 adds read the native items, so they run on a copy.
+// `union` and the other set operations read the native items, so they run on a copy.
 for (const name of Object.getOwnPropertyNames(Set.prototype)) {
   if (name in commonMembers || name in setMembers) continue;
   Reflect.set(setMembers, name, function (this: Set<unknown>, other: Set<unknown>): unknown {

@@ -30,24 +30,24 @@ export const describeProperty = (value: unknown): PropertyDescriptor => ({
   configurable: true,
 });
 
-const refusal = { value: refuseChange };
-const mapRefusals: PropertyDescriptorMap = { set: refusal, delete: refusal, clear: refusal };
-const setRefusals: PropertyDescriptorMap = { add: refusal, delete: refusal, clear: refusal };
-
-/** The methods that Node.js 26 adds to a Map. Unlike the native ones, these call `set`. */
-export const upsertMethods: PropertyDescriptorMap = {};
-if ("getOrInsert" in Map.prototype) {
-  function upsert(this: Map<unknown, unknown>, key: unknown, compute: (key: unknown) => unknown) {
-    if (!this.has(key)) this.set(key, compute(key));
-    return this.get(key);
-  }
-  function getOrInsert(this: Map<unknown, unknown>, key: unknown, value: unknown) {
-    return upsert.call(this, key, () => value);
-  }
-  const methods = { getOrInsert: { value: getOrInsert }, getOrInsertComputed: { value: upsert } };
-  Object.assign(upsertMethods, methods);
-  Object.assign(mapRefusals, methods);
+function upsert(this: Map<unknown, unknown>, key: unknown, compute: (key: unknown) => unknown) {
+  if (!this.has(key)) this.set(key, compute(key));
+  return this.get(key);
 }
+
+function getOrInsert(this: Map<unknown, unknown>, key: unknown, value: unknown) {
+  return upsert.call(this, key, () => value);
+}
+
+/** Unlike the native methods of a Map, these call `set`. */
+export const upsertMethods: PropertyDescriptorMap = {
+  getOrInsert: { value: getOrInsert },
+  getOrInsertComputed: { value: upsert },
+};
+
+const refusal = { value: refuseChange };
+const mapRefusals = { set: refusal, delete: refusal, clear: refusal, ...upsertMethods };
+const setRefusals = { add: refusal, delete: refusal, clear: refusal };
 
 /** `Object.freeze` does not protect the items of a Map or a Set, so this replaces their methods. */
 export function freezeNative(native: object, kind: Kind): object {
