@@ -13,7 +13,7 @@ import {
   voidCodec,
 } from "../src/index.js";
 import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
+import { bytes, createHarness, rejection, text } from "./support/harness.js";
 import { ManualTime } from "./support/manual-time.js";
 
 describe("calls", () => {
@@ -69,7 +69,7 @@ describe("calls", () => {
 
   it("does not block fast calls behind a slow handler", async () => {
     const { client, server, time } = createHarness();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     server.router.handle(bytesMethod("fast"), (payload) => payload);
     const slow = client.call(bytesMethod("slow"), new Uint8Array(0));
@@ -324,7 +324,7 @@ describe("one-way messages", () => {
   it("aborts the handler's signal after the default timeout", async () => {
     const { client, server, time } = createHarness({ server: { defaultTimeoutMs: 100 } });
     let signal: AbortSignal | undefined;
-    const gate = defer<void>();
+    const gate = Promise.withResolvers<void>();
     server.router.onOneWay(bytesOneWay("work"), (_, context) => {
       signal = context.signal;
       return gate.promise;

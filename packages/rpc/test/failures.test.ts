@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { cborCodec, defineMethod, isRpcError, RpcError } from "../src/index.js";
 import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
+import { bytes, createHarness, rejection, text } from "./support/harness.js";
 
 const none = new Uint8Array(0);
 
@@ -276,8 +276,8 @@ describe("deadlines", () => {
 describe("cancellation", () => {
   it("rejects with the signal's reason and aborts the handler's signal", async () => {
     const { client, server, caller, time } = createHarness();
-    const seen = defer<AbortSignal>();
-    const gate = defer<Uint8Array>();
+    const seen = Promise.withResolvers<AbortSignal>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("hang"), (_, context) => {
       seen.resolve(context.signal);
       return gate.promise;
@@ -314,8 +314,8 @@ describe("cancellation", () => {
 
   it("aborts a signal that the handler reads after the cancellation", async () => {
     const { client, server, time } = createHarness();
-    const gate = defer<void>();
-    const aborted = defer<boolean>();
+    const gate = Promise.withResolvers<void>();
+    const aborted = Promise.withResolvers<boolean>();
     server.router.handle(bytesMethod("slow"), async (payload, context) => {
       await gate.promise;
       aborted.resolve(context.signal.aborted);
@@ -390,7 +390,7 @@ describe("cancellation", () => {
 
   it("discards and counts a response that races with the cancellation", async () => {
     const { client, server, caller, time } = createHarness();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const controller = new AbortController();
     const error = rejection(client.call(bytesMethod("slow"), none, { signal: controller.signal }));

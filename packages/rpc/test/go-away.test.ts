@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, defer, rejection, text } from "./support/harness.js";
+import { bytes, createHarness, rejection, text } from "./support/harness.js";
 
 const none = new Uint8Array(0);
 const graceful = { timeoutMs: 1_000, waitForPeers: true };
@@ -28,7 +28,7 @@ describe("close() with waitForPeers", () => {
 
   it("sends GOAWAY only after the last fragment of every response", async () => {
     const { client, server, time } = createHarness({ windowBytes: 16_384 });
-    const result = defer<Uint8Array>();
+    const result = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => result.promise);
     const call = client.call(bytesMethod("slow"), none);
     await time.settle();

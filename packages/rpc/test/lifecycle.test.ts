@@ -5,7 +5,6 @@ import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import {
   bytes,
   createHarness,
-  defer,
   drainBytes,
   openRawStream,
   rejection,
@@ -69,7 +68,7 @@ describe("when the connection is lost", () => {
 
   it("frees a running handler's slot when it settles and discards its result", async () => {
     const { client, server, near, time } = createHarness();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const error = rejection(client.call(bytesMethod("slow"), none));
     await time.settle();
@@ -151,7 +150,7 @@ describe("when only the stream is lost", () => {
 describe("close", () => {
   it("lets running handlers finish and rejects new requests with outcome 'failed'", async () => {
     const { client, server, time } = createHarness();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const running = client.call(bytesMethod("slow"), none);
     await time.settle();
@@ -198,7 +197,7 @@ describe("close", () => {
   it("closes the endpoint's clients after its handlers finish", async () => {
     const { client, server, caller, near, time } = createHarness();
     caller.serve(near);
-    const gate = defer<void>();
+    const gate = Promise.withResolvers<void>();
     caller.router.handle(bytesMethod("name"), () => bytes("near"));
     server.router.handle(bytesMethod("call-back"), async (_, context) => {
       const back = server.client(context.connection);
@@ -216,7 +215,7 @@ describe("close", () => {
 
   it("waits for a client's pending calls and rejects new ones", async () => {
     const { client, server, caller, time } = createHarness();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const running = client.call(bytesMethod("slow"), none);
     await time.settle();
@@ -354,7 +353,7 @@ describe("protocol violations", () => {
 
   it("ignores and counts frames with an unknown type, wrong direction or duplicate ID", async () => {
     const { near, server, time } = createHarness();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     let runs = 0;
     server.router.handle(bytesMethod("a"), () => {
       runs += 1;

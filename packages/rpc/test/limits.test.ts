@@ -4,7 +4,6 @@ import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
 import {
   bytes,
   createHarness,
-  defer,
   drainBytes,
   openRawStream,
   rejection,
@@ -17,7 +16,7 @@ const small = { maxFrameBytes: 32_768, maxQueuedBytes: 131_072, maxInboundBytes:
 describe("client limits", () => {
   it("rejects calls above maxOutboundCalls until a slot is free", async () => {
     const { client, server, caller, time } = createHarness({ caller: { maxOutboundCalls: 2 } });
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const running = [
       client.call(bytesMethod("slow"), none),
@@ -131,7 +130,7 @@ describe("client limits", () => {
 describe("server limits", () => {
   it("rejects requests above maxInboundCalls, counting handlers until they settle", async () => {
     const { client, server, time } = createHarness({ server: { maxInboundCalls: 2 } });
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const controller = new AbortController();
     const first = rejection(client.call(bytesMethod("slow"), none, { signal: controller.signal }));
@@ -167,7 +166,7 @@ describe("server limits", () => {
 
   it("rejects requests above maxInboundBytes and maxHandlers", async () => {
     const { client, server, time } = createHarness({ server: { ...small, maxHandlers: 2 } });
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), () => gate.promise);
     const large = client.call(bytesMethod("slow"), new Uint8Array(32_000));
     const tooMuch = rejection(client.call(bytesMethod("slow"), new Uint8Array(1_000)));
@@ -183,7 +182,7 @@ describe("server limits", () => {
 
   it("drops and counts one-way messages above the limits", async () => {
     const { client, server, time } = createHarness({ server: { maxInboundCalls: 1 } });
-    const gate = defer<void>();
+    const gate = Promise.withResolvers<void>();
     server.router.onOneWay(bytesOneWay("slow"), () => gate.promise);
     for (let count = 0; count < 3; count++) client.notify(bytesOneWay("slow"), none);
     await time.settle();
@@ -263,7 +262,7 @@ describe("server limits", () => {
 
   it("delivers a response that forces a flush after the peer has ended its side", async () => {
     const { near, server, time } = createHarness({ server: small });
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("e"), () => gate.promise);
     const raw = openRawStream(near);
     // Sixteen responses fit in maxQueuedBytes, so the seventeenth forces a flush.

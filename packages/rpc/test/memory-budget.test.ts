@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { createRpc, type RpcOptions, rpcStreamCodes } from "../src/index.js";
 import { bytesMethod } from "./support/bytes-method.js";
 import { createConnectionPair } from "./support/fake-connection.js";
-import { defer, openRawStream, rejection } from "./support/harness.js";
+import { openRawStream, rejection } from "./support/harness.js";
 import { ManualTime } from "./support/manual-time.js";
 
 const none = new Uint8Array(0);
@@ -106,7 +106,7 @@ describe("maxMemoryBytes", () => {
 
   it("counts the requests and reservations of running handlers", async () => {
     const { time, server, client, call } = setUp();
-    const gate = defer<Uint8Array>();
+    const gate = Promise.withResolvers<Uint8Array>();
     server.router.handle(bytesMethod("slow"), (_, context) => {
       context.reserveMemory(large);
       return gate.promise;
@@ -125,7 +125,7 @@ describe("maxMemoryBytes", () => {
 describe("an overloaded server", () => {
   it("serves priority methods beyond maxHandlers", async () => {
     const { server, client, call } = setUp(0, { maxHandlers: 1 });
-    server.router.handle(bytesMethod("slow"), () => defer<Uint8Array>().promise);
+    server.router.handle(bytesMethod("slow"), () => Promise.withResolvers<Uint8Array>().promise);
     void rejection(client.call(bytesMethod("slow"), none));
     expect(String(await call("put"))).toMatch(/maxHandlers/);
     expect(await call("status")).toHaveLength(5_000);

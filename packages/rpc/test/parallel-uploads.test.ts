@@ -4,7 +4,7 @@ import type { ConnectionClient } from "../src/connection/client.js";
 import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
 import { bytesCodec, defineStream, type RpcOptions } from "../src/index.js";
 import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, defer, openRawStream } from "./support/harness.js";
+import { bytes, createHarness, openRawStream } from "./support/harness.js";
 import { blobs, createSource, encodeFrame, read } from "./support/streaming.js";
 
 const kib = 1_024;
@@ -17,7 +17,7 @@ const echo = defineStream("echo", { request: bytesCodec, response: bytesCodec })
 /** The handlers of `blobs` read `headerCount` messages, wait for `gate`, and count the rest. */
 function createUploads(options: RpcOptions = limits, headerCount = 0) {
   const harness = createHarness({ server: options, caller: options });
-  const gate = defer<void>();
+  const gate = Promise.withResolvers<void>();
   harness.server.router.handleStream(blobs, async function* (requests) {
     const iterator = requests[Symbol.asyncIterator]();
     let count = 0;
@@ -63,7 +63,7 @@ describe("uploads whose handlers wait", () => {
   it("count against the room for a channel's unary calls", async () => {
     const { upload, client, server, time } = createUploads();
     const hang = bytesMethod("hang");
-    server.router.handle(hang, () => defer<Uint8Array>().promise);
+    server.router.handle(hang, () => Promise.withResolvers<Uint8Array>().promise);
     client.call(hang, new Uint8Array(450 * kib)).catch(() => undefined);
     await time.settle();
     const hasRoom = () => (client as ConnectionClient).hasRoom(450 * kib);
@@ -75,7 +75,7 @@ describe("uploads whose handlers wait", () => {
 
   it("do not stall the source of a handler that has stopped reading", async () => {
     const { upload, client, server, time } = createUploads();
-    const [stop, sent] = [defer<void>(), defer<void>()];
+    const [stop, sent] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     server.router.remove("echo");
     server.router.handleStream(echo, async function* (requests) {
       await stop.promise;

@@ -97,13 +97,13 @@ class GroupedRuntime implements Runtime {
   readonly name = "runtime";
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly closed: Promise<CloseSummary>;
+  readonly #closed = Promise.withResolvers<CloseSummary>();
+  readonly closed: Promise<CloseSummary> = this.#closed.promise;
   readonly #deps: TaskGroupDependencies;
   /** The group of the tasks spawned directly on the runtime. */
   readonly #own: DefaultTaskGroup;
   readonly #groups = new Map<DefaultTaskGroup, GroupOptions>();
   #state: Runtime["state"] = "open";
-  #resolveClosed: (summary: CloseSummary) => void = () => undefined;
 
   constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
     const { clock = systemClock, scheduler = systemScheduler, onEvent } = dependencies;
@@ -123,9 +123,6 @@ class GroupedRuntime implements Runtime {
       closeFor: (error) => void this.#startClosing(error, {}),
       forget: (group) => this.#groups.delete(group),
     };
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
     this.#own = this.#add(this.name, {});
     this.clock = clock;
     this.scheduler = this.#own.scheduler;
@@ -190,7 +187,7 @@ class GroupedRuntime implements Runtime {
     if (this.#state === "open") {
       this.#state = "closing";
       this.#deps.emit({ type: "closing", cause });
-      void this.#close(options.deadlineMs ?? closeDeadlineMs).then(this.#resolveClosed);
+      void this.#close(options.deadlineMs ?? closeDeadlineMs).then(this.#closed.resolve);
     }
     return this.closed;
   }

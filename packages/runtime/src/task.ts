@@ -121,8 +121,7 @@ export class FunctionTask<Value> implements Task<Value> {
         signal.throwIfAborted();
       },
     };
-    // The async wrapper turns a synchronous throw into a rejection.
-    (async () => run(context))().then(
+    Promise.try(run, context).then(
       (value) => this.#succeeded(value),
       (error: unknown) => this.#failed(error),
     );

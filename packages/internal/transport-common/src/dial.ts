@@ -17,7 +17,8 @@ import { closes } from "./standard-closes.js";
  */
 export class Dial<C extends BaseConnection> {
   readonly address: string;
-  readonly result: Promise<Connection>;
+  readonly #result = Promise.withResolvers<Connection>();
+  readonly result: Promise<Connection> = this.#result.promise;
   isSettled = false;
   /** The host name is being looked up. */
   isResolving = false;
@@ -25,8 +26,6 @@ export class Dial<C extends BaseConnection> {
   readonly #timer: Timer;
   readonly #stopListening: () => void;
   readonly #onSettled: () => void;
-  #resolve: (connection: Connection) => void = () => undefined;
-  #reject: (error: unknown) => void = () => undefined;
   /** One connection for each IP address tried. */
   readonly #attempts: C[] = [];
   #remotes: readonly ResolvedHost[] = [];
@@ -41,10 +40,6 @@ export class Dial<C extends BaseConnection> {
     this.address = address;
     this.#context = context;
     this.#onSettled = onSettled;
-    this.result = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
     this.#timer = context.scheduler.setTimer(timeoutMs, () => this.#onTimeout(timeoutMs));
     this.#stopListening = onAbort(signal, (reason) => this.fail(reason));
   }
@@ -70,7 +65,7 @@ export class Dial<C extends BaseConnection> {
   onOpened(connection: C): void {
     if (this.isSettled) return;
     this.#settle(connection);
-    this.#resolve(connection);
+    this.#result.resolve(connection);
   }
 
   /** Handles the close of an attempt, which is also reported after {@link onOpened}. */
@@ -84,7 +79,7 @@ export class Dial<C extends BaseConnection> {
   fail(error: unknown): void {
     if (this.isSettled) return;
     this.#settle(null);
-    this.#reject(error);
+    this.#result.reject(error);
   }
 
   #onAttemptFailed(error: unknown): void {

@@ -8,11 +8,11 @@ import type { Endpoint } from "./endpoint.js";
 export class Drain implements DeadlineEntry {
   readonly deadline: number;
   heapIndex = -1;
-  readonly finished: Promise<void>;
+  readonly #finished = Promise.withResolvers<void>();
+  readonly finished: Promise<void> = this.#finished.promise;
   readonly #endpoint: Endpoint;
   readonly #isDone: () => boolean;
   readonly #finish: () => void;
-  #resolve: () => void = () => undefined;
   #isFinished = false;
 
   /**
@@ -24,9 +24,6 @@ export class Drain implements DeadlineEntry {
     this.deadline = deadline;
     this.#isDone = isDone;
     this.#finish = finish;
-    this.finished = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
     endpoint.deadlines.add(this);
     if (endpoint.clock.now() >= deadline) this.expire();
     else this.check();
@@ -43,6 +40,6 @@ export class Drain implements DeadlineEntry {
     this.#endpoint.deadlines.remove(this);
     this.#finish();
     this.#endpoint.deadlines.release();
-    this.#resolve();
+    this.#finished.resolve();
   }
 }

@@ -1,5 +1,4 @@
 import { expect, it, vi } from "vitest";
-import { defer } from "../support/harness.js";
 import { ask, startServers } from "../support/servers.js";
 
 async function startDraining(addresses: string[]) {
@@ -39,7 +38,7 @@ it("backs off from a closing server that still listens, and leaks no connection"
 
 it("waits for a handler that continues after its call timed out", async () => {
   const { routers, channel, world, settle, drain } = await startServers({ addresses: ["a:1"] });
-  const result = defer<string>();
+  const result = Promise.withResolvers<string>();
   routers.a.remove(ask.name);
   routers.a.handle(ask, () => result.promise);
   await settle(channel.call(ask, "", { timeoutMs: 500 }));

@@ -4,7 +4,6 @@ import { expect, it } from "vitest";
 import { Link, type LinkState } from "../../src/channel/link.js";
 import type { ConnectionClient } from "../../src/connection/client.js";
 import { createRpc } from "../../src/index.js";
-import { defer } from "../support/harness.js";
 import { ask } from "../support/servers.js";
 
 /** Connects a link to a server whose handler responds when `response` is resolved. */
@@ -12,7 +11,7 @@ async function start(addresses = ["a:1", "b:1"]) {
   const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 30_000 } });
   const server = world.process("a");
   const rpc = createRpc({ clock: server.clock, scheduler: server.scheduler });
-  const response = defer<string>();
+  const response = Promise.withResolvers<string>();
   rpc.router.handle(ask, () => response.promise);
   const onConnection = (connection: Connection) => void rpc.serve(connection);
   await world.runUntilSettled(server.transport.listen({ address: "a:1", onConnection }));

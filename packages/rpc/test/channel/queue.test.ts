@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it } from "vitest";
-import { defer } from "../support/harness.js";
 import { ask, startServers } from "../support/servers.js";
 import { chat, read } from "../support/streaming.js";
 
@@ -8,7 +7,7 @@ import { chat, read } from "../support/streaming.js";
 async function fill() {
   const servers = await startServers({ addresses: ["a:1"], maxOutboundCalls: 8 });
   const { world, channel, routers } = servers;
-  const response = defer<string>();
+  const response = Promise.withResolvers<string>();
   routers.a.remove(ask.name);
   routers.a.handle(ask, () => response.promise);
   routers.a.handleStream(chat, (requests) => requests);
@@ -81,7 +80,7 @@ it.each([400, 950, 1_950])(
     });
     for (let count = 0; count < 4; count++) await settle(channel.call(ask, ""));
     await world.runFor(100);
-    const response = defer<string>();
+    const response = Promise.withResolvers<string>();
     routers.a.remove(ask.name);
     routers.a.handle(ask, () => response.promise);
     const calls = Promise.all([1, 2].map(() => channel.call(ask, "", { idempotent: true })));

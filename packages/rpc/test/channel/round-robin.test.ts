@@ -1,5 +1,4 @@
 import { expect, it, vi } from "vitest";
-import { defer } from "../support/harness.js";
 import { ask, startServers } from "../support/servers.js";
 
 async function start(lookUp?: () => string[]) {
@@ -77,7 +76,7 @@ it("disconnects from a removed server after its running call", async () => {
   const { channel, routers, world, settle, callAfterLookup, countConnections } =
     await start(lookUp);
   const slow = { ...ask, name: "slow" };
-  const result = defer<string>();
+  const result = Promise.withResolvers<string>();
   routers.a.handle(slow, () => result.promise);
   const running = channel.call(slow, "", { address: "a:1", timeoutMs: 60_000 });
   lookUp.mockReturnValue(["b:1"]);
@@ -140,7 +139,7 @@ it("leaves a frozen server for one to which it has no connection yet", async () 
 
 it("leaves an idempotent call on a server whose handler is only slow", async () => {
   const { channel, routers, world, settle } = await start();
-  const result = defer<string>();
+  const result = Promise.withResolvers<string>();
   routers.b.remove(ask.name);
   routers.b.handle(ask, () => result.promise);
   const calls = [1, 2].map(() => channel.call(ask, "", { idempotent: true }));

@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { clientStream, connect, defineService, serve, unary } from "../../src/index.js";
-import { defer } from "../support/harness.js";
 
 const service = defineService("app", {
   echo: unary<number, number>(),
@@ -23,13 +22,13 @@ describe.each([
     const certificates = mkdtempSync(join(tmpdir(), "octopii-rpc-"));
     onTestFinished(() => rm(certificates, { recursive: true, maxRetries: 5 }));
     const options = { dev: true, certificates, transport };
-    const lastStarted = defer<void>();
+    const lastStarted = Promise.withResolvers<void>();
     async function download(id: number): Promise<Uint8Array> {
       if (id === 49) lastStarted.resolve();
       await lastStarted.promise;
       return new Uint8Array(2 * 1024 * 1024).fill(id);
     }
-    const lastUploadStarted = defer<void>();
+    const lastUploadStarted = Promise.withResolvers<void>();
     let uploads = 0;
     async function upload(chunks: AsyncIterable<Uint8Array>): Promise<number> {
       uploads += 1;

@@ -11,7 +11,6 @@ import {
   serverStream,
   unary,
 } from "../../src/index.js";
-import { defer } from "../support/harness.js";
 import { collect, numberHandlers, numbers, start } from "./fixture.js";
 
 const slow: Interceptor = (_call, next) => nextTurn().then(next);
@@ -143,7 +142,7 @@ it("repeats the error, not the call, if an interceptor calls next() again", asyn
 
 it("destroys the stream that a handler returns after its call was cancelled", async () => {
   const responses = createIdle();
-  const started = defer<void>();
+  const started = Promise.withResolvers<void>();
   const service = defineService("app", { watch: serverStream<void, number>() });
   const watch = async (_: unknown, { signal }: { signal: AbortSignal }) => {
     started.resolve();

@@ -31,7 +31,6 @@ import {
   unary,
 } from "../../src/index.js";
 import { loadTransport } from "../../src/service/io/load-transport.js";
-import { defer } from "../support/harness.js";
 import { collect } from "./fixture.js";
 
 const raw = { request: bytesCodec, response: bytesCodec };
@@ -53,7 +52,10 @@ const slow: Interceptor = (_call, next) => nextTurn().then(next);
 /** Starts a server, and returns the ways to send bytes through it. */
 async function start(directory: string, transport: "tcp" | "quic") {
   const tls = { dev: true, certificates: join(directory, "tls"), transport };
-  const state = { open: (() => undefined) as unknown as OpenSource, note: defer<Uint8Array>() };
+  const state = {
+    open: (() => undefined) as unknown as OpenSource,
+    note: Promise.withResolvers<Uint8Array>(),
+  };
   const server = await serve(
     files,
     {
@@ -117,7 +119,7 @@ async function start(directory: string, transport: "tcp" | "quic") {
     "a server stream": (bytes) => first(client.repeat(bytes)),
     "an intercepted server stream": (bytes) => first(intercepted.repeat(bytes)),
     "a one-way message": async (bytes) => {
-      state.note = defer();
+      state.note = Promise.withResolvers();
       connection.notify(note, bytes);
       return state.note.promise;
     },

@@ -11,7 +11,6 @@ import {
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, defineService, serve, unary } from "../../src/index.js";
 import { loadTransport } from "../../src/service/io/load-transport.js";
-import { defer } from "../support/harness.js";
 
 const service = defineService("app", { whoami: unary<void, string>() });
 const address = "127.0.0.1:0";
@@ -53,7 +52,7 @@ it("balances calls over socket paths, and continues when a server closes", async
 describe.each(["tcp", "quic"] as const)("serve and connect on %s", (transport) => {
   it("sends new calls to the successor at its only address while a call drains", async () => {
     const dev = { dev: true, certificates: createDirectory(), transport };
-    const result = defer<string>();
+    const result = Promise.withResolvers<string>();
     const whoami = vi.fn(() => result.promise);
     const old = closeLater(await serve(service, { whoami }, { ...dev, address }));
     const successor = closeLater(await serve(service, handlers, { ...dev, address }));

@@ -137,8 +137,7 @@ export class Timekeeper implements Feature {
     this.#hasWaited = this.#clock.isSettled;
     if (this.#hasWaited || this.#node.group.raft.stoppedBy !== null) return Promise.resolve();
     const { config, scheduler } = this.#node;
-    let resolve: () => void;
-    const done = new Promise<void>((settle) => (resolve = settle));
+    const { promise: done, resolve } = Promise.withResolvers<void>();
     const finish = (): void => {
       timer.cancel();
       this.#request = null;

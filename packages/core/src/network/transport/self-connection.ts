@@ -19,18 +19,15 @@ const windowBytes = 1024 * 1024;
 export class SelfConnection implements Connection {
   readonly peer: PeerIdentity;
   readonly remoteAddress = "self";
-  readonly closed: Promise<ConnectionClose>;
+  readonly #closed = Promise.withResolvers<ConnectionClose>();
+  readonly closed: Promise<ConnectionClose> = this.#closed.promise;
   onStream: Connection["onStream"] = null;
   isOpen = true;
   readonly #host: StreamHost;
-  #resolveClosed: (close: ConnectionClose) => void = () => undefined;
 
   constructor(peer: PeerIdentity, scheduler: Scheduler) {
     this.peer = peer;
     this.#host = { scheduler, streams: new Set(), writtenBytes: 0 };
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
   }
 
   openStream(protocol: string): Stream {
@@ -43,7 +40,7 @@ export class SelfConnection implements Connection {
   close(code: number, reason: string): void {
     this.isOpen = false;
     for (const stream of this.#host.streams) stream.abort({ by: "connection", code });
-    this.#resolveClosed({ by: "local", code, reason });
+    this.#closed.resolve({ by: "local", code, reason });
   }
 
   stats(): ConnectionStats {

@@ -35,12 +35,11 @@ export class RunningJobs {
     const settings = typeof job === "function" ? { run: job } : job;
     const handler = replacement ?? (settings.run as JobHandler);
     const run: JobHandler = async (input, context) => {
-      let end = (): void => undefined;
-      const ended = new Promise<void>((resolve) => (end = resolve));
+      const { promise: ended, resolve: end } = Promise.withResolvers<void>();
       const attempt = { name, ended, isAwaited: false };
       this.#attempts.add(attempt);
       void ended.then(() => this.#attempts.delete(attempt));
-      onAbort(context.signal, end);
+      onAbort(context.signal, () => end());
       try {
         return await handler(input, context);
       } finally {

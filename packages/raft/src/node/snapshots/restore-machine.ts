@@ -46,15 +46,12 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
   /** Whether a reader has reached the end, or has left its loop. */
   #hasEnded = false;
   #pendingReads = 0;
-  #reportEnd = (): void => undefined;
   /**
    * The result of each read that outlives `restore()`. It stays pending if the restore failed: an
    * end would make that reader keep a partial state, and an error would reach a stream that has no
    * listener, and end the process before the node has reported the cause.
    */
-  readonly #end = new Promise<Step>((resolve) => {
-    this.#reportEnd = () => resolve(finished);
-  });
+  readonly #end = Promise.withResolvers<Step>();
 
   constructor(source: AsyncIterator<Uint8Array>) {
     this.#source = source;
@@ -75,7 +72,7 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
   }
 
   async next(): Promise<Step> {
-    if (this.#isRestoreOver) return this.#end;
+    if (this.#isRestoreOver) return this.#end.promise;
     this.#pendingReads++;
     try {
       const step = await this.#read();
@@ -89,7 +86,7 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
     } finally {
       this.#pendingReads--;
     }
-    return this.#end;
+    return this.#end.promise;
   }
 
   return(): Promise<Step> {
@@ -103,7 +100,7 @@ class RestoreReader implements AsyncIterableIterator<Uint8Array> {
     for (;;) {
       const step = await this.#read();
       if (this.#hasUnreadBytes || (!step.done && step.value.length > 0)) throw createUnreadError();
-      if (step.done) return this.#reportEnd();
+      if (step.done) return this.#end.resolve(finished);
     }
   }
 

@@ -262,10 +262,7 @@ export class SnapshotSender {
    * followers would wait indefinitely.
    */
   async *#readOwn(index: Index): AsyncGenerator<Uint8Array, void, void> {
-    let over = (): void => undefined;
-    const reading = new Promise<void>((resolve) => {
-      over = resolve;
-    });
+    const { promise: reading, resolve: over } = Promise.withResolvers<void>();
     this.#reading.add(reading);
     try {
       yield* this.#context.dependencies.storage.read(this.#context.dependencies.group, index);

@@ -42,7 +42,8 @@ export interface ConnectionOptions {
 export class MemoryConnection implements Connection {
   readonly peer: PeerIdentity;
   readonly remoteAddress: string;
-  readonly closed: Promise<ConnectionClose>;
+  readonly #closed = Promise.withResolvers<ConnectionClose>();
+  readonly closed: Promise<ConnectionClose> = this.#closed.promise;
   readonly #backlog: StreamBacklog;
   readonly #options: ConnectionOptions;
   readonly #multiplexer: Multiplexer;
@@ -53,7 +54,6 @@ export class MemoryConnection implements Connection {
       throw new Error(`The in-memory transport violated its protocol: ${problem}.`);
   });
   readonly #idleMonitor: IdleMonitor;
-  #settleClosed: (close: ConnectionClose) => void = () => undefined;
   #remote: MemoryConnection | null = null;
   #confirmed = false;
   #isClosed = false;
@@ -69,9 +69,6 @@ export class MemoryConnection implements Connection {
     this.#options = options;
     this.peer = options.peer;
     this.remoteAddress = options.remoteAddress;
-    this.closed = new Promise((resolve) => {
-      this.#settleClosed = resolve;
-    });
     this.#backlog = new StreamBacklog(endpoint.scheduler, (callback) => this.#call(callback));
     const owner = MemoryConnection.#createStreamsOwner(this);
     this.#multiplexer = createMultiplexer(owner, options.initiator, limits, (packet, bytes) =>
@@ -374,7 +371,7 @@ export class MemoryConnection implements Connection {
     this.#multiplexer.streams.closeAll(close.code);
     this.unbind();
     this.#options.onClosed(this);
-    this.#settleClosed(close);
+    this.#closed.resolve(close);
     if (inEvent) this.#dispatchCallbacks();
   }
 }

@@ -7,11 +7,14 @@ import type { Stream, StreamClose } from "@octopii/interfaces";
  */
 export class StreamProbe {
   readonly stream: Stream;
-  readonly closed: Promise<StreamClose>;
+  readonly #closed = Promise.withResolvers<StreamClose>();
+  readonly closed: Promise<StreamClose> = this.#closed.promise;
+  readonly #finished = Promise.withResolvers<void>();
   /** Resolves when the peer's direction ended or the stream closed. */
-  readonly finished: Promise<void>;
+  readonly finished: Promise<void> = this.#finished.promise;
+  readonly #reset = Promise.withResolvers<number>();
   /** Resolves with the reset code when the peer resets its direction. */
-  readonly resetByPeer: Promise<number>;
+  readonly resetByPeer: Promise<number> = this.#reset.promise;
   readonly chunks: Uint8Array[] = [];
   receivedBytes = 0;
   drains = 0;
@@ -20,23 +23,11 @@ export class StreamProbe {
   late = 0;
   #reading: boolean;
   #resumeWriting: (() => void) | null = null;
-  #settleFinished: () => void = () => undefined;
-  #settleReset: (code: number) => void = () => undefined;
-  #settleClosed: (close: StreamClose) => void = () => undefined;
 
   /** @param reading - If false, data stays in the stream until `startReading()` is called. */
   constructor(stream: Stream, reading = true) {
     this.stream = stream;
     this.#reading = reading;
-    this.closed = new Promise((resolve) => {
-      this.#settleClosed = resolve;
-    });
-    this.finished = new Promise((resolve) => {
-      this.#settleFinished = resolve;
-    });
-    this.resetByPeer = new Promise((resolve) => {
-      this.#settleReset = resolve;
-    });
     stream.onReadable = () => this.#onReadable();
     stream.onDrain = () => this.#onDrain();
     stream.onClose = (close) => this.#onClose(close);
@@ -87,13 +78,13 @@ export class StreamProbe {
       this.chunks.push(chunk);
       this.receivedBytes += chunk.length;
     }
-    if (this.stream.ended) this.#settleFinished();
+    if (this.stream.ended) this.#finished.resolve();
   }
 
   #onReadable(): void {
     if (this.closes > 0) this.late += 1;
     this.#pump();
-    if (this.stream.resetCode !== null) this.#settleReset(this.stream.resetCode);
+    if (this.stream.resetCode !== null) this.#reset.resolve(this.stream.resetCode);
   }
 
   #onDrain(): void {
@@ -104,8 +95,8 @@ export class StreamProbe {
 
   #onClose(close: StreamClose): void {
     this.closes += 1;
-    this.#settleFinished();
-    this.#settleClosed(close);
+    this.#finished.resolve();
+    this.#closed.resolve(close);
     this.#resume();
   }
 
