@@ -148,7 +148,7 @@ class GroupedRuntime implements Runtime {
     if (this.#state === "open") return this.#own.run(task, input, options);
     // The caller may be a task of any group, and a group without tasks closes at once. The call
     // therefore joins a group that is still waiting for a task.
-    const group = [...this.#groups.keys()].find(({ hasActiveTask }) => hasActiveTask);
+    const group = this.#groups.keys().find(({ hasActiveTask }) => hasActiveTask);
     if (group === undefined) throw this.#closedError(task?.name);
     return group.run(task, input, options);
   }

@@ -43,17 +43,11 @@ function findObjects(input: object): InputGraph {
   const parents = new Map<object, object[]>([[input, []]]);
   const viewsByBuffer = new Map<ArrayBufferLike, ArrayBufferView[]>();
   for (const object of parents.keys()) {
-    if (ArrayBuffer.isView(object)) addToList(viewsByBuffer, object.buffer, object);
+    if (ArrayBuffer.isView(object)) viewsByBuffer.getOrInsert(object.buffer, []).push(object);
     for (const child of listChildren(object))
-      if (typeof child === "object" && child !== null) addToList(parents, child, object);
+      if (typeof child === "object" && child !== null) parents.getOrInsert(child, []).push(object);
   }
   return { parents, viewsByBuffer };
-}
-
-function addToList<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
 }
 
 /** Returns the values in an array, Map, Set or ordinary object. Other objects have none. */

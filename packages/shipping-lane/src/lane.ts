@@ -293,8 +293,10 @@ class Lane implements ShippingLane {
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const { maxSendingPerConnection } = this.#context.config;
-    const slots = this.#slots.get(connection) ?? new Semaphore(maxSendingPerConnection);
-    this.#slots.set(connection, slots);
+    const slots = this.#slots.getOrInsertComputed(
+      connection,
+      () => new Semaphore(maxSendingPerConnection),
+    );
     if (slots.waiting >= maxWaitingPerConnection) {
       const message = `This connection has ${slots.active} active and ${slots.waiting} waiting transfers. Await some before you start more, or raise maxSendingPerConnection on this lane.`;
       throw new LaneError("OCTOPII_LANE_BUSY", message);

@@ -43,8 +43,8 @@ export function authorizeCommand(
 }
 
 function isFirstCall(peer: PeerIdentity, command: string): boolean {
-  const logged = loggedCommands.get(peer) ?? new Set();
+  const logged = loggedCommands.getOrInsertComputed(peer, () => new Set());
   if (logged.has(command)) return false;
-  loggedCommands.set(peer, logged.add(command));
+  logged.add(command);
   return true;
 }

@@ -28,8 +28,7 @@ export async function readOutline(
   last: number,
   fromIndex = 0,
 ): Promise<Outline> {
-  const snapshots: SnapshotObject[] = [];
-  for await (const snapshot of stored.scanSnapshots(fromIndex)) snapshots.push(snapshot);
+  const snapshots = await Array.fromAsync(stored.scanSnapshots(fromIndex));
   const all = [...snapshots, ...(await readRuns(stored, snapshots, last, fromIndex))];
   const baseId = (await stored.findBase())?.id;
   const named = new Set([last, baseId, ...all.map((one) => one.previous)]);

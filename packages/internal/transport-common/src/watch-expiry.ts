@@ -49,8 +49,7 @@ export function watchExpiry(pem: string, clock: Clock, logger: Logger | undefine
 
 /** Records a warning and returns true, unless `receiver` has had it within a day. */
 function admitWarning(receiver: object, warning: string, now: number): boolean {
-  const recent = warnedAt.get(receiver) ?? new Map<string, number>();
-  warnedAt.set(receiver, recent);
+  const recent = warnedAt.getOrInsertComputed(receiver, () => new Map<string, number>());
   for (const [key, time] of recent) if (Math.abs(now - time) >= repeatMs) recent.delete(key);
   if (recent.has(warning)) return false;
   recent.set(warning, now);

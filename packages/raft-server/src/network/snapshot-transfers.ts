@@ -100,8 +100,8 @@ export class SnapshotTransfers {
   }
 
   async #serve(frames: FrameStream, connection: Connection): Promise<void> {
-    const inbound = this.#inbound.get(connection) ?? new Set();
-    this.#inbound.set(connection, inbound.add(frames));
+    const inbound = this.#inbound.getOrInsertComputed(connection, () => new Set());
+    inbound.add(frames);
     try {
       if (inbound.size > maxInboundTransfers)
         throw new Error("The node is overloaded with snapshots from this peer.");
@@ -134,7 +134,7 @@ export async function* encodeSnapshot(
   let checksum = crc32(header);
   yield header;
   for await (const chunk of chunks)
-    for (let rest = chunk; rest.length > 0; ) {
+    for (let rest = chunk; rest.length > 0;) {
       const frame = rest.subarray(0, window?.getWriteBytes(maxChunkBytes) ?? maxChunkBytes);
       checksum = crc32(frame, checksum);
       rest = rest.subarray(frame.length);

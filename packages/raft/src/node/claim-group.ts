@@ -15,11 +15,9 @@ const groupsInUse = /* @__PURE__ */ shareAcrossCopies(
  */
 export function claimGroup(call: string, stores: Stores, group: GroupId): () => void {
   const log = stores.storage.medium ?? stores.storage;
-  const sets = [log, stores.snapshots ?? log].map((medium) => {
-    const groups = groupsInUse.get(medium) ?? new Set();
-    groupsInUse.set(medium, groups);
-    return groups;
-  });
+  const sets = [log, stores.snapshots ?? log].map((medium) =>
+    groupsInUse.getOrInsert(medium, new Set()),
+  );
   if (sets.some((groups) => groups.has(group)))
     throw createArgumentError(
       call,

@@ -148,7 +148,7 @@ export class MigrationAudit {
     );
     const { size } = this.#missed;
     for (const [name, objects] of this.#missed)
-      if (ids.has(name) && [...objects.keys()].every((stored) => tables.has(stored)))
+      if (ids.has(name) && objects.keys().every((stored) => tables.has(stored)))
         this.#missed.delete(name);
     return this.#missed.size < size;
   }

@@ -274,13 +274,12 @@ export class DualDialer {
 
   #getRoute(address: string): Route {
     const never = Number.NEGATIVE_INFINITY;
-    const route = this.#routes.get(address) ?? {
+    const route = this.#routes.getOrInsertComputed(address, () => ({
       tcpUntil: never,
       timedOutAt: never,
       isProbing: false,
       isQuicSlow: false,
-    };
-    this.#routes.set(address, route);
+    }));
     const [oldest = ""] = this.#routes.keys();
     if (this.#routes.size > maxRoutes) this.#routes.delete(oldest);
     return route;

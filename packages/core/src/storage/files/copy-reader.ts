@@ -68,7 +68,7 @@ export class CopyReader {
     let retriesLeft = 0;
     const unpin = cleaner.pin(id);
     try {
-      for (let start = options.start ?? 0; start < end; ) {
+      for (let start = options.start ?? 0; start < end;) {
         const members = listMembers(group.raft.status().configuration);
         const preferred = [
           ...new Set([ownId, ...members.filter((one) => one === node), ...members]),
@@ -182,7 +182,7 @@ function createReadError(
   const reasons = [...failures].map(([member, one]) => `Node ${member}: ${getErrorMessage(one)}`);
   const file = name === undefined ? "the file" : `the file ${JSON.stringify(name)}`;
   const message = `No member delivered ${file} with ID ${id}. ${reasons.join(" ")}`;
-  return [...failures.values()].every((one) => isCoreError(one, "OCTOPII_CORE_FILE_LOST"))
+  return failures.values().every((one) => isCoreError(one, "OCTOPII_CORE_FILE_LOST"))
     ? new CoreError("OCTOPII_CORE_FILE_LOST", `${message} Put the file again, or delete it.`)
     : new CoreError("OCTOPII_UNAVAILABLE", `${message} Retry when the members are connected.`);
 }

@@ -124,7 +124,5 @@ function streamSlices(bytes: Uint8Array, signal: AbortSignal | undefined) {
 }
 
 async function readAll(stream: ReadableStream<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of stream) chunks.push(chunk);
-  return concatBytes(chunks);
+  return concatBytes(await Array.fromAsync(stream));
 }

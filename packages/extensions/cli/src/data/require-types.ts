@@ -64,8 +64,8 @@ export async function requireTypes(
       if (typeof text !== "string" || !isChecked(name)) continue;
       const type = stored.get(name) ?? (header === undefined ? "string" : findAppearance(text));
       if (isConverted(name, type)) continue;
-      const count = counts.get(name) ?? new Map<FieldType, number>();
-      counts.set(name, count.set(type, (count.get(type) ?? 0) + 1));
+      const count = counts.getOrInsertComputed(name, () => new Map());
+      count.set(type, (count.get(type) ?? 0) + 1);
     }
   const needed = [...counts]
     .filter(([name, count]) => !mixed.has(name) && (count.size > 1 || !count.has("string")))

@@ -49,8 +49,7 @@ function joinSession(
   lease: number,
   granted: AbortController,
 ): [Promise<LeaseKeeper>, () => void] {
-  const sessions = sessionsByHost.get(host) ?? new Map<number, Session>();
-  sessionsByHost.set(host, sessions);
+  const sessions = sessionsByHost.getOrInsertComputed(host, () => new Map<number, Session>());
   const forget = (): void => {
     if (sessions.get(ttlMs) === session) sessions.delete(ttlMs);
   };

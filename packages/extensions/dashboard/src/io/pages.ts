@@ -27,9 +27,7 @@ export function getDataPage(): Page {
 }
 
 function getPage(name: string): Page {
-  const page = pages.get(name) ?? buildPage(name);
-  pages.set(name, page);
-  return page;
+  return pages.getOrInsertComputed(name, () => buildPage(name));
 }
 
 function buildPage(name: string): Page {

@@ -31,8 +31,7 @@ export function collectMetrics(
   checkArgument("collectMetrics()", "node", node, aNode);
   checkOptions("collectMetrics()", options, { registry: aRegistry });
   const { registry = register } = options;
-  const exporter = exporters.get(registry) ?? new Exporter(registry);
-  exporters.set(registry, exporter);
+  const exporter = exporters.getOrInsertComputed(registry, () => new Exporter(registry));
   const { cluster, id } = ("cluster" in node ? node.cluster : node).status();
   let remove: (() => void) | null = exporter.add(node, { cluster, node: String(id) });
   return {

@@ -64,8 +64,7 @@ export class Exporter {
   /** Also registers the metrics again after `registry.clear()`. */
   #register(): void {
     for (const [name, help] of Object.entries(descriptions)) {
-      const metric = this.#metrics.get(name) ?? this.#create(name, help);
-      this.#metrics.set(name, metric);
+      const metric = this.#metrics.getOrInsertComputed(name, () => this.#create(name, help));
       // An OpenMetrics scrape strips `_total` from a counter's name, which is its key.
       this.#registry.registerMetric(Object.assign(metric, { name }));
     }
@@ -120,9 +119,7 @@ export class Exporter {
     for (const series of this.#nodes.values())
       for (const sample of series.sample()) {
         const name = sampledHistograms.find((one) => sample[0].startsWith(one)) ?? sample[0];
-        const samples = scrape.get(name) ?? [];
-        samples.push(sample);
-        scrape.set(name, samples);
+        scrape.getOrInsert(name, []).push(sample);
       }
     this.#scrape = scrape;
     void Promise.resolve().then(() => {

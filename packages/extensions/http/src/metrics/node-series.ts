@@ -79,8 +79,6 @@ export class NodeSeries implements Metrics {
 
   #getCell(name: string, labels: MetricLabels): Cell {
     const key = JSON.stringify([name, labels]);
-    const cell = this.#cells.get(key) ?? new Cell(name, labels);
-    this.#cells.set(key, cell);
-    return cell;
+    return this.#cells.getOrInsertComputed(key, () => new Cell(name, labels));
   }
 }

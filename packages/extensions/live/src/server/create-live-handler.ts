@@ -170,8 +170,10 @@ async function forward(
       const message = `The subscription ${path} must return live.NAME(input) itself, so that it can advance with a page's other queries. Replace a generator with an async function, and shape the result in the query.`;
       return stream.send([{ index, failure: toFailure(new TypeError(message), onError, "final") }]);
     }
-    const group = groups.get(handle.source) ?? new QueryGroup(handle.source, context);
-    groups.set(handle.source, group);
+    const group = groups.getOrInsertComputed(
+      handle.source,
+      () => new QueryGroup(handle.source, context),
+    );
     await group.add(call, handle);
   }
   await Promise.all(calls.map(forwardOne));

@@ -20,7 +20,7 @@ export function createCursorSecretFeature(parts: StoreParts): Feature {
   const isSupported = (): boolean => (cluster.status().clusterVersion ?? 1) >= 2;
   function addSecret(tx: Transaction): void {
     if (!isSupported() || tx.reader.get(cursorSecretKey) !== undefined) return;
-    const hasIndexes = [...tx.catalog.tables.values()].some(({ indexes }) => indexes.length > 0);
+    const hasIndexes = tx.catalog.tables.values().some(({ indexes }) => indexes.length > 0);
     const secret: CursorSecret = {
       macKey: random.bytes(keyBytes),
       cipherKey: random.bytes(keyBytes),

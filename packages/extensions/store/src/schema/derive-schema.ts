@@ -47,8 +47,12 @@ export function deriveSchema(manifests: Manifests, version: number): DerivedSche
   const declared = [...manifests].flatMap(([id, all]) => all.map((one) => [id, one] as const));
   for (const [id, manifest] of declared)
     for (const [name, { indexes, ttlMs, schema: hash }] of manifest.tables) {
-      const table = schema.get(name) ?? { indexes: [], ttlMs, minTtlMs: ttlMs, schemas: new Set() };
-      schema.set(name, table);
+      const table = schema.getOrInsertComputed(name, () => ({
+        indexes: [],
+        ttlMs,
+        minTtlMs: ttlMs,
+        schemas: new Set(),
+      }));
       table.ttlMs = Math.max(table.ttlMs, ttlMs);
       table.minTtlMs = Math.min(table.minTtlMs, ttlMs);
       if (manifest.version >= version) table.schemas.add(hash);

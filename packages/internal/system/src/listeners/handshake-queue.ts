@@ -35,8 +35,10 @@ export class HandshakeQueue implements InputQueue {
 
   add(socket: QueuedSocket): void {
     if (this.#waiting.has(socket)) return;
-    const place = this.#places.get(socket) ?? { rank: this.#nextRank++, reads: 0 };
-    this.#places.set(socket, place);
+    const place = this.#places.getOrInsertComputed(socket, () => ({
+      rank: this.#nextRank++,
+      reads: 0,
+    }));
     this.#waiting.set(socket, ++place.reads > readsPerPlace ? this.#nextRank++ : place.rank);
     if (this.#isRunning) return;
     this.#isRunning = true;

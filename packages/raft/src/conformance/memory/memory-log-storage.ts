@@ -150,12 +150,7 @@ class MemoryLog implements MemoryLogStorage {
   }
 
   #image(group: GroupId): LogImage {
-    let image = this.#disk.images.get(group);
-    if (image === undefined) {
-      image = new LogImage();
-      this.#disk.images.set(group, image);
-    }
-    return image;
+    return this.#disk.images.getOrInsertComputed(group, () => new LogImage());
   }
 }
 

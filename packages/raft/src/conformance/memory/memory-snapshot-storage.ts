@@ -96,12 +96,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
   }
 
   #getGroup(group: GroupId): Map<Index, StoredSnapshot> {
-    let stored = this.#disk.get(group);
-    if (stored === undefined) {
-      stored = new Map();
-      this.#disk.set(group, stored);
-    }
-    return stored;
+    return this.#disk.getOrInsertComputed(group, () => new Map());
   }
 }
 

@@ -86,12 +86,5 @@ export function partitionBy<Input, Output>(
 ): ReadonlyMap<string, readonly HistoryOperation<Input, Output>[]> {
   checkArgument("partitionBy()", "history", history, anArray);
   checkArgument("partitionBy()", "getKey", getKey, aFunction);
-  const parts = new Map<string, HistoryOperation<Input, Output>[]>();
-  for (const operation of history) {
-    const key = getKey(operation.input);
-    const part = parts.get(key);
-    if (part === undefined) parts.set(key, [operation]);
-    else part.push(operation);
-  }
-  return parts;
+  return Map.groupBy(history, ({ input }) => getKey(input));
 }

@@ -50,9 +50,7 @@ export class CommandLedger {
     this.#results.set(index, { node, result });
     const tally = this.#getTally(command);
     tally.applied++;
-    const indexes = tally.unmatched.get(result) ?? [];
-    indexes.push(index);
-    tally.unmatched.set(result, indexes);
+    tally.unmatched.getOrInsert(result, []).push(index);
     this.#checkCount("exactly once", command);
   }
 
@@ -76,9 +74,11 @@ export class CommandLedger {
   }
 
   #getTally(command: string): Tally {
-    const tally = this.#tallies.get(command) ?? { possible: 0, applied: 0, unmatched: new Map() };
-    this.#tallies.set(command, tally);
-    return tally;
+    return this.#tallies.getOrInsertComputed(command, () => ({
+      possible: 0,
+      applied: 0,
+      unmatched: new Map(),
+    }));
   }
 }
 

@@ -170,11 +170,10 @@ export class Elections {
   }
 
   #getElection(term: Term): Election {
-    let election = this.#elections.get(term);
-    if (election === undefined) {
-      election = { votes: new Map(), leader: 0, configuration: null };
-      this.#elections.set(term, election);
-    }
-    return election;
+    return this.#elections.getOrInsertComputed(term, () => ({
+      votes: new Map(),
+      leader: 0,
+      configuration: null,
+    }));
   }
 }

@@ -136,17 +136,16 @@ function chooseVersions(
     if (mutation.kind === "truncate") return;
     const end = endSector(mutation.position, mutation.bytes.length);
     for (let sector = firstSector(mutation.position); sector < end; sector += 1) {
-      const list = touches.get(sector);
-      if (list === undefined) touches.set(sector, [index]);
-      else list.push(index);
+      touches.getOrInsert(sector, []).push(index);
     }
   });
   const pages = new Map<number, "new" | "old" | "mixed">();
   const versions = new Map<number, number>();
   for (const [sector, indexes] of touches) {
     const page = Math.floor((sector * sectorBytes) / pageBytes);
-    const pageState = pages.get(page) ?? random.pick(["new", "old", "mixed"] as const);
-    pages.set(page, pageState);
+    const pageState = pages.getOrInsertComputed(page, () =>
+      random.pick(["new", "old", "mixed"] as const),
+    );
     const [low, high] = getVersionRange(truncations, sector, kept, pending.length);
     const between = indexes
       .map((index) => index + 1)

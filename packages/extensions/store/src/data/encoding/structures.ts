@@ -152,8 +152,7 @@ export class Structures {
     if (this.#list.some((one) => fields.every((field) => one.includes(field)))) return true;
     const name = fields.join();
     if (this.#candidates.size >= maxCandidates) this.#candidates.clear();
-    const rowKeys = this.#candidates.get(name) ?? new Set();
-    this.#candidates.set(name, rowKeys);
+    const rowKeys = this.#candidates.getOrInsertComputed(name, () => new Set());
     return rowKeys.size >= minRows || rowKeys.add(rowKey).size >= minRows;
   }
 }

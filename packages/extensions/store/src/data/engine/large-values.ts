@@ -53,8 +53,7 @@ export class LargeValues {
 
   #allocate(size: number): ValueBlock {
     if (size > maxPooledBytes) return new ValueBlock(Buffer.allocUnsafeSlow(size));
-    const pool = this.#pools.get(size) ?? new SlabPool(size);
-    this.#pools.set(size, pool);
+    const pool = this.#pools.getOrInsertComputed(size, () => new SlabPool(size));
     return pool.allocate(ValueBlock);
   }
 }

@@ -91,8 +91,7 @@ export function fillDefaults(
   const added = list();
   if (added === null) return null;
   if (added.length === 0) return { row, added };
-  const known = knownDefaults.get(schema) ?? new Map<string, unknown>();
-  knownDefaults.set(schema, known);
+  const known = knownDefaults.getOrInsertComputed(schema, () => new Map<string, unknown>());
   for (const [position, field] of added.entries()) {
     const { name, value } = field;
     const last = known.get(name);

@@ -135,8 +135,7 @@ function trim(
   addedBytes: number,
   droppedRevision = 0,
 ): void {
-  const extent = history.tables.get(table) ?? { bytes: 0, compactedRevision: 0 };
-  history.tables.set(table, extent);
+  const extent = history.tables.getOrInsert(table, { bytes: 0, compactedRevision: 0 });
   extent.bytes += addedBytes;
   if (extent.bytes <= history.maxBytes && droppedRevision === 0) return;
   const evicted: string[] = [];

@@ -183,8 +183,7 @@ export class LiveQueryRunner {
 
   #acquire({ name, input }: LiveRequest): SharedQuery {
     const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
-    const query = this.#queries.get(id) ?? createSharedQuery(id, name, input);
-    this.#queries.set(id, query);
+    const query = this.#queries.getOrInsertComputed(id, () => createSharedQuery(id, name, input));
     this.#endIdle(query);
     this.#updateTicker();
     return query;

@@ -183,7 +183,7 @@ export class JobWorker implements Worker {
     await polled;
     // Releasing many jobs takes many calls, so keep waiting while those succeed.
     const releaseDeadline = clock.now() + maxReportMs;
-    for (let left = Infinity; this.#attempts.size < left && clock.now() < releaseDeadline; ) {
+    for (let left = Infinity; this.#attempts.size < left && clock.now() < releaseDeadline;) {
       left = this.#attempts.size;
       await waitFor(this.#work, maxReleaseMs);
     }
@@ -220,8 +220,7 @@ export class JobWorker implements Worker {
     const { clock, scheduler, logger } = this.#host;
     if (signal.aborted) return;
     const now = clock.now();
-    const failure = this.#failures.get(loop) ?? { retries: 0, warnAt: now + quietFailureMs };
-    this.#failures.set(loop, failure);
+    const failure = this.#failures.getOrInsert(loop, { retries: 0, warnAt: now + quietFailureMs });
     if (now >= failure.warnAt) {
       logger.warn({ error }, "Worker cannot claim or report jobs; retrying");
       failure.warnAt = now + 4 * quietFailureMs;

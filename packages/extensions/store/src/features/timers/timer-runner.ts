@@ -156,13 +156,11 @@ export class TimerRunner {
   }
 
   #getState(queue: string): QueueState {
-    const state = this.#queues.get(queue) ?? {
+    return this.#queues.getOrInsertComputed(queue, () => ({
       running: new Set(),
       claims: 0,
       costMs: initialCostMs,
-    };
-    this.#queues.set(queue, state);
-    return state;
+    }));
   }
 
   /** Returns the due timers of a queue that may start now, and marks them as running. */

@@ -56,9 +56,7 @@ export function shareInputs<Input, Output>(
     if (end !== Infinity || output !== undefined) return input;
     const kind = classify(input);
     if (kind === undefined) return undefined;
-    const first = shared.get(kind) ?? input;
-    shared.set(kind, first);
-    return first;
+    return shared.getOrInsert(kind, input);
   });
 }
 

@@ -76,8 +76,7 @@ export async function checkRows(
       if (counted.has(name)) continue;
       counted.add(name);
       const message = effects[effect].replace("%", () => subject);
-      const entry = found.get(name) ?? { effect, message, tally: new Tally() };
-      found.set(name, entry);
+      const entry = found.getOrInsert(name, { effect, message, tally: new Tally() });
       const place = path.map(String).join(".") || "value";
       entry.tally.add(() => `Row ${formatRowKey(rowKey)}: ${place}: ${detail}`);
     }
