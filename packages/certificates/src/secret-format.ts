@@ -1,4 +1,4 @@
-import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, hash, X509Certificate } from "node:crypto";
 import { secretPrefix } from "@octopii/common";
 import { parseCertificate } from "./certificate-info.js";
 import { type CertificatesError, unreadableError } from "./errors.js";
@@ -14,7 +14,7 @@ export interface SecretContents {
 const checksumChars = 8;
 
 const computeChecksum = (text: string): string =>
-  createHash("sha256").update(text).digest("hex").slice(0, checksumChars);
+  hash("sha256", text, "hex").slice(0, checksumChars);
 
 /**
  * Returns the prefix, the key, its certificate, the other certificates and a checksum, separated by

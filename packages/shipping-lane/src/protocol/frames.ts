@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { addLengthPrefix, concatBytes, sanitizeText, toDataView } from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
@@ -357,5 +357,5 @@ export function decodeAbort(bytes: Uint8Array): Abort | null {
  * faster than any Octopii transport: a 256 KiB chunk blocks the event loop for about 0.14 ms.
  */
 export function computeDigest(bytes: Uint8Array): Uint8Array {
-  return createHash("sha256").update(bytes).digest();
+  return hash("sha256", bytes, "buffer");
 }

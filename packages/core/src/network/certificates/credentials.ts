@@ -1,4 +1,4 @@
-import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, hash, X509Certificate } from "node:crypto";
 import { checkValidity, readCertificate } from "@octopii/certificates";
 import { findPemCertificates, findPemPrivateKey } from "@octopii/common";
 import type { Clock, NodeId, TlsCredentials } from "@octopii/interfaces";
@@ -126,9 +126,7 @@ export function getAuthorityFingerprints(pem: string): readonly string[] | null 
     ]);
   }
   const fingerprints = authorities.map(({ publicKey }) =>
-    createHash("sha256")
-      .update(publicKey.export({ type: "spki", format: "der" }))
-      .digest("hex"),
+    hash("sha256", publicKey.export({ type: "spki", format: "der" }), "hex"),
   );
   return fingerprints.length === 0 ? null : [...new Set(fingerprints)].sort();
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import {
   concatBytes,
   copyBytes,
@@ -141,11 +141,11 @@ export class FilePutter {
     { signal, onProgress }: PutLimits,
   ): Promise<Received> {
     const head: Uint8Array[] = [];
-    for (let size = 0; size <= maxInlineBytes; ) {
+    for (let size = 0; size <= maxInlineBytes;) {
       const { done, value } = await chunks.next();
       if (done) {
         const bytes = concatBytes(head);
-        return { size, checksum: createHash("sha256").update(bytes).digest("hex"), bytes };
+        return { size, checksum: hash("sha256", bytes, "hex"), bytes };
       }
       size += value.length;
       // The source may reuse its buffer for the next chunk.
@@ -179,7 +179,7 @@ export class FilePutter {
   /** Resolves with false once `next` has a chunk, and with true if no source has one in time. */
   async #isStalled(next: Promise<unknown>): Promise<boolean> {
     const { scheduler } = this.#host.context;
-    for (let seen = -1; seen !== this.#chunkCount; ) {
+    for (let seen = -1; seen !== this.#chunkCount;) {
       seen = this.#chunkCount;
       if (!(await settlesWithin(next, stalledMs, scheduler))) continue;
       this.#chunkCount++;

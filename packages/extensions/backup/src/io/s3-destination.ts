@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { Readable } from "node:stream";
 import { concatBytes, isObject } from "@octopii/common";
 import { DestinationError, sliceWithProgress } from "../limit-operations.js";
@@ -41,7 +41,7 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
   const locate = (name: string) => ({ Bucket: bucket, Key: prefix + name });
   function upload(name: string, bytes: Uint8Array, input: object, signal?: AbortSignal) {
     // A bucket with Object Lock refuses an upload without a checksum.
-    const checksum = createHash("md5").update(bytes).digest("base64");
+    const checksum = hash("md5", bytes, "base64");
     const headers = { ContentLength: bytes.length, ContentMD5: checksum };
     const command = new sdk.PutObjectCommand({
       ...locate(name),

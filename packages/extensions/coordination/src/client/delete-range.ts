@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { CommandOptions } from "@octopii/store";
 import type { KeyRange } from "../module/types.js";
 import type { CoordinationStore } from "./host.js";
@@ -31,5 +31,5 @@ export async function deleteRange(
  */
 function derivePageKey(key: string | undefined, deleted: number): string | undefined {
   if (key === undefined) return undefined;
-  return `kv.deleteRange/${createHash("sha256").update(key).digest("base64url")}/${deleted}`;
+  return `kv.deleteRange/${hash("sha256", key, "base64url")}/${deleted}`;
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 
@@ -10,7 +10,7 @@ function hashOnce(describe: (schema: StandardSchema) => string): HashSchema {
   return (schema) => {
     if (schema === undefined) return "";
     if (!hashes.has(schema))
-      hashes.set(schema, createHash("sha256").update(describe(schema)).digest("hex").slice(0, 16));
+      hashes.set(schema, hash("sha256", describe(schema), "hex").slice(0, 16));
     return hashes.get(schema) as string;
   };
 }
