@@ -5,7 +5,7 @@ import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.j
 import { findGoPeer } from "../peers/go-peer.js";
 
 /** The version is that of `peers/nats/go.mod`. */
-export const natsTitle = "NATS 2.15.3 object store";
+export const natsTitle = "NATS 2.15.4 object store";
 
 /** Returns three servers that have not started, and their client's options. Null without Go. */
 export async function createNatsCluster(

@@ -20,7 +20,7 @@ export interface System {
 
 /** The versions are those of `peers/libraries/go.mod`. */
 export function getTitle({ name, keys }: System): string {
-  if (name === "hashicorp") return "hashicorp/raft 1.7.2";
+  if (name === "hashicorp") return "hashicorp/raft 1.8.0";
   if (name === "dragonboat") return "dragonboat 3.3.8";
   return `Octopii, ${name}, ${keys.toLocaleString("en")} items`;
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use openraft::alias::{SnapshotOf, VoteOf};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse};
 use openraft::{OptionalSend, Raft};
 
 use crate::state_machine::EmptyStateMachine;
@@ -53,11 +53,7 @@ impl RaftNetworkFactory<Types> for Network {
 impl RaftNetworkV2<Types> for Link {
     type SnapshotData = ();
 
-    async fn append_entries(
-        &mut self,
-        request: AppendEntriesRequest<Types>,
-        _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    async fn append_entries(&mut self, request: AppendEntriesRequest<Types>, _: RPCOption) -> Result<AppendResult<Types>, RPCError<Types>> {
         Ok(self.node()?.append_entries(request).await.map_err(unreachable)?)
     }
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use openraft::impls::leader_id_adv::LeaderId;
-use openraft::impls::{BoxedErrorSource, Entry, InlineBatch, OneshotResponder, TokioRuntime, Vote};
+use openraft::impls::{BoxedErrorSource, ChangeMembers, Entry, InlineBatch, Membership, OneshotResponder, TokioRuntime, Vote};
 use openraft::vote::RaftLeaderId;
 use openraft::{EntryPayload, OptionalSend, RaftTypeConfig};
 
@@ -27,7 +27,9 @@ impl RaftTypeConfig for Types {
     type Term = u64;
     type LeaderId = LeaderId<u64, u64>;
     type Vote = Vote<Self::LeaderId>;
-    type Payload = EntryPayload<Nothing, u64, ()>;
+    type Membership = Membership<u64, ()>;
+    type MembershipEdit = ChangeMembers<u64, ()>;
+    type Payload = EntryPayload<Nothing, Self::Membership>;
     type Entry = Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = TokioRuntime;
     // Clients wait only for the apply, so the default responder's commit notification is not needed.
