@@ -181,7 +181,7 @@ Migrations: ${this.#version - 1}`;
 
   /** Checks the ledger from `start` to its end, and returns the next position. */
   async #readLedger(calls: Calls, start: number): Promise<number> {
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       const check = this.#ledger.beginRead(from);
       const page = await calls.page(from);
       check(page);

@@ -9,13 +9,7 @@ export interface Keyword {
 }
 
 export type Edn =
-  | null
-  | boolean
-  | number
-  | string
-  | Keyword
-  | readonly Edn[]
-  | ReadonlyMap<string, Edn>;
+  null | boolean | number | string | Keyword | readonly Edn[] | ReadonlyMap<string, Edn>;
 
 const tokenPattern = /[\s,]*([[\]{}]|"(?:[^"\\]|\\.)*"|[^\s,[\]{}"]+)/y;
 const maxDepth = 16;

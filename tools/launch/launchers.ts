@@ -34,7 +34,7 @@ interface Link {
 function findLaunchers(pid: number): Link[] {
   const links: Link[] = [];
   let watched = 0;
-  for (let child = pid; links.length < maxDepth; ) {
+  for (let child = pid; links.length < maxDepth;) {
     const parent = readParentPid(child);
     const command = parent === null ? "" : readCommand(parent);
     if (parent === null || !launcher.test(command)) break;

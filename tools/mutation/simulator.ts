@@ -29,7 +29,7 @@ export async function findFailingSeed(
   range: SeedRange,
 ): Promise<SeedFailure | null> {
   const end = range.start + range.seeds;
-  for (let start = range.start; start < end; ) {
+  for (let start = range.start; start < end;) {
     const [failure] = await simulate(program, profile, { start, seeds: end - start });
     if (failure === undefined) return null;
     start = failure.seed + 1;

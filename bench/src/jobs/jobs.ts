@@ -88,10 +88,7 @@ async function measureThroughput(system: System): Promise<number> {
 async function measureLatency(system: System, durationMs: number): Promise<number> {
   await system.callWorker("start");
   const samples: number[] = [];
-  for (
-    const end = performance.now() + durationMs;
-    samples.length < 2 || performance.now() < end;
-  ) {
+  for (const end = performance.now() + durationMs; samples.length < 2 || performance.now() < end;) {
     await sleep(idleMs);
     const calledAt = Number(process.hrtime.bigint()) / 1e6;
     await system.enqueueOne();

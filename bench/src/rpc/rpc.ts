@@ -96,7 +96,7 @@ async function measureCalls(
 
 async function measureLatency(client: BenchClient, durationMs: number): Promise<number> {
   const micros: number[] = [];
-  for (const end = performance.now() + durationMs; performance.now() < end; ) {
+  for (const end = performance.now() + durationMs; performance.now() < end;) {
     const start = performance.now();
     await client.echo(small);
     micros.push((performance.now() - start) * 1_000);

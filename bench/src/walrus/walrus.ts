@@ -23,7 +23,7 @@ const idleTopics = 9_000;
 const readers = {
   async batches(log: Walrus): Promise<void> {
     const limits = { maxEntries: 1_024, maxBytes: 1_048_576 };
-    for (let next = 1; next <= readCount; ) next += (await log.read("a", next, limits)).length;
+    for (let next = 1; next <= readCount;) next += (await log.read("a", next, limits)).length;
   },
   async entries(log: Walrus): Promise<void> {
     for await (const { index } of log.tail("a", 1)) if (index === readCount) return;

@@ -15,8 +15,7 @@ import type {
  *   clock, or replace an expired authority.
  */
 export type CertificatesErrorCode =
-  | "OCTOPII_CERTIFICATES_UNREADABLE"
-  | "OCTOPII_CERTIFICATES_INVALID";
+  "OCTOPII_CERTIFICATES_UNREADABLE" | "OCTOPII_CERTIFICATES_INVALID";
 
 /** A certificate could not be read or issued. Check for it with {@link isCertificatesError}. */
 export interface CertificatesError extends CodedError {

@@ -54,12 +54,7 @@ export type ProgressCause =
 
 /** Why a node did not campaign after an election timeout or an explicit request. */
 export type CampaignObstacle =
-  | "leader"
-  | "notVoter"
-  | "restoring"
-  | "inLease"
-  | "stalled"
-  | "unappliedChange";
+  "leader" | "notVoter" | "restoring" | "inLease" | "stalled" | "unappliedChange";
 
 /** Elections. */
 export type ElectionEvent =

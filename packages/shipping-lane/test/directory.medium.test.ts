@@ -56,7 +56,9 @@ describe("on simulated disks", () => {
     onTestFinished(() => update.mockRestore());
     await send({ filter: (path: string) => path !== "a" });
     const hashed = update.mock.calls.filter(([data]) => typeof data !== "string");
-    expect(Math.round(hashed.reduce((sum, [data]) => sum + Buffer.byteLength(data), 0) / 600_000)).toBe(2);
+    expect(
+      Math.round(hashed.reduce((sum, [data]) => sum + Buffer.byteLength(data), 0) / 600_000),
+    ).toBe(2);
   });
 
   // The first pass over the file has three reads.

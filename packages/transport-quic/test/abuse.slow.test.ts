@@ -262,7 +262,7 @@ describe("a QUIC listener under attack", () => {
     await until(() => held.length === 1);
     const before = residentBytes();
     const pieces = 20_000;
-    for (let sent = 0; sent < pieces; ) {
+    for (let sent = 0; sent < pieces;) {
       // Each byte gets its own packet, which the engine stores separately.
       const taken = client.engine.streamSend(0, Uint8Array.of(7), false);
       client.pump();

@@ -127,7 +127,7 @@ async function underLoad(client: Client, balances: number[], work: () => Promise
 }
 
 async function convertUntil(client: Client, maxLeft: number): Promise<void> {
-  for (let left = rows; left > maxLeft; )
+  for (let left = rows; left > maxLeft;)
     left = (await callByName(client, "convertBatch", undefined, patient)) as number;
 }
 

@@ -15,14 +15,7 @@ import { attachedPeers } from "./attached-peers.js";
  * (invariant: deny by default).
  */
 type Role =
-  | ClientRole
-  | "member"
-  | "learner"
-  | "non-member"
-  | "removed"
-  | "revoked"
-  | "foreign"
-  | "none";
+  ClientRole | "member" | "learner" | "non-member" | "removed" | "revoked" | "foreign" | "none";
 
 const aClientRole = oneOf("admin", "read-write", "read-only");
 

@@ -157,7 +157,7 @@ export class FileCatalog {
   /** Returns the position of the first published file whose name is not below `name`. */
   #search(name: string): number {
     let low = 0;
-    for (let high = this.#published.length; low < high; ) {
+    for (let high = this.#published.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((this.#published[middle] as FileRecord).name < name) low = middle + 1;
       else high = middle;

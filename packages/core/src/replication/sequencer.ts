@@ -160,7 +160,7 @@ export class Sequencer implements QueuedCallOwner {
 
   /** Passes a call on, and then the held calls that follow it. */
   #pass(line: Line, first: QueuedCall | null): void {
-    for (let call = first; call !== null; ) {
+    for (let call = first; call !== null;) {
       const { position } = call.envelope as SessionCommand;
       line.passed.set(position, call);
       line.stalledMs = 0;

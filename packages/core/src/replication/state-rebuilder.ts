@@ -111,7 +111,7 @@ export class StateRebuilder {
     try {
       // `start` is the index of the last rollback, and `applied` the end of the replay since then.
       // Both are -1 at first, so the first pass rolls back.
-      for (let start = -1, applied = -1; applied !== getEnd(); ) {
+      for (let start = -1, applied = -1; applied !== getEnd();) {
         const end = getEnd();
         if (applied >= 0 && (await this.#replay(applied + 1, end, signal))) {
           applied = end;
@@ -182,7 +182,7 @@ export class StateRebuilder {
    */
   async #replay(from: Index, to: Index, signal: AbortSignal): Promise<boolean> {
     const { applier, checkpointer, history } = this.#replica;
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       const entries = await history.read(next, to);
       if (entries.length === 0) return false;
       const commands = entries.filter(({ kind }) => kind === "command");

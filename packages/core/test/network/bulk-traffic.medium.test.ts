@@ -10,7 +10,7 @@ describe("frequent reads between members with QUIC and TCP", () => {
   /** Reads one key at a time, and returns how long each read took. */
   async function read({ leader, run, world }: Cluster, durationMs: number): Promise<number[]> {
     const times: number[] = [];
-    for (const end = world.now() + durationMs; world.now() < end; ) {
+    for (const end = world.now() + durationMs; world.now() < end;) {
       const startedAt = world.now();
       await run(keyValueClient(leader).get("missing"));
       times.push(world.now() - startedAt);

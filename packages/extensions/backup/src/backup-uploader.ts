@@ -160,7 +160,7 @@ export class BackupUploader {
     intervalMs = stepMs,
   ): Promise<void> {
     const { polls, logger } = this.#node.dependencies;
-    for (let failures = 0; !this.#signal.aborted; ) {
+    for (let failures = 0; !this.#signal.aborted;) {
       const mayRun = name === "head" || this.#state.name === "owning";
       try {
         if (mayRun) await task();
@@ -379,7 +379,7 @@ export class BackupUploader {
     this.#node.expectConsistentLog();
     const files = this.#getFiles();
     await files.scan((this.#owning.head.position as BackupMoment).index, this.#moments.lastIndex);
-    for (const end = files.uploadedIndex; ; ) {
+    for (const end = files.uploadedIndex; ;) {
       const { head } = this.#owning;
       const firstIndex = (head.position as BackupMoment).index + 1;
       // The entries beyond `ownIndex` need a quorum, so the writes before them go first.

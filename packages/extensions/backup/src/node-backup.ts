@@ -135,7 +135,7 @@ export class NodeBackup implements RunningBackup {
     uploader.claim ??= {};
     const pending = uploader.claim;
     try {
-      for (const deadline = clock.now() + timeoutMs; clock.now() + pollMs < deadline; ) {
+      for (const deadline = clock.now() + timeoutMs; clock.now() + pollMs < deadline;) {
         await sleep(scheduler, pollMs, signal);
         signal?.throwIfAborted();
         if (stopping.signal.aborted) throw notLeading;

@@ -23,7 +23,7 @@ export async function* streamHistory(
   let last = snapshot.id;
   let parts = 0;
   for await (const chunk of base.chunks)
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const room = (parts + 1) * partBytes - snapshot.bytes;
       const piece = chunk.subarray(at, at + Math.min(room, maxPieceBytes));
       yield piece;
@@ -33,7 +33,7 @@ export async function* streamHistory(
     }
   yield names.getPartName(snapshot, parts);
   yield names.getSnapshotName(snapshot);
-  for (let firstIndex = base.index + 1; firstIndex <= appliedIndex; ) {
+  for (let firstIndex = base.index + 1; firstIndex <= appliedIndex;) {
     const read = await node.readEntries(firstIndex, appliedIndex);
     if (read.length === 0) throw new Error(`entry ${firstIndex} has just been compacted`);
     const index = firstIndex + read.length - 1;

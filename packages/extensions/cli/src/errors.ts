@@ -22,9 +22,7 @@ import type {
  *   cause in the message.
  */
 export type CliErrorCode =
-  | "OCTOPII_CLI_INVALID_INPUT"
-  | "OCTOPII_CLI_UNAVAILABLE"
-  | "OCTOPII_CLI_FAILED";
+  "OCTOPII_CLI_INVALID_INPUT" | "OCTOPII_CLI_UNAVAILABLE" | "OCTOPII_CLI_FAILED";
 
 /** An error thrown by this package. Test for it with {@link isCliError}. */
 export interface CliError extends CodedError {

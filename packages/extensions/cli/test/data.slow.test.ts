@@ -40,7 +40,7 @@ beforeEach(() => {
 
 async function clear(): Promise<void> {
   for (const table of Object.keys(application.tables))
-    for (let { length } = [0]; length > 0; ) {
+    for (let { length } = [0]; length > 0;) {
       const { rows } = await client.page({ table, limit: 1_000 });
       length = rows.length;
       if (length > 0) await client.edit(rows.map(({ key }) => ({ table, key })));

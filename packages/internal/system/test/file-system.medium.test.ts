@@ -211,7 +211,7 @@ test("splits a large write into parts that cover all bytes", () => {
   const long = new Uint8Array(2 ** 30 + 7);
   const buffers = [bytes("a"), long, bytes("b"), long];
   const lengths: number[] = [];
-  for (let rest: readonly Uint8Array[] = buffers; rest.length > 0; ) {
+  for (let rest: readonly Uint8Array[] = buffers; rest.length > 0;) {
     const length = takeWritablePrefix(rest).reduce((sum, part) => sum + part.length, 0);
     lengths.push(length);
     rest = skipBytes(rest, length);

@@ -34,7 +34,7 @@ interface DerElement {
 /** Splits the content of a constructed DER element. */
 function readChildren(parent: Pick<DerElement, "content"> | undefined): DerElement[] {
   const children: DerElement[] = [];
-  for (let rest = parent?.content; rest !== undefined && rest.length > 0; ) {
+  for (let rest = parent?.content; rest !== undefined && rest.length > 0;) {
     const first = rest.readUInt8(1);
     const start = first < 0x80 ? 2 : 2 + first - 0x80;
     const end = start + (first < 0x80 ? first : rest.readUIntBE(2, start - 2));

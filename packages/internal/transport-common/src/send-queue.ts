@@ -38,7 +38,7 @@ export class SendQueue {
    */
   consume(count: number, out?: { push(chunk: Uint8Array): void }): void {
     this.bytes -= count;
-    for (let rest = count; rest > 0; ) {
+    for (let rest = count; rest > 0;) {
       const chunk = this.#chunks[this.#head] as Uint8Array;
       const start = this.#headOffset;
       const end = Math.min(chunk.length, start + rest);

@@ -86,7 +86,7 @@ async function checkSnapshot(
 async function checkEntries(log: LogContents, from: number, check: OldDataCheck): Promise<void> {
   const topic = log.topics.find(({ name }) => name === entryTopic(memberGroup));
   if (topic === undefined) return;
-  for (let next = Math.max(from, topic.first); next < topic.next; ) {
+  for (let next = Math.max(from, topic.first); next < topic.next;) {
     const records = await log.read(topic.name, next, { maxEntries: 1_024, maxBytes: 1024 * 1024 });
     for (const { index, payload } of records) {
       const { kind, data } = decodeEntry(index, payload);

@@ -11,7 +11,7 @@ export async function inspectKept(
   if (owner?.inspectKept === undefined) return;
   const base = (await snapshots.list(memberGroup)).findLast(({ index }) => index <= lastIndex);
   async function* readEntries(): AsyncGenerator<Entry> {
-    for (let next = (base?.index ?? 0) + 1; next <= lastIndex; ) {
+    for (let next = (base?.index ?? 0) + 1; next <= lastIndex;) {
       const entries = await storage.read(memberGroup, next, lastIndex, 1024 * 1024);
       if (entries.length === 0) return;
       yield* entries;

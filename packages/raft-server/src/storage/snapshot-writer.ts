@@ -101,7 +101,7 @@ class FileSnapshotWriter implements SnapshotWriter {
 
   write(chunk: Uint8Array): Promise<void> {
     return this.#next(async () => {
-      for (let taken = 0; taken < chunk.length; ) {
+      for (let taken = 0; taken < chunk.length;) {
         const part = chunk.subarray(taken, taken + maxChunkBytes - this.#filled);
         this.#reserve(this.#filled + part.length);
         this.#block.set(part, chunkLengthBytes + this.#filled);

@@ -125,7 +125,7 @@ export class WalLogStorage implements LogStorage {
     const terms = [base, ...(await findTermRuns(base, last, readTerm))];
     for (const index of prefix?.controlIndexes ?? [])
       if (index >= first && index <= skippedTo) this.#observer.onEntry?.(await readEntry(index));
-    for (let from = skippedTo + 1; from < next; ) {
+    for (let from = skippedTo + 1; from < next;) {
       const records = await this.#wal.read(entryTopic(group), from, {
         maxBytes: maxLoadBytes,
         maxEntries: maxLoadEntries,

@@ -125,7 +125,7 @@ export class SnapshotTransferHarness {
       isSettled = true;
     };
     work.then(settled, settled);
-    for (let quiet = 0; !isSettled; ) {
+    for (let quiet = 0; !isSettled;) {
       const before = this.time.pending;
       await this.step();
       // Connection timers are always pending, so detect a hang by their count not changing.

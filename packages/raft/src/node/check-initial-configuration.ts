@@ -70,7 +70,7 @@ async function* readConfigurations(
 ): AsyncGenerator<Configuration, void, void> {
   let configuration = snapshot?.configuration ?? emptyConfiguration;
   yield configuration;
-  for (let next = (snapshot?.index ?? 0) + 1; next <= lastIndex; ) {
+  for (let next = (snapshot?.index ?? 0) + 1; next <= lastIndex;) {
     const entries = await storage.read(group, next, lastIndex, readBytes);
     if (entries.length === 0) return;
     next += entries.length;

@@ -219,7 +219,7 @@ it("gives a handler that catches an invalid request the later ones", async () =>
   const { client } = await start(service, {
     async sum(requests) {
       const iterator = requests[Symbol.asyncIterator]();
-      for (let total = 0; ; ) {
+      for (let total = 0; ;) {
         const step = await iterator.next().catch(() => ({ done: false, value: 0 }));
         if (step.done) return total;
         total += step.value;

@@ -114,7 +114,7 @@ export function measureHandshakePackets(datagram: Uint8Array): number {
   const header = isLongHeader(datagram) ? parseLongHeader(datagram) : null;
   // Version Negotiation and Retry packets have no length field, and fill their datagram.
   if (header?.version === 0 || header?.type === "retry") return datagram.length;
-  for (let length = 0; ; ) {
+  for (let length = 0; ;) {
     const packetBytes = measureFirstPacket(datagram.subarray(length));
     if (packetBytes === 0) return length;
     length += packetBytes;

@@ -48,7 +48,7 @@ it("sends its queue in order before it closes, past an invalid destination", asy
 it("delivers more than 32 datagrams in a long turn, but no more than its queue holds", async () => {
   const from = await open({}, nodeUdpSockets);
   const to = await open({ systemBufferBytes: 100 * 1024 });
-  for (let fullTurns = 0; fullTurns < 2; ) {
+  for (let fullTurns = 0; fullTurns < 2;) {
     for (let count = 0; count < 200; count++) {
       send(from, to.port, 1, 512);
       block(0.5);

@@ -31,7 +31,7 @@ export class SectorFill {
 
   /** Adds the next bytes of the body, `bytes[from]` to `bytes[to - 1]`. */
   add(bytes: Uint8Array, from: number, to: number): void {
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const position = this.#position;
       const room = sectorBytes - (position % sectorBytes);
       const end = Math.min(to, at + room);

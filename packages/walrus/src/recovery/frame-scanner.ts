@@ -221,7 +221,7 @@ export class FrameScanner {
       this.hasher,
     );
     const end = offset + recordHeaderBytes + length;
-    for (let at = offset + recordHeaderBytes; at < end; ) {
+    for (let at = offset + recordHeaderBytes; at < end;) {
       const got = Math.min(await window.load(at), end - at);
       if (got === 0) return null;
       stream.update(window.bytes.subarray(0, got));
@@ -236,7 +236,7 @@ export class FrameScanner {
    */
   async find(from: number, durable = 0): Promise<number | null> {
     const window = this.#window;
-    for (let offset = from; offset + frameHeaderBytes <= window.size; ) {
+    for (let offset = from; offset + frameHeaderBytes <= window.size;) {
       const got = await window.load(offset);
       if (got < frameHeaderBytes) return null;
       // `Buffer.indexOf` is vectorized, which matters because a preallocated log ends in 1 MiB of

@@ -155,7 +155,7 @@ export class ScanWindow {
   /** Returns the offset of the last non-zero byte at or after `from`, or null. */
   async lastNonZero(from: number): Promise<number | null> {
     let last: number | null = null;
-    for (let offset = from; offset < this.size; ) {
+    for (let offset = from; offset < this.size;) {
       const got = await this.load(offset);
       if (got === 0) break;
       const length = lengthWithoutZeros(this.#bytes);

@@ -104,7 +104,7 @@ async function findTornBody(
 
 async function measureFill(window: ScanWindow, from: number, end: number): Promise<SectorFill> {
   const fill = new SectorFill(from);
-  for (let at = from; at < end; ) {
+  for (let at = from; at < end;) {
     const got = Math.min(await window.load(at), end - at);
     if (got === 0) break;
     fill.add(window.bytes, 0, got);

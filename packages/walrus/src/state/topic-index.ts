@@ -109,7 +109,7 @@ export class TopicIndex {
       indexes[end] === this.#next + end - at
     )
       end++;
-    for (let record = at; record < end; ) {
+    for (let record = at; record < end;) {
       const run = this.#getAppendRun(segment);
       let bytes = 0;
       const start = record;

@@ -15,7 +15,7 @@ export async function checkLiveEntries(
   try {
     for (const { name, runs } of state.topics()) {
       for (const { first, next } of runs.filter(({ table }) => segments.has(table.segment))) {
-        for (let from = first; from < next; ) {
+        for (let from = first; from < next;) {
           const maxEntries = Math.min(batchLimits.maxEntries, next - from);
           from += (await reader.read(name, from, { ...batchLimits, maxEntries })).length;
         }

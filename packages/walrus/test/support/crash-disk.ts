@@ -37,14 +37,7 @@ type Pending =
   | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly inode: Inode };
 
 export type Operation =
-  | "open"
-  | "write"
-  | "sync"
-  | "truncate"
-  | "rename"
-  | "remove"
-  | "syncDirectory"
-  | "read";
+  "open" | "write" | "sync" | "truncate" | "rename" | "remove" | "syncDirectory" | "read";
 
 function osError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code });

@@ -138,7 +138,7 @@ export class CoreDriver {
   applyThrough(index: Index): void {
     // A pending snapshot supersedes these entries.
     if (this.view.log.snapshot !== null) return;
-    for (let { appliedIndex } = this.status; appliedIndex < index; ) {
+    for (let { appliedIndex } = this.status; appliedIndex < index;) {
       const to = Math.min(index, this.#applyRangeEnd);
       if (to <= appliedIndex)
         throw new Error(

@@ -130,7 +130,7 @@ export class Environment {
 
   /** Processes Ready, messages and storage work until the given nodes are idle. */
   stabilize(ids: readonly number[]): void {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = true;
       const work = (id: number, what: string, run: () => void): void => {
         isDone = false;

@@ -89,7 +89,7 @@ export class LeaderTaskChecker implements SideTask {
       mark("leader task: wrote");
     }
     // The signal aborts a turn after the role has changed, so it has until the next poll.
-    for (let hasEnded = false; !signal.aborted; ) {
+    for (let hasEnded = false; !signal.aborted;) {
       if (hasEnded) return this.#fail(node, `was not aborted after the leadership of term ${term}`);
       hasEnded = !node.isLeader || node.status().term !== term;
       await sleep(scheduler, pollMs, signal);

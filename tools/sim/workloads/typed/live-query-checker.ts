@@ -42,7 +42,7 @@ export class LiveQueryChecker implements SideTask {
 
   /** Starts again after the one error that a deploy is documented to cause. */
   async #follow(): Promise<void> {
-    for (let version = 1; ; ) {
+    for (let version = 1; ;) {
       try {
         return await this.#followAs(version);
       } catch (error) {

@@ -156,7 +156,7 @@ export function encodeKeyPage(keys: Iterable<string>, limit: number): Uint8Array
 
 export function decodeKeyPage(bytes: Uint8Array): KeyPage {
   const keys: string[] = [];
-  for (let position = 1; position < bytes.length; ) {
+  for (let position = 1; position < bytes.length;) {
     const length = readU32(bytes, position);
     keys.push(decoder.decode(bytes.subarray(position + 4, position + 4 + length)));
     position += 4 + length;

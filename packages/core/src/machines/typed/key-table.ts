@@ -108,7 +108,7 @@ function* encodeParts(
   records: readonly string[],
 ): Generator<Uint8Array> {
   const getSize = (at: number): number => 4 + keyHashBytes + (records[at] as string).length;
-  for (let first = 0; first < records.length; ) {
+  for (let first = 0; first < records.length;) {
     let end = first;
     let length = 0;
     while (end < records.length && length < snapshotPartBytes) length += getSize(end++);
@@ -135,7 +135,7 @@ export async function readKeys(
     const length = readU32(await reader.expect(4), 0);
     if (length === 0) return;
     const part = Buffer.from(await reader.expect(length));
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const start = at + 4 + keyHashBytes;
       const end = at + 4 + part.readUInt32LE(at);
       expectWellFormed(start < end && end <= length, "an invalid idempotency key");

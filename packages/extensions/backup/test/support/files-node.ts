@@ -61,7 +61,7 @@ const actions = {
   /** Reads every file, and returns their number and size. Throws if one has other bytes. */
   async verify() {
     const found = { count: 0, bytes: 0 };
-    for (let page = await node.files.list(); page.length > 0; ) {
+    for (let page = await node.files.list(); page.length > 0;) {
       await forEach(page, async ({ name, size, checksum }) => {
         const expected = await hash(generate(name, size));
         if (checksum !== expected || (await hash(await node.files.open(name))) !== expected)

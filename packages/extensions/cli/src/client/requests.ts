@@ -60,7 +60,7 @@ async function retry<Value>(
   firstAttemptMs: number,
 ): Promise<Value> {
   const state = new RetryState(true);
-  for (let attemptMs = firstAttemptMs; ; ) {
+  for (let attemptMs = firstAttemptMs; ;) {
     const startedAt = performance.now();
     try {
       return await call({ timeoutMs: Math.max(1, Math.min(attemptMs, deadline - startedAt)) });

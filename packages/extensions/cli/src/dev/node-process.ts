@@ -45,14 +45,7 @@ const deploymentVariable =
  * - `rejected`: it rejected its configuration or data directory (exit code 2).
  */
 export type ProcessState =
-  | "down"
-  | "starting"
-  | "up"
-  | "stopping"
-  | "stopped"
-  | "killed"
-  | "crashed"
-  | "rejected";
+  "down" | "starting" | "up" | "stopping" | "stopped" | "killed" | "crashed" | "rejected";
 
 /** A larger log file is rotated at the next start. One old file is kept. */
 const maxLogBytes = 1024 * 1024;

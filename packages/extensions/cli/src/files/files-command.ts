@@ -130,7 +130,7 @@ async function list(prefix: string, { client, timeoutMs, json, io }: ClusterCall
     runQuery((limits) => client.files.list({ prefix, after, limit: pageSize, ...limits }), {
       timeoutMs,
     });
-  for (let after: string | undefined = ""; after !== undefined; ) {
+  for (let after: string | undefined = ""; after !== undefined;) {
     const page = await readPage(after);
     if (!(await writeAndDrain(io.stdout, page.map(toLine).join("")))) return;
     after = page[pageSize - 1]?.name;

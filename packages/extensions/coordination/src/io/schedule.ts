@@ -39,7 +39,7 @@ export class Schedule {
   /** Returns the first time after `time`, or null if the schedule has ended. */
   getNext(time: number): number | null {
     if (this.#zone === null) return this.#cron.nextRun(new Date(time))?.getTime() ?? null;
-    for (let wallTime = time + this.#getOffset(time); ; ) {
+    for (let wallTime = time + this.#getOffset(time); ;) {
       const next = this.#cron.nextRun(new Date(wallTime))?.getTime();
       if (next === undefined) return null;
       const instant = this.#toInstant(next);

@@ -273,7 +273,7 @@ export class SchemaMigrator implements Rollout {
    * before that, so one that hits this limit is run again after this method.
    */
   async deleteBacklog(signal: AbortSignal): Promise<void> {
-    for (let hasMore = true; hasMore && !signal.aborted; )
+    for (let hasMore = true; hasMore && !signal.aborted;)
       hasMore = await this.#parts.executor.submit(sweepRows);
   }
 

@@ -24,7 +24,7 @@ describe("the reads of a handler", () => {
       },
       addBlob: ({ db }, key: number) => db.blobs.set(key, new Uint8Array(2_000_000)),
       drainByRestarting({ db }) {
-        for (const first = () => db.rows.keys({ limit: 1 })[0]; db.rows.delete(first() ?? -1); );
+        for (const first = () => db.rows.keys({ limit: 1 })[0]; db.rows.delete(first() ?? -1););
       },
       drain({ db }) {
         for (const { key } of db.rows.iterate()) db.rows.delete(key);

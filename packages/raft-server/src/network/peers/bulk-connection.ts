@@ -233,7 +233,7 @@ export class BulkConnection {
     });
     signal.addEventListener("abort", stop);
     const healthyAt = this.#dependencies.clock.now() + healthyMs;
-    for (const expected = encodeIncarnation(incarnation); ; ) {
+    for (const expected = encodeIncarnation(incarnation); ;) {
       const frame = await frames.read();
       signal.throwIfAborted();
       if (frame === null || !expected.equals(frame))

@@ -127,7 +127,7 @@ export class LogUnderTest extends UnderTest<LogStorageFixture> {
 
   async readAll(from: number, to: number, group = 0): Promise<Entry[]> {
     const entries: Entry[] = [];
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       const read = await this.storage.read(group, next, to, readBytes);
       assert.ok(read.length > 0, `read must return at least one entry of [${next}, ${to}]`);
       entries.push(...read);

@@ -32,7 +32,7 @@ export async function withScratchDirectory(
 /** Returns the files that killing the process now would leave. */
 export function readFiles(directory: string): Files {
   // Other threads may be writing, so only two equal readings show one point in time.
-  for (let previous: Files | undefined; ; ) {
+  for (let previous: Files | undefined; ;) {
     const files = new Map<string, Uint8Array | null>();
     try {
       for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {

@@ -170,7 +170,7 @@ class MachineTest {
   async #checkCrashes(replica: TestReplica): Promise<void> {
     this.#check = "crash";
     const { directory, machine } = replica;
-    for (let durable = 0; this.#hasMore(replica); ) {
+    for (let durable = 0; this.#hasMore(replica);) {
       await replica.advance(3 * replica.index + 2);
       const next = machine.persistence === undefined ? 0 : replica.index;
       const write = () => machine.persistence?.concurrent && replica.advance(maxBatchCommands);

@@ -129,12 +129,7 @@ export const isRestart = (kind: ChangeKind): kind is RestartKind =>
   (restartKinds as readonly string[]).includes(kind);
 
 export type RequestKind =
-  | "learner"
-  | "voter"
-  | "demote"
-  | "remove"
-  | "replace"
-  | (typeof nonMembershipChanges)[number];
+  "learner" | "voter" | "demote" | "remove" | "replace" | (typeof nonMembershipChanges)[number];
 
 /** Every kind of admin request that the simulated operator can send. */
 export const changeKinds: readonly ChangeKind[] = [

@@ -71,7 +71,7 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
   const storage = new WalLogStorage(walrus);
   const { hardState, compactedIndex, lastIndex } = await storage.load(group);
   const entries: Entry[] = [];
-  for (let from = compactedIndex + 1; from <= lastIndex; ) {
+  for (let from = compactedIndex + 1; from <= lastIndex;) {
     const read = await storage.read(group, from, lastIndex, maxReadBytes);
     if (read.length === 0)
       throw new Error(`the log ends at ${lastIndex}, but reading from ${from} returned no entries`);

@@ -48,7 +48,7 @@ export async function readCorruptSegment(
   const end = ((await window.lastNonZero(0)) ?? 0) + 1;
   const records = new FrameRecords();
   let checksum: bigint | null = null;
-  for (let at = segmentHeaderBytes; at < end; ) {
+  for (let at = segmentHeaderBytes; at < end;) {
     const frame = await scanner.read(at, records);
     const header = frame.corrupt ? await scanner.headerAt(at) : frame.header;
     // The frames on the two sides of a broken chain are from different copies of the log.

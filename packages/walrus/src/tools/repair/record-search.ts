@@ -90,7 +90,7 @@ export async function readRecords(
   limit: number,
   records: FrameRecords,
 ): Promise<{ end: number; isSeal: boolean }> {
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const bytes = await readValidRecord(part, at, limit);
     if (bytes === null) return { end: at, isSeal: false };
     const view = toDataView(bytes);

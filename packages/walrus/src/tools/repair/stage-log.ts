@@ -85,7 +85,7 @@ export async function stageLog(
 /** Yields the entries of each topic, and then its cursors. */
 async function* buildFrames(contents: LogContents, maxBytes: number): AsyncGenerator<FrameBuilder> {
   for (const [at, { name, first, next, cursors, acknowledged = {} }] of contents.topics.entries()) {
-    for (let from = first; from < next; ) {
+    for (let from = first; from < next;) {
       const frame = new FrameBuilder();
       const maxEntries = Math.min(next - from, maxFrameEntries);
       for (const { index, payload } of await contents.read(name, from, { maxBytes, maxEntries }))

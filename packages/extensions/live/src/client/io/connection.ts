@@ -6,8 +6,7 @@ export type Queries = ReadonlyMap<string, Query>;
 
 /** An encoded result, or a failure. */
 export type Update =
-  | { readonly result: string; readonly failure?: undefined }
-  | { readonly failure: Failure };
+  { readonly result: string; readonly failure?: undefined } | { readonly failure: Failure };
 
 /** The updates of one event. The latest results of one stream belong to one revision. */
 export interface LiveEvent {

@@ -60,7 +60,7 @@ class Rows {
 
   count(from: string, to: string, limit: number): number {
     let count = 0;
-    for (let next = from; next < to && count < limit; ) {
+    for (let next = from; next < to && count < limit;) {
       const page = this.#findPage(next);
       const [start, end] = select(page, from, to);
       count += end - start;

@@ -77,7 +77,7 @@ export function runBulkStep(tx: Transaction, host: JobHost, request: BulkRequest
   const progress = { ...(request.progress ?? startProgress(tx, host, name)) };
   const endBytes = tx.bytes + host.maxCallBytes;
   let count = 0;
-  for (let scanned = 0; scanned < maxScannedJobs && tx.bytes < endBytes; ) {
+  for (let scanned = 0; scanned < maxScannedJobs && tx.bytes < endBytes;) {
     const state = states[progress.queue];
     if (state === undefined) {
       // Between two steps, an unfinished job can move to a position that was already scanned.

@@ -155,7 +155,7 @@ function listTimers(view: ReadTransaction, selection: TimerSelection = {}): Time
   const start = cursor?.split(",").map((part, index) => (index === 1 ? Number(part) : part));
   let last: QueuedTimer | undefined;
   let bytes = 0;
-  for (let queued = findNext(view, start ?? [startedQueue], command); queued !== undefined; ) {
+  for (let queued = findNext(view, start ?? [startedQueue], command); queued !== undefined;) {
     const isPastEnd = queued.dueAt - view.timeOffsetMs >= dueBefore;
     if (!isPastEnd && getDueTime(view, queued) < dueBefore) {
       const found = describeTimer(view, queued);

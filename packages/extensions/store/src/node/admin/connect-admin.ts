@@ -36,7 +36,7 @@ export function connectAdmin(
     describe: (limits) => query("$data.describe", undefined, limits) as never,
     get: (table, key, limits) => query("$data.get", [table, key], limits) as never,
     async page(selection, limits) {
-      for (let request = selection; ; ) {
+      for (let request = selection; ;) {
         try {
           return (await query("$data.page", encodeMissing(request), limits)) as RowPage;
         } catch (error) {

@@ -165,7 +165,7 @@ export class SharedStore {
       this.#role = role;
       void this.suspend();
     }
-    for (let waitedMs = 0, lockedMs = 0; ; ) {
+    for (let waitedMs = 0, lockedMs = 0; ;) {
       await this.#getCandidate().ready;
       const { link, state, options, lastError: error } = this.#getCandidate();
       if (link !== null) return;
