@@ -9,8 +9,6 @@ it.each([
   ["Deno", "Deno", {}],
   ["An edge runtime", "EdgeRuntime", "edge-runtime"],
   ["An edge runtime", "WebSocketPair", {}],
-  ["Node.js 24.11.0", "process", withVersions({ node: "24.11.0" })],
-  ["Node.js 25.9.0", "process", withVersions({ node: "25.9.0" })],
   ["Bun 1.3.11", "process", withVersions({ node: "26.3.0", bun: "1.3.11" })],
 ])("reports that %s is not supported, by the global %s", async (name, key, value) => {
   const definition = defineStore({ name: "app" });

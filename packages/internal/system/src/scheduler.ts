@@ -1,6 +1,10 @@
 import { scheduler } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import { checkNodeVersion } from "./check-node-version.js";
+
+// Every package that uses the real disk or network also loads this module, before it does any I/O.
+checkNodeVersion();
 
 /** Node.js stores a delay in 32 bits, and fires a timer with a longer delay immediately. */
 const maxDelayMs = 2 ** 31 - 1;

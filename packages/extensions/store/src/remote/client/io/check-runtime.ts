@@ -1,6 +1,6 @@
 import { StoreError } from "../../../definition/errors.js";
 
-/** @throws {StoreError} `UNSUPPORTED_RUNTIME` unless this is at least Node.js 26 or Bun 1.4. */
+/** @throws {StoreError} `UNSUPPORTED_RUNTIME` unless this is Node.js, or at least Bun 1.4. */
 export function checkRuntime(): void {
   const name = findUnsupportedRuntime();
   if (name === null) return;
@@ -14,8 +14,8 @@ function findUnsupportedRuntime(): string | null {
   if ("Deno" in globalThis) return "Deno";
   const { bun, node } = globalThis.process?.versions ?? {};
   if (bun !== undefined) return isAtLeast(bun, 1, 4) ? null : `Bun ${bun}`;
-  if (node !== undefined) return isAtLeast(node, 26, 0) ? null : `Node.js ${node}`;
-  return "This JavaScript runtime";
+  // Loading the package has checked the version of Node.js.
+  return node === undefined ? "This JavaScript runtime" : null;
 }
 
 function isAtLeast(version: string, minMajor: number, minMinor: number): boolean {
