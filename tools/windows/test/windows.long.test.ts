@@ -4,8 +4,7 @@ import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { parseCodeBlocks } from "../../docs/code-blocks.js";
-import { findProgram } from "../../shared/find-program.js";
-import { Wine } from "../wine.js";
+import { checkWine, Wine } from "../wine.js";
 
 vi.setConfig({ testTimeout: 1_000_000, hookTimeout: 1_000_000 });
 
@@ -35,13 +34,13 @@ const counterSource = `
     },
   });`;
 
-const hasWine = process.arch === "x64" && findProgram("wine") !== null;
+const hasWine = checkWine();
 const wine = new Wine(createSuiteDirectory());
 
 beforeAll(async () => {
   if (hasWine) await wine.install();
 });
-beforeEach(({ skip }) => skip(!hasWine, "It needs Wine on x64. Run .ci/install-tools --long."));
+beforeEach(({ skip }) => skip(!hasWine, "It needs Wine 10 or newer on x64, as in Debian 13."));
 afterAll(async () => {
   if (hasWine) await wine.stop();
 });
