@@ -82,8 +82,9 @@ export const readableSources: Readonly<Record<string, PrepareSource>> = {
   },
   "the body of a fetch": async () => {
     const { url } = await listen((_, response) => response.end(sourceContent));
-    const { body } = await fetch(url);
-    return () => body as AsyncIterable<Uint8Array>;
+    // Node.js cancels an unread body when its response is garbage collected.
+    const response = await fetch(url);
+    return () => response.body as AsyncIterable<Uint8Array>;
   },
   "an HTTP server's request": async () => {
     const { server, url } = await listen();

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { Agent, get, type RequestListener, request } from "node:http";
 import { connect, type Socket } from "node:net";
 import { hostname } from "node:os";
+import { posix } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { getRequestListener } from "@hono/node-server";
 import express from "express";
@@ -23,7 +24,7 @@ async function listen(listener: RequestListener, address: number | string = 0): 
 
 function mountInHono(node: ObservedNode, prefix: string): RequestListener {
   const app = new Hono().get("/own", (context) => context.text("own"));
-  app.all(`${prefix}/*`, mount(createHttpHandler(node).fetch));
+  app.all(posix.join(prefix, "*"), mount(createHttpHandler(node).fetch));
   const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
   return (request, response) => void listener(request, response);
 }
