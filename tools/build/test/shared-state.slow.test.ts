@@ -99,7 +99,6 @@ const separateState = {
   "common: baselines": "Each copy refreshes them before it protects a handler.",
   "common: canReadStores": "Each copy finds the same answer.",
   "common: checked": "It lasts for one synchronous batch of the same copy.",
-  "common: closedPort": "Any closed port detaches a buffer.",
   "common: context": "Each copy runs its guard in its own context.",
   "common: created": "Each copy installs and removes its own promise hook.",
   "common: empty": "It is constant.",
@@ -117,8 +116,6 @@ const separateState = {
   "system: next": "Each copy draws its own random numbers.",
   "system: pool": "Each copy draws its own random numbers.",
   "system: reportedAt": "Only a worker thread runs that code.",
-  "transport-common: decoder": "It keeps nothing between calls.",
-  "transport-common: encoder": "It keeps nothing between calls.",
 };
 
 /** Matches a module's `let`, and its `const` that holds an instance or an empty collection. */
