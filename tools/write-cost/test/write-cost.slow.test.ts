@@ -17,10 +17,11 @@ type Limit = Counts & { calls: number };
  * xxhash-wasm, which hashes the row and its history faster than JavaScript does in place.
  *
  * A node makes 9 more calls for each member's connection that it has accepted instead of dialed,
- * and which node dials is a race. Leave room for a leader that has accepted both.
+ * and which node dials is a race. Leave room for a leader that has accepted both. In some runs,
+ * the acknowledgements of nearly every command also take a further Raft step, which has 25 calls.
  */
 const limits: Record<"leader" | "follower", Limit> = {
-  leader: { calls: 1_920, promises: 13, immediates: 3, copies: 12, stats: 2, rows: 3 },
+  leader: { calls: 1_940, promises: 13, immediates: 3, copies: 12, stats: 2, rows: 3 },
   follower: { calls: 870, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
 };
 

@@ -16,6 +16,8 @@ const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
  * owner.
  */
 export function freeBytes(bytes: Uint8Array): void {
+  // Most calls are for small writes, which this comparison spares a second call.
+  if (bytes.length < minFreedBytes) return;
   if (fillsLargeBuffer(bytes)) (bytes.buffer as ArrayBuffer).transfer(0);
 }
 

@@ -1,4 +1,3 @@
-import { objectOrEmpty } from "@octopii/common";
 import type { Transaction } from "../execution/executor/transaction.js";
 import type { Admission, Waiter } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, getFlow } from "../execution/requests/batch.js";
@@ -148,4 +147,5 @@ export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
   }
 }
 
-const isUnknown = (error: unknown): boolean => objectOrEmpty(error).outcome === "unknown";
+const isUnknown = (error: unknown): boolean =>
+  (error as { outcome?: unknown } | undefined)?.outcome === "unknown";

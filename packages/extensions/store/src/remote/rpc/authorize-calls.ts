@@ -73,9 +73,11 @@ export function authorizeCalls(
     // a worker could use a completion to run a restricted one.
     const isCompletion = name === "$jobs.complete";
     const command = isCompletion ? String(objectOrEmpty(unpack(input)).command) : name;
-    const access = retriesRestrictedTimer(parts, call) ? "admin" : getAccess(commands, command);
+    const isBuiltIn = name[0] === "$";
+    const needsAdmin = isBuiltIn && retriesRestrictedTimer(parts, call);
+    const access = needsAdmin ? "admin" : getAccess(commands, command);
     if (access === undefined) return call;
-    const isControl = name[0] === "$" && !isCompletion && access !== "read-write";
+    const isControl = isBuiltIn && !isCompletion && access !== "read-write";
     const details = isControl ? describeInput(name, unpack(input)) : undefined;
     const logged = access === "internal" ? shorten(command) : command;
     try {
