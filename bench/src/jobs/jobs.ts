@@ -1,4 +1,5 @@
-import { createRequire } from "node:module";
+import { readFileSync } from "node:fs";
+import { findPackageJSON } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findTitle } from "../cluster/contenders.js";
 import { isContending, isSelected, readSettings, repeat } from "../cluster/settings.js";
@@ -41,7 +42,8 @@ export function benchJobs(): Promise<Row[]> {
       const ours = { ...figure, name: `jobs/${figure.name}`, samples: getSamples(0) };
       if (chosen.length === 0) rows.push(createRow(ours));
       for (const one of chosen) {
-        const { version } = createRequire(import.meta.url)(`${one.key}/package.json`);
+        const manifest = findPackageJSON(one.key, import.meta.url) as string;
+        const { version } = JSON.parse(readFileSync(manifest, "utf8"));
         const peer = {
           name: `${one.title} ${version} on ${findTitle(one.server) ?? one.server}`,
           samples: installed.includes(one) ? getSamples(1 + installed.indexOf(one)) : [],
