@@ -32,7 +32,7 @@ it("has the worst row that the README describes", () => {
   const [worst] = losses.sort((a, b) => b.factor - a.factor);
   const remedy = "Correct the text in README.md and docs/benchmarks.md";
   expect(worst?.name, remedy).toMatch(/^typed\/scan\/command-reads-(dates|nested)$/);
-  // The README says "about 100 times".
-  expect(worst?.factor, remedy).toBeGreaterThan(70);
-  expect(worst?.factor, remedy).toBeLessThan(130);
+  // The README says "about 75 times".
+  expect(worst?.factor, remedy).toBeGreaterThan(55);
+  expect(worst?.factor, remedy).toBeLessThan(95);
 });
