@@ -4,14 +4,14 @@ import type { MutantsByFile } from "../mutant.js";
 export const sessionMutants: MutantsByFile = {
   "packages/core/src/protocol/error-mapping.ts": [
     {
-      name: "retry a proposal with an unknown outcome",
+      name: "retry a call without a session after an unknown outcome",
       patches: [
         {
           find: '(isIdempotent || getOutcome(error) === "failed")',
           replace: "(isIdempotent || getOutcome(error) !== undefined)",
         },
       ],
-      profile: "swarm",
+      tests: ["protocol/retry-state"],
     },
     {
       name: "report an unknown outcome as failed",
