@@ -71,7 +71,7 @@ export class Wine {
       ...flags,
     );
     this.#copyRepository();
-    // The first program creates the prefix, and prints messages that would mix with a test's output.
+    // Creating the prefix prints messages, which would otherwise mix with a test's output.
     await this.#run(["wineboot"]);
   }
 
