@@ -9,6 +9,7 @@ import { Elections } from "./elections.js";
 import { GroupHistory } from "./group-history.js";
 import { LogRules } from "./log-rules.js";
 import type { ObservedReplica } from "./observed-replica.js";
+import { ReadRounds } from "./read-rounds.js";
 import { RecoveryRules } from "./recovery-rules.js";
 import { SentMessageChecker } from "./sent-message-checker.js";
 import { SnapshotRules } from "./snapshot-rules.js";
@@ -46,6 +47,7 @@ export class RaftOracle {
 
   readonly #durability: DurabilityChecker;
   readonly #sent: SentMessageChecker;
+  readonly #reads: ReadRounds;
   #settledIndex: Index = 0;
   /** The highest index at which any node has appended a membership change. */
   #lastChangeIndex: Index = 0;
@@ -64,6 +66,7 @@ export class RaftOracle {
     this.#recovery = new RecoveryRules(this.#history, this.#replicas);
     this.#durability = new DurabilityChecker(inspector, this.#replicas);
     this.#sent = new SentMessageChecker(inspector);
+    this.#reads = new ReadRounds(this.#history.configurations, this.#replicas);
   }
 
   /** The highest index that any node has committed. */
@@ -156,6 +159,7 @@ export class RaftOracle {
     if (replica === undefined) return;
     this.#sent.sent(replica, message);
     this.#recovery.sent(replica, message);
+    this.#reads.sent(message);
   }
 
   /**
