@@ -295,6 +295,27 @@ const definitions: Readonly<Record<string, ServiceProfile>> = {
       valueBytes: 0,
     },
   },
+  // A follower with a slow disk knows that a change is committed long before it applies the change.
+  // A leader that was cut off while its clients wrote has the longest log, but of an old term.
+  campaigns: {
+    ...everything,
+    summary: "campaigns of nodes with stale logs or unapplied changes",
+    sizes: [3],
+    operations: [150, 200],
+    tuning: { leaseReads: false },
+    fixed: {
+      faults: ["slowDisk", "slowDisk", "staleTail"],
+      meanMsBetweenFaults: 200,
+      changes: ["campaign", "campaign", "campaign", "learner", "remove"],
+      meanMsBetweenChanges: 30,
+      clients: 6,
+      keys: 5,
+      maxBurst: 16,
+      meanSyncMs: 10,
+      valueBytes: 0,
+      ...withoutCore,
+    },
+  },
   "large-values": {
     ...everything,
     summary: "large values, so that the state changes during a snapshot",

@@ -168,7 +168,7 @@ export const raftElectionsMutants: MutantsByFile = {
         },
       ],
       tests: ["core/election", "property/log"],
-      profile: "stale-membership",
+      profile: "campaigns",
     },
   ],
   "packages/raft/src/core/output.ts": [

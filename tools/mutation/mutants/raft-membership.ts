@@ -179,7 +179,7 @@ export const raftMembershipMutants: MutantsByFile = {
         },
       ],
       tests: ["core", "property/membership"],
-      profile: "swarm",
+      profile: "campaigns",
     },
     {
       name: "campaign for a transfer with unapplied configuration changes",

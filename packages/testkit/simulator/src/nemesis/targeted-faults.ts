@@ -92,8 +92,11 @@ function leaseRace(context: FaultContext, { onHit }: Injection): boolean {
  * The leader appends entries that no follower receives, then crashes. The next leader takes a
  * snapshot immediately, so the old one may receive a snapshot that ends before its own log does. It
  * loses power as soon as that snapshot is on its disk.
+ *
+ * One time in three, the next leader crashes at its first commit instead. The old one then runs for
+ * election with the longest log, which lacks a committed entry. Source: Raft §5.4.1.
  */
-function staleTail(context: FaultContext, { onHit }: Injection): boolean {
+function staleTail(context: FaultContext, { random, onHit }: Injection): boolean {
   const leader = context.fleet.leader()?.member;
   if (leader === undefined || context.fleet.members.length < 3) return false;
   const crash = (member: SimulatedMember, forMs: number): void => {
@@ -113,10 +116,15 @@ function staleTail(context: FaultContext, { onHit }: Injection): boolean {
           context.later(0, restartLeader),
         ),
     );
+  const depose = (next: SimulatedMember): void => {
+    crash(next, electionWindowMs);
+    context.later(0, () => leader.start());
+  };
+  const atFirstCommit = random.chance(1, 3) ? depose : compact;
   context.impose(context.world.network.isolate(leader.host, "out"), outboundDropMs);
   context.later(outboundDropMs, () => {
     crash(leader, electionWindowMs);
-    context.atNext("election", () => context.atNext("commit", compact));
+    context.atNext("election", () => context.atNext("commit", atFirstCommit));
   });
   onHit(leader);
   return true;
