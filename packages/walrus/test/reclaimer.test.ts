@@ -1,3 +1,4 @@
+import { noopLogger } from "@octopii/common";
 import { expect, test } from "vitest";
 import { Reclaimer, type ReclaimerDependencies } from "../src/reclaim/reclaimer.js";
 
@@ -31,9 +32,9 @@ test("removes a segment that became dead while there was nothing to rewrite", as
     // The barrier applies the truncation that blocked the rewrite.
     admission: { barrier: async () => (removable = 1) },
     wakeWriter: () => undefined,
-    logger: null,
-    findOwnershipError: () => null,
-    ...{ isPoisoned: () => false, isClosing: () => false, isSynced: () => true },
+    logger: noopLogger,
+    writer: { failure: null, active: { unsyncedBytes: 0 }, findOwnershipError: () => null },
+    isClosing: () => false,
   };
   const reclaimer = new Reclaimer(parts as unknown as ReclaimerDependencies);
   reclaimer.maybeStart();

@@ -1,9 +1,9 @@
 import { checkOptions } from "@octopii/common";
 import { truncatedError } from "../errors.js";
+import type { BoundTopic } from "../log-context.js";
 import { readRules } from "../options.js";
 import type { TruncationLink } from "../state/topic-index.js";
 import type { ReadOptions, WalrusEntry } from "../types.js";
-import type { BoundTopic } from "./log-context.js";
 import { batchLimits } from "./log-reader.js";
 
 /**

@@ -1,18 +1,11 @@
 import { getErrorCode } from "@octopii/common";
-import type { FileSystem, Logger } from "@octopii/interfaces";
-import type { LogFiles } from "@octopii/system";
-import { ioError, isWalrusError, type WalrusError } from "../errors.js";
+import { ioError, isWalrusError } from "../errors.js";
 import { frameHeaderBytes, segmentName, temporarySuffix } from "../format/format.js";
-import type { WalrusConfig } from "../options.js";
-import type { IndexCache } from "../read/index-cache.js";
-import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
 import type { Segment, SegmentTable } from "../state/segment-table.js";
-import type { AppendAdmission } from "../write/append-admission.js";
 import { isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
-import type { DiskBudget } from "../write/disk-budget.js";
-import type { DiskLimits } from "../write/disk-limits.js";
-import { type Rewriter, stepBytes } from "./rewriter.js";
+import type { LogWriter } from "../write/log-writer.js";
+import { type Rewriter, type RewriterDependencies, stepBytes } from "./rewriter.js";
 
 /**
  * The fraction of dead bytes at which the live entries of the oldest segment are rewritten to the
@@ -44,26 +37,9 @@ const overRatio = 1 / 16;
 /** Fewer dead bytes are not worth a new segment. */
 const minForcedBytes = 64 * 1024;
 
-export interface ReclaimerDependencies {
-  readonly config: WalrusConfig;
-  readonly limits: DiskLimits;
-  readonly fileSystem: FileSystem;
-  readonly logFiles: LogFiles;
-  readonly state: LogState;
-  readonly files: SegmentFiles;
-  readonly findOwnershipError: () => WalrusError | null;
-  readonly poison: (error: WalrusError) => void;
-  readonly logger: Logger | null;
-  readonly index: IndexCache;
-  readonly admission: AppendAdmission;
-  readonly budget: DiskBudget;
+export interface ReclaimerDependencies extends RewriterDependencies {
+  readonly writer: LogWriter;
   readonly rewriter: Rewriter;
-  /** A poisoned log must not be modified. */
-  readonly isPoisoned: () => boolean;
-  /** While the log closes, dead segments are still removed, but no other work starts. */
-  readonly isClosing: () => boolean;
-  /** Whether everything written is durable. */
-  readonly isSynced: () => boolean;
 }
 
 /**
@@ -128,10 +104,12 @@ export class Reclaimer {
     while (this.#running !== null) await this.#running;
   }
 
+  /** While the log closes, dead segments are still removed, but no other work starts. */
   #isDue(): boolean {
-    const { state, budget, isPoisoned, isClosing } = this.#context;
-    if (isPoisoned() || (state.segments.last === this.#failedAt && budget.lackingBytes === 0))
-      return false;
+    const { state, budget, writer, isClosing } = this.#context;
+    // A poisoned log must not be modified.
+    if (writer.failure !== null) return false;
+    if (state.segments.last === this.#failedAt && budget.lackingBytes === 0) return false;
     return (
       state.segments.removable() !== null ||
       (!isClosing() &&
@@ -212,7 +190,7 @@ export class Reclaimer {
       this.#failedAt = this.#context.state.segments.last;
       const { logger, config } = this.#context;
       if (!isWalrusError(error, "OCTOPII_WALRUS_CLOSED"))
-        logger?.warn(
+        logger.warn(
           { error, directory: config.directory },
           "Failed to reclaim WAL space; retrying at the next segment or when an append needs space",
         );
@@ -234,7 +212,7 @@ export class Reclaimer {
     if (number > this.#deadTo) await this.#syncDead();
     if (!(await this.#remover.removeOldest())) return;
     budget.admitWaiters();
-    logger?.debug({ segment: number }, "Removed WAL segment");
+    logger.debug({ segment: number }, "Removed WAL segment");
   }
 
   /**
@@ -242,9 +220,9 @@ export class Reclaimer {
    * fsync may fill a new segment, so one fsync for each removal might never catch up.
    */
   async #syncDead(): Promise<void> {
-    const { admission, state, isSynced } = this.#context;
+    const { admission, state, writer } = this.#context;
     const { deadTo } = state.segments;
-    if (!isSynced()) {
+    if (writer.active.unsyncedBytes > 0) {
       await admission.barrier(true);
     }
     this.#deadTo = deadTo;
@@ -260,7 +238,7 @@ export class Reclaimer {
       if (!budget.isFarOverLimit && this.#isWasteful()) return await this.#rewriteOldest();
     } catch (error) {
       if (isClosing()) return;
-      logger?.warn(
+      logger.warn(
         { error, directory: config.directory },
         "Failed to rewrite live WAL entries; evicting the oldest instead",
       );
@@ -280,7 +258,7 @@ export class Reclaimer {
       return index <= first ? [] : [{ topic: topic.name, index }];
     });
     await admission.dropFront(locations, true);
-    logger?.info(
+    logger.info(
       { before: kept, topics: locations.length },
       "Evicted the oldest WAL entries to stay within maxDiskBytes",
     );
@@ -291,7 +269,7 @@ export class Reclaimer {
    * evicted or kept, because of an estimate.
    */
   async #recount(): Promise<void> {
-    const { budget, index, isClosing, state } = this.#context;
+    const { budget, reader, isClosing, state } = this.#context;
     const { uncertainBytes } = state.segments;
     state.segments.uncertainBytes = 0;
     try {
@@ -304,7 +282,7 @@ export class Reclaimer {
             state.segments.uncertainBytes += uncertainBytes;
             return;
           }
-          topic.count(run, await index.locations(run.table));
+          topic.count(run, await reader.index.locations(run.table));
         }
       }
     } catch (error) {
@@ -318,7 +296,7 @@ export class Reclaimer {
     const oldest = state.segments.first;
     const moved = await rewriter.rewrite(oldest);
     if (moved > 0) {
-      logger?.debug({ segment: oldest, entries: moved }, "Rewrote live WAL entries");
+      logger.debug({ segment: oldest, entries: moved }, "Rewrote live WAL entries");
       return;
     }
     // Either the rewriter was stopped, or a queued truncation is about to remove the remaining
@@ -387,12 +365,12 @@ class SegmentRemover {
    * failure poisoned the log.
    */
   async removeOldest(): Promise<boolean> {
-    const { config, logFiles, files, state, poison } = this.#context;
+    const { config, logFiles, files, state, writer } = this.#context;
     const number = state.segments.first;
     await files.retire(number);
-    const lost = this.#context.findOwnershipError();
+    const lost = writer.findOwnershipError("failed");
     if (lost !== null) {
-      poison(lost);
+      writer.poison(lost);
       return false;
     }
     const removed = await this.#renameToTemporary(number);
@@ -400,7 +378,7 @@ class SegmentRemover {
       await logFiles.run([["syncDirectory", config.directory]]);
     } catch (error) {
       if (isOutOfDescriptors(error)) throw error;
-      poison(ioError("sync the directory", config.directory, error, "failed"));
+      writer.poison(ioError("sync the directory", config.directory, error, "failed"));
       return false;
     }
     state.segments.removeFirst();

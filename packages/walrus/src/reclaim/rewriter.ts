@@ -1,13 +1,18 @@
 import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
-import type { LogReader } from "../read/log-reader.js";
-import type { LogState } from "../state/log-state.js";
+import type { LogContext } from "../log-context.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { WalrusEntry } from "../types.js";
 import type { AppendAdmission } from "../write/append-admission.js";
+import type { DiskBudget } from "../write/disk-budget.js";
 
 /** How much one step reads and writes, over all topics. Small enough not to delay appends. */
 export const stepBytes: number = 1024 * 1024;
 const stepEntries = 4096;
+
+export interface RewriterDependencies extends LogContext {
+  readonly admission: AppendAdmission;
+  readonly budget: DiskBudget;
+}
 
 /**
  * Copies live entries to the end of the log, so that their old segment can be removed.
@@ -17,25 +22,10 @@ const stepEntries = 4096;
  * truncations, and the entries at or above one are left out; see `PendingTruncations`.
  */
 export class Rewriter {
-  readonly #state: LogState;
-  readonly #reader: LogReader;
-  readonly #admission: AppendAdmission;
-  readonly #wakeWriter: () => void;
-  readonly #isStopping: () => boolean;
+  readonly #context: RewriterDependencies;
 
-  /** @param isStopping - checked between steps. Once it returns true, no new step starts. */
-  constructor(
-    state: LogState,
-    reader: LogReader,
-    admission: AppendAdmission,
-    wakeWriter: () => void,
-    isStopping: () => boolean,
-  ) {
-    this.#state = state;
-    this.#reader = reader;
-    this.#admission = admission;
-    this.#wakeWriter = wakeWriter;
-    this.#isStopping = isStopping;
+  constructor(context: RewriterDependencies) {
+    this.#context = context;
   }
 
   /**
@@ -54,13 +44,16 @@ export class Rewriter {
    * small topics need only one fsync.
    */
   async #pass(segment: number): Promise<number> {
+    const { state, budget, getLogState } = this.#context;
     let moved = 0;
     let step = new Step();
     try {
-      for (const topic of this.#state.topics()) {
+      for (const topic of state.topics()) {
         const run = topic.firstRunIn(segment);
         if (run === undefined) continue;
-        if (this.#isStopping()) break;
+        // A rewrite adds bytes before it frees any. If appends push an evicting log far over its
+        // limit meanwhile, the rewrite stops, so that the reclaimer can evict instead.
+        if (getLogState() !== "open" || budget.isFarOverLimit) break;
         moved += await this.#gather(topic, run.first, run.next, step);
         if (step.bytes < stepBytes) continue;
         await this.#finish(step);
@@ -76,20 +69,18 @@ export class Rewriter {
    * Adds entries starting at `first` to a step. Returns 0 if that entry has a pending truncation.
    */
   async #gather(topic: TopicIndex, first: number, next: number, step: Step): Promise<number> {
-    const { truncations: cuts } = this.#admission;
+    const { admission, reader } = this.#context;
+    const { truncations: cuts } = admission;
     // An admitted but unapplied truncation may remove the entries.
-    if (
-      cuts.lowest(topic.name) <= first ||
-      (this.#admission.bounds(topic.name)?.first ?? 0) > first
-    )
+    if (cuts.lowest(topic.name) <= first || (admission.bounds(topic.name)?.first ?? 0) > first)
       return 0;
     const limits = { maxEntries: Math.min(next - first, stepEntries), maxBytes: stepBytes };
     const watch = cuts.watch(topic.name);
     try {
-      const entries = (await this.#reader.read(topic.name, first, limits)).filter(
+      const entries = (await reader.read(topic.name, first, limits)).filter(
         ({ index }) => index < watch.lowest,
       );
-      const done = this.#admission.move(topic.name, entries);
+      const done = admission.move(topic.name, entries);
       if (done === null) return 0;
       step.add(done, entries);
       return entries.length;
@@ -100,11 +91,11 @@ export class Rewriter {
 
   async #finish({ waits }: Step): Promise<void> {
     if (waits.length === 0) return;
-    this.#wakeWriter();
+    this.#context.wakeWriter();
     await Promise.all(waits);
     // Every rewrite needs this frame header again. Counting it as dead could cause endless
     // rewriting.
-    const { segments } = this.#state;
+    const { segments } = this.#context.state;
     segments.countOverhead(segments.last, frameHeaderBytes);
   }
 }

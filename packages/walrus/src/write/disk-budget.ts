@@ -1,24 +1,13 @@
 import { getErrorMessage, onAbort, toAbortError } from "@octopii/common";
-import type { Scheduler, Timer } from "@octopii/interfaces";
+import type { Timer } from "@octopii/interfaces";
 import { WalrusError } from "../errors.js";
-import type { WalrusConfig } from "../options.js";
-import type { LogState } from "../state/log-state.js";
-import type { CommitQueue } from "./commit-queue.js";
-import type { DiskLimits } from "./disk-limits.js";
+import type { LogContext } from "../log-context.js";
 import type { Settle } from "./group.js";
 
 /** Other programs free space without notice, so a waiting call polls the volume this often. */
 const pollIntervalMs = 1_000;
 
-export interface DiskBudgetDependencies {
-  readonly config: WalrusConfig;
-  readonly limits: DiskLimits;
-  readonly scheduler: Scheduler;
-  readonly state: LogState;
-  readonly queue: CommitQueue;
-  /** Throws if the log is closed or poisoned. */
-  readonly checkOpen: () => void;
-  readonly wakeWriter: () => void;
+export interface DiskBudgetDependencies extends LogContext {
   /** Starts reclaiming if there is space to gain, taking the first waiting call into account. */
   readonly reclaim: () => void;
   readonly isReclaiming: () => boolean;
