@@ -54,7 +54,8 @@ export interface ReclaimerDependencies extends RewriterDependencies {
  */
 export class Reclaimer {
   readonly #context: ReclaimerDependencies;
-  readonly #remover: SegmentRemover;
+  /** The temporary file of a removed segment, if it could not be deleted yet. */
+  #leftOver: string | null = null;
   #running: Promise<void> | null = null;
   /**
    * The active segment at the last failure. Reclaiming resumes with the next segment, or when an
@@ -68,7 +69,6 @@ export class Reclaimer {
 
   constructor(context: ReclaimerDependencies) {
     this.#context = context;
-    this.#remover = new SegmentRemover(context);
   }
 
   /** Starts reclaiming if there is space to gain. Cheap otherwise. */
@@ -121,13 +121,7 @@ export class Reclaimer {
   }
 
   #isOverBudget(): boolean {
-    const { config, state } = this.#context;
-    return (
-      config.maxDiskBytes !== null &&
-      config.whenFull === "evict" &&
-      state.segments.bytes > config.maxDiskBytes &&
-      hasOlder(state)
-    );
+    return this.#context.budget.excessBytes > 0 && hasOlder(this.#context.state);
   }
 
   /** Whether there are enough dead bytes to justify rewriting the oldest segment. */
@@ -203,16 +197,60 @@ export class Reclaimer {
    * after the removal, the entries would be live again but in no file, and the log would not open.
    * The log is therefore synced first. The segment's topics and cursors need no copy, because the
    * checkpoint of each later segment repeats them.
+   *
+   * The removal is durable, so that a crash cannot leave a gap. The file is deleted only after its
+   * rename is durable; see `removeTemporaries` for the reason.
    */
   async #removeOldest(): Promise<void> {
-    const { budget, state, logger } = this.#context;
-    const number = state.segments.removable();
-    if (number === null) return;
-    await this.#remover.removeLeftOver();
+    const { budget, config, files, logFiles, logger, state, writer } = this.#context;
+    const number = state.segments.first;
+    await this.#removeLeftOver();
     if (number > this.#deadTo) await this.#syncDead();
-    if (!(await this.#remover.removeOldest())) return;
+    await files.retire(number);
+    const lost = writer.findOwnershipError("failed");
+    if (lost !== null) return writer.poison(lost);
+    const removed = await this.#renameToTemporary(number);
+    try {
+      await logFiles.run([["syncDirectory", config.directory]]);
+    } catch (error) {
+      if (isOutOfDescriptors(error)) throw error;
+      return writer.poison(ioError("sync the directory", config.directory, error, "failed"));
+    }
+    state.segments.removeFirst();
+    this.#leftOver = removed;
+    await this.#removeLeftOver();
     budget.admitWaiters();
     logger.debug({ segment: number }, "Removed WAL segment");
+  }
+
+  /** Renames a segment to its temporary name and returns the new path. */
+  async #renameToTemporary(number: number): Promise<string> {
+    const { config, fileSystem, files } = this.#context;
+    const path = files.path(number);
+    try {
+      await fileSystem.rename(path, path + temporarySuffix);
+    } catch (error) {
+      // An earlier attempt may have succeeded even though it reported an error.
+      const isGone = getErrorCode(error) === "ENOENT";
+      if (
+        !isGone ||
+        !(await fileSystem.readDirectory(config.directory)).includes(
+          segmentName(number) + temporarySuffix,
+        )
+      )
+        throw error;
+    }
+    return path + temporarySuffix;
+  }
+
+  /**
+   * Must succeed before another segment is removed. The file no longer counts towards the log's
+   * size, so disk usage would otherwise grow unnoticed.
+   */
+  async #removeLeftOver(): Promise<void> {
+    if (this.#leftOver === null) return;
+    await removeIfExists(this.#context.fileSystem, this.#leftOver);
+    this.#leftOver = null;
   }
 
   /**
@@ -347,73 +385,4 @@ function isNearlyDead({ bytes, liveBytes }: Segment): boolean {
 /** The size of a segment's live entries after a rewrite, including frame headers. */
 function movedBytes({ liveBytes }: Segment): number {
   return liveBytes + (1 + Math.ceil(liveBytes / stepBytes)) * frameHeaderBytes;
-}
-
-/** Removes the files of dead segments. */
-class SegmentRemover {
-  readonly #context: ReclaimerDependencies;
-  /** The temporary file of a removed segment, if it could not be deleted yet. */
-  #leftOver: string | null = null;
-
-  constructor(context: ReclaimerDependencies) {
-    this.#context = context;
-  }
-
-  /**
-   * Removes the oldest segment durably, so that a crash cannot leave a gap. The file is deleted
-   * only after its rename is durable; see `removeTemporaries` for the reason. Returns false if a
-   * failure poisoned the log.
-   */
-  async removeOldest(): Promise<boolean> {
-    const { config, logFiles, files, state, writer } = this.#context;
-    const number = state.segments.first;
-    await files.retire(number);
-    const lost = writer.findOwnershipError("failed");
-    if (lost !== null) {
-      writer.poison(lost);
-      return false;
-    }
-    const removed = await this.#renameToTemporary(number);
-    try {
-      await logFiles.run([["syncDirectory", config.directory]]);
-    } catch (error) {
-      if (isOutOfDescriptors(error)) throw error;
-      writer.poison(ioError("sync the directory", config.directory, error, "failed"));
-      return false;
-    }
-    state.segments.removeFirst();
-    this.#leftOver = removed;
-    await this.removeLeftOver();
-    return true;
-  }
-
-  /** Renames a segment to its temporary name and returns the new path. */
-  async #renameToTemporary(number: number): Promise<string> {
-    const { config, fileSystem, files } = this.#context;
-    const path = files.path(number);
-    try {
-      await fileSystem.rename(path, path + temporarySuffix);
-    } catch (error) {
-      // An earlier attempt may have succeeded even though it reported an error.
-      const isGone = getErrorCode(error) === "ENOENT";
-      if (
-        !isGone ||
-        !(await fileSystem.readDirectory(config.directory)).includes(
-          segmentName(number) + temporarySuffix,
-        )
-      )
-        throw error;
-    }
-    return path + temporarySuffix;
-  }
-
-  /**
-   * Must succeed before another segment is removed. The file no longer counts towards the log's
-   * size, so disk usage would otherwise grow unnoticed.
-   */
-  async removeLeftOver(): Promise<void> {
-    if (this.#leftOver === null) return;
-    await removeIfExists(this.#context.fileSystem, this.#leftOver);
-    this.#leftOver = null;
-  }
 }

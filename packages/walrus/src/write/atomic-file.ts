@@ -1,4 +1,4 @@
-import { getErrorCode } from "@octopii/common";
+import { getErrorCode, ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import type { LogFiles, LogStep } from "@octopii/system";
 import { shutdownMarkerName, temporarySuffix } from "../format/format.js";
@@ -6,12 +6,8 @@ import type { Hasher } from "../format/hasher.js";
 import { type CleanShutdownMarker, encodeCleanShutdownMarker } from "../format/marker.js";
 
 /** Removes a file, ignoring `ENOENT`. */
-export async function removeIfExists(fileSystem: FileSystem, path: string): Promise<void> {
-  try {
-    await fileSystem.remove(path);
-  } catch (error) {
-    if (getErrorCode(error) !== "ENOENT") throw error;
-  }
+export function removeIfExists(fileSystem: FileSystem, path: string): Promise<void> {
+  return fileSystem.remove(path).catch(ifMissing(undefined));
 }
 
 /**

@@ -74,13 +74,14 @@ export class DiskBudget {
    * before it frees any, so this far over the limit it evicts them instead.
    */
   get isFarOverLimit(): boolean {
+    return this.excessBytes > this.#context.config.segmentBytes;
+  }
+
+  /** How far a log with `whenFull: "evict"` is over its limit. Not above 0 for any other log. */
+  get excessBytes(): number {
     const { config, state } = this.#context;
-    const { maxDiskBytes, whenFull, segmentBytes } = config;
-    return (
-      maxDiskBytes !== null &&
-      whenFull === "evict" &&
-      state.segments.bytes - maxDiskBytes > segmentBytes
-    );
+    if (config.maxDiskBytes === null || config.whenFull !== "evict") return 0;
+    return state.segments.bytes - config.maxDiskBytes;
   }
 
   /** Whether a call can be admitted now: it fits, and no earlier call is waiting. */
