@@ -8,7 +8,7 @@ import {
   readWithRetry,
   type ToolDependencies,
 } from "./log-directory.js";
-import { type Replay, Replayer } from "./replay.js";
+import { Replayer, type VerifyReport } from "./replay.js";
 
 /** Options of {@link dumpWalrus}. */
 export interface DumpOptions {
@@ -63,7 +63,9 @@ export async function dumpWalrus(
   let lastBefore = last;
   let newest = 0;
   let isComplete = true;
-  const dump = async (log: LogDirectory): Promise<Pick<Replay, "problem" | "deadCorruption">> => {
+  const dump = async (
+    log: LogDirectory,
+  ): Promise<Pick<VerifyReport, "problem" | "deadCorruption">> => {
     lastBefore = last;
     receiver.rethrow();
     const { segments } = log.contents;

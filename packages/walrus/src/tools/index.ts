@@ -10,4 +10,5 @@ export { inspectWalrus, type LogSummary } from "./inspect.js";
 export { containsWalrus, type Progress } from "./log-directory.js";
 export { repairWalrus } from "./repair/repair.js";
 export type { LogContents, RepairReport } from "./repair/types.js";
-export { type VerifyReport, verifyWalrus } from "./verify.js";
+export type { VerifyReport } from "./replay.js";
+export { verifyWalrus } from "./verify.js";

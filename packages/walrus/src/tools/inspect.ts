@@ -4,7 +4,7 @@ import type { LogDirectory } from "../recovery/directory.js";
 import { recover } from "../recovery/recovery.js";
 import { readSegmentMetadata } from "../recovery/segment-metadata.js";
 import { checkToolArguments, readWithRetry, type ToolDependencies } from "./log-directory.js";
-import { summarize, type TopicSummary } from "./verify.js";
+import { summarize, type TopicSummary } from "./replay.js";
 
 /** One segment of a log. */
 export interface SegmentSummary {
@@ -73,6 +73,6 @@ async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
     bytes,
     liveBytes,
     segments,
-    topics: summarize(log),
+    topics: summarize(log.state),
   };
 }

@@ -9,6 +9,8 @@ import {
 import { withFile } from "../files.js";
 import type { CleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
+import { batchLimits, LogReader } from "../read/log-reader.js";
+import { SegmentFiles } from "../read/segment-files.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import {
@@ -28,10 +30,10 @@ import {
 } from "../recovery/segment-metadata.js";
 import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
 import { LogState } from "../state/log-state.js";
-import type { Corruption } from "../types.js";
+import type { StoredCursors } from "../state/stored-cursors.js";
+import type { Corruption, IndexRange } from "../types.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { buildSeal } from "../write/seal.js";
-import { checkLiveEntries } from "./check-live-entries.js";
 import type { Progress } from "./log-directory.js";
 
 /** Callbacks for a replay. */
@@ -43,19 +45,41 @@ export interface ReplayWatcher {
   readonly ready?: (() => Promise<void>) | undefined;
 }
 
-/** The result of replaying a log as far as it is readable. */
-export interface Replay {
-  readonly state: LogState;
-  /** The log's ID. Null if it is unreadable. */
-  readonly id: string | null;
-  readonly tornBytes: number;
-  /** The error that stopped the replay or failed the final checks. Null if the log is valid. */
+/** The bounds and cursor positions of one topic. */
+export interface TopicSummary {
+  readonly name: string;
+  readonly first: number;
+  readonly next: number;
+  readonly cursors: Readonly<Record<string, number>>;
+  /** The ranges that cursors have acknowledged beyond their positions. Absent if there are none. */
+  readonly acknowledged?: Readonly<Record<string, readonly IndexRange[]>>;
+}
+
+/** The result of `verifyWalrus()`. */
+export interface VerifyReport {
+  /**
+   * Whether the log has no problem. A torn tail after an unclean shutdown is not one: the next open
+   * truncates it.
+   */
+  readonly valid: boolean;
+  /** The problem found, with `details.file` and `details.offset`, or null. */
   readonly problem: WalrusError | null;
-  /** Corruption in dead data, at most one location per segment. Empty if `problem` is set. */
+  /** Null if there is no log. */
+  readonly logId: string | null;
+  /** Whether the log was shut down cleanly. */
+  readonly clean: boolean;
+  readonly tornBytes: number;
+  /**
+   * Corruption in dead data, such as truncated entries, at most one location per segment. It does
+   * not make the log invalid. Empty if `problem` is set.
+   */
   readonly deadCorruption: readonly Corruption[];
+  readonly segments: number;
+  readonly bytes: number;
   readonly frames: number;
   readonly records: number;
-  readonly bytes: number;
+  /** The topics as of the end of the valid prefix. */
+  readonly topics: readonly TopicSummary[];
 }
 
 /**
@@ -91,23 +115,26 @@ export class Replayer {
     this.#watcher = watcher;
   }
 
-  async run(): Promise<Replay> {
+  async run(): Promise<VerifyReport> {
     let problem: WalrusError | null = null;
     try {
       await this.#readAll();
     } catch (error) {
       problem = requireCorruption(error);
     }
-
+    const { hasShutdownMarker, segments } = this.#log.contents;
     return {
-      state: this.#state,
-      id: this.#before && toHex(this.#before.logId),
-      tornBytes: this.#tornBytes,
+      valid: problem === null,
       problem,
+      logId: this.#before && toHex(this.#before.logId),
+      clean: hasShutdownMarker,
+      tornBytes: this.#tornBytes,
       deadCorruption: problem === null ? [...this.#corruption.values()] : [],
+      segments: segments.length,
+      bytes: this.#bytes,
       frames: this.#frames,
       records: this.#count,
-      bytes: this.#bytes,
+      topics: summarize(this.#state),
     };
   }
 
@@ -298,4 +325,47 @@ export class Replayer {
     this.#count += records.count;
     this.#watcher.onFrame?.(kind, segment, records);
   }
+}
+
+/** Reads the live entries of the given segments and rejects if one is corrupt. */
+async function checkLiveEntries(
+  { fileSystem, directory, hasher }: LogDirectory,
+  state: LogState,
+  logId: Uint8Array,
+  segments: ReadonlySet<number>,
+): Promise<void> {
+  const files = new SegmentFiles(fileSystem, directory);
+  const reader = new LogReader(state, files, hasher, logId);
+  try {
+    for (const { name, runs } of state.topics()) {
+      for (const { first, next } of runs.filter(({ table }) => segments.has(table.segment))) {
+        for (let from = first; from < next;) {
+          const maxEntries = Math.min(batchLimits.maxEntries, next - from);
+          from += (await reader.read(name, from, { ...batchLimits, maxEntries })).length;
+        }
+      }
+    }
+  } finally {
+    await files.close();
+  }
+}
+
+/** Summarizes the topics of a recovered or replayed log. */
+export function summarize(state: LogState): TopicSummary[] {
+  return [...state.topics()].map(({ name, first, next, cursors }) => ({
+    name,
+    first,
+    next,
+    ...summarizeCursors(cursors),
+  }));
+}
+
+export function summarizeCursors({
+  positions,
+  acknowledged,
+}: StoredCursors): Pick<TopicSummary, "cursors" | "acknowledged"> {
+  const cursors = Object.fromEntries(positions);
+  if (acknowledged.size === 0) return { cursors };
+  const ranges = [...acknowledged].map(([name, set]) => [name, [...set]] as const);
+  return { cursors, acknowledged: Object.fromEntries(ranges) };
 }

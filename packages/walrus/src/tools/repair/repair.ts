@@ -104,7 +104,7 @@ async function repairLocked(
   }
   const log = await listLog(source, dependencies);
   checkNoPendingRepair(log);
-  const { problem, id } = await new Replayer(log, options).run();
+  const { problem, logId: id } = await new Replayer(log, options).run();
   if (problem === null && !isForced) return unchanged;
   const files = new SegmentFiles(log.fileSystem, source);
   try {

@@ -5,7 +5,7 @@ import { LogState } from "../../state/log-state.js";
 import type { TopicIndex } from "../../state/topic-index.js";
 import type { IndexRange } from "../../types.js";
 import type { FrameRecords } from "../../write/frame-records.js";
-import { summarizeCursors, type TopicSummary } from "../verify.js";
+import { summarizeCursors, type TopicSummary } from "../replay.js";
 import type { LostEntries, MovedEntries } from "./types.js";
 
 interface SalvagedTopic {
