@@ -145,7 +145,7 @@ function exercise(
     expect([index.first, index.next, index.missing]).toEqual([first, next, null]);
   }
   for (const [at, location] of locations) {
-    const [run] = index.runsFrom(at);
+    const [run] = index.runsFrom(at, 1);
     const slot = (at - (run?.table.first ?? 0)) * 2;
     const found = {
       segment: run?.table.segment,

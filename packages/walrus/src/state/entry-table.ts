@@ -14,18 +14,20 @@ export class EntryTable {
   /** Alternating offsets and lengths. Null while not in memory. */
   locations: Uint32Array | null;
   /** The offset of the run record that stores the locations. 0 until the segment is sealed. */
-  recordAt = 0;
+  readonly recordAt: number;
 
   constructor(
     segment: number,
     first: number,
     count = 0,
     locations: Uint32Array | null = new Uint32Array(startEntries * 2),
+    recordAt = 0,
   ) {
     this.segment = segment;
     this.first = first;
     this.count = count;
     this.locations = locations;
+    this.recordAt = recordAt;
   }
 
   /** The index after the last entry. */

@@ -189,9 +189,7 @@ export class LogState {
         this.segments.countBytes(segment, -bytes);
         continue;
       }
-      const table = new EntryTable(segment, first, count, null);
-      table.recordAt = recordAt;
-      topic.addSealedRun(table, bytes);
+      topic.addSealedRun(new EntryTable(segment, first, count, null, recordAt), bytes);
     }
   }
 

@@ -252,7 +252,7 @@ export class TopicIndex {
       // and the next iteration shortens the second part.
       const before = run.first < from;
       const after = run.next > to;
-      if (before && after) this.#split(at, from);
+      if (before && after) this.#split(run, at, from);
       else if (before) this.#shrink(run, run.first, from);
       else if (after) this.#shrink(run, to, run.next);
       else {
@@ -267,10 +267,8 @@ export class TopicIndex {
     return at;
   }
 
-  /** Splits a run at index `middle`. */
-  #split(at: number, middle: number): void {
-    const run = this.#runs[at];
-    if (run === undefined) return;
+  /** Splits the run in array position `at` at index `middle`. */
+  #split(run: Run, at: number, middle: number): void {
     // The first part gets the remaining bytes, so both parts of an estimated run remain estimates.
     const counted = run.isEstimated ? null : countPart(run, middle, run.next);
     if (counted === null) this.#noteEstimate(run, run.bytes);
@@ -327,20 +325,11 @@ export class TopicIndex {
     return low;
   }
 
-  /** The runs from entry `index` on. */
-  *runsFrom(index: number): IterableIterator<Readonly<Run>> {
-    for (let at = this.#runFrom(index); at < this.#runs.length; at++) {
-      const run = this.#runs[at];
-      if (run !== undefined) yield run;
-    }
-  }
-
-  /** The runs from entry `index` backwards. */
-  *runsBack(index: number): IterableIterator<Readonly<Run>> {
-    for (let at = Math.min(this.#runFrom(index), this.#runs.length - 1); at >= 0; at--) {
-      const run = this.#runs[at];
-      if (run !== undefined) yield run;
-    }
+  /** The runs from entry `index` on, or backwards from it if `step` is -1. */
+  *runsFrom(index: number, step: 1 | -1): IterableIterator<Readonly<Run>> {
+    const runs = this.#runs;
+    for (let at = this.#runFrom(index); at >= 0 && at < runs.length; at += step)
+      yield runs[at] as Run;
   }
 
   /** The first live run in one segment. */

@@ -48,7 +48,7 @@ export function buildSeal(
       const count = run.next - run.first;
       const recordAt = location.position + builder.byteLength;
       builder.add(RecordType.run, topic.id, run.first, encodeLocations(locations));
-      const table = new EntryTable(segment, run.first, count, locations);
+      const table = new EntryTable(segment, run.first, count, locations, recordAt);
       directory.push({
         topic: topic.id,
         first: run.first,
@@ -56,7 +56,6 @@ export function buildSeal(
         bytes: recordBytes(table, locations, run.first, run.next),
         recordAt,
       });
-      table.recordAt = recordAt;
       tables.push(table);
     }
     if (tables.length > 0) sealed.push([topic, tables]);

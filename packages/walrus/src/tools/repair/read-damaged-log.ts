@@ -189,8 +189,7 @@ class DamageScan {
     this.#files.hold(number);
     try {
       for (const { topic, first, count, recordAt } of runs) {
-        const table = new EntryTable(number, first, count, null);
-        table.recordAt = recordAt;
+        const table = new EntryTable(number, first, count, null, recordAt);
         located.push({ topic, first, locations: await this.#reader.index.locations(table) });
       }
     } finally {
