@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import {
   aConnection,
   aFunction,
@@ -22,7 +23,7 @@ import {
 } from "./dependencies.js";
 import { createClosedError, LaneError } from "./errors.js";
 import { guardCallback, type LaneContext, withSignal } from "./lane-context.js";
-import { baseName, checkMetadata, checkName } from "./name.js";
+import { checkMetadata, checkName } from "./name.js";
 import {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
@@ -108,7 +109,7 @@ class Lane implements ShippingLane {
     checkOptions("sendFile()", options, sendRules);
     const file = anchorPath(path, this.#context.fileSystem);
     const open = (limits: SourceLimits) => openFileSource(this.#context, file, limits);
-    return this.#send(connection, { name: options.name ?? baseName(path), open }, options);
+    return this.#send(connection, { name: options.name ?? basename(path), open }, options);
   }
 
   async sendDirectory(
@@ -122,7 +123,7 @@ class Lane implements ShippingLane {
     const { config, fileSystem, logger, random } = this.#context;
     const root = anchorPath(path, fileSystem);
     const batchOptions = copySendOptions(options);
-    const name = checkName(options.name ?? baseName(resolvePath(path, fileSystem)));
+    const name = checkName(options.name ?? basename(resolvePath(path, fileSystem)));
     const timeoutMs = options.noProgressTimeoutMs ?? config.noProgressTimeoutMs;
     const toTree = (limits: SourceLimits) => ({ dependencies: this.#context, root, limits });
     const listing = await withSignal(this.#context, options.signal, (signal) =>

@@ -1,4 +1,3 @@
-import { posix, win32 } from "node:path";
 import { quoteStart } from "@octopii/common";
 import { LaneError } from "./errors.js";
 import { maxMetadataBytes, maxMetadataFields, maxNameBytes } from "./protocol/frame-format.js";
@@ -116,13 +115,3 @@ export function checkMetadata(metadata: Readonly<Record<string, string>>): void 
 /** Whether this process runs on Windows. */
 // oxlint-disable-next-line no-restricted-globals -- The platform never changes.
 export const runsOnWindows: boolean = process.platform === "win32";
-
-/** Returns the last component of a path. */
-export function baseName(path: string, isWindows: boolean = runsOnWindows): string {
-  return (isWindows ? win32 : posix).basename(path);
-}
-
-/** Returns the parent directory of a path. */
-export function dirName(path: string, isWindows: boolean = runsOnWindows): string {
-  return (isWindows ? win32 : posix).dirname(path);
-}

@@ -1,8 +1,8 @@
+import { dirname } from "node:path";
 import type { Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import { createLocalError, createStorageError, getSystemCode } from "../errors.js";
-import { dirName } from "../name.js";
 import type { PartialFileStore } from "./partial-file-store.js";
 
 /** Whether opening the directory failed. Its fsync has not started, so no entry was discarded. */
@@ -54,7 +54,7 @@ export class DirectorySyncer {
    * fsyncs, and that one may settle last. A success therefore counts once the others have settled.
    */
   async sync(directory: string): Promise<void> {
-    const covered = [...this.#unsynced].filter(([path]) => dirName(path) === directory);
+    const covered = [...this.#unsynced].filter(([path]) => dirname(path) === directory);
     const syncing = this.#fileSystem.syncDirectory(directory).catch((error: unknown) => {
       if (!isOpenError(error)) this.#failures++;
       throw error;
@@ -75,7 +75,7 @@ export class DirectorySyncer {
   async confirm(paths: string[], directories: Iterable<string>, creator: object): Promise<void> {
     const all = new Set([
       ...directories,
-      ...this.#findUnsynced(paths).map((path) => dirName(path)),
+      ...this.#findUnsynced(paths).map((path) => dirname(path)),
     ]);
     try {
       await forEachConcurrently([...all], fileConcurrency, (directory) =>
@@ -101,7 +101,7 @@ export class DirectorySyncer {
   #findUnsynced(paths: string[]): string[] {
     const all = new Set(paths);
     // The loop also visits the paths that it adds, so it climbs to the root.
-    for (const path of all) all.add(dirName(path));
+    for (const path of all) all.add(dirname(path));
     return [...all].filter((path) => this.#unsynced.has(path));
   }
 
@@ -112,7 +112,7 @@ export class DirectorySyncer {
    */
   async #rewrite(path: string): Promise<void> {
     await this.#linkLock.acquire(new AbortController().signal);
-    const temporary = this.#partials.reserve(dirName(path), "directory");
+    const temporary = this.#partials.reserve(dirname(path), "directory");
     try {
       await this.#fileSystem.rename(path, temporary);
       await this.track(path, null, () => this.#fileSystem.rename(temporary, path));

@@ -1,10 +1,11 @@
 import { hash } from "node:crypto";
+import { basename, dirname } from "node:path";
 import { ifMissing, sleep } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { type FileJob, type FileStep, runFileJob } from "@octopii/system";
 import type { ResolvedDependencies } from "../dependencies.js";
 import { getSystemCode } from "../errors.js";
-import { baseName, dirName, foldName, temporaryPrefix } from "../name.js";
+import { foldName, temporaryPrefix } from "../name.js";
 
 /** The length of the digest that ends the name of a claim or a candidate. */
 export const tagLength = 32;
@@ -104,9 +105,9 @@ async function renameAmongRivals(fileSystem: FileSystem, attempt: Attempt): Prom
       if (getSystemCode(error) !== "EEXIST") throw error;
     },
   );
-  for (const name of findCandidates(await fileSystem.readDirectory(dirName(path)), tag)) {
-    if (name === baseName(candidate)) continue;
-    const rival = `${dirName(path)}/${name}`;
+  for (const name of findCandidates(await fileSystem.readDirectory(dirname(path)), tag)) {
+    if (name === basename(candidate)) continue;
+    const rival = `${dirname(path)}/${name}`;
     await fileSystem.rename(rival, rival.slice(0, -tagLength)).catch(ifMissing(undefined));
   }
   const existing = await fileSystem.stat(path, { followLinks: false }).catch(ifMissing(null));
@@ -116,8 +117,8 @@ async function renameAmongRivals(fileSystem: FileSystem, attempt: Attempt): Prom
 
 /** The last writer to leave removes the claim, because the others rely on it. */
 async function releaseClaim(fileSystem: FileSystem, { claim }: Attempt): Promise<void> {
-  const names = await fileSystem.readDirectory(dirName(claim));
-  if (!isClaimInUse(baseName(claim), names)) await fileSystem.remove(claim);
+  const names = await fileSystem.readDirectory(dirname(claim));
+  if (!isClaimInUse(basename(claim), names)) await fileSystem.remove(claim);
 }
 
 /** Whether `name` is a claim for which its directory, with these names, has a candidate. */
@@ -133,7 +134,7 @@ function findCandidates(names: readonly string[], tag: string): string[] {
 
 function planAttempt({ temporary, path }: Rename): Attempt {
   // Names such as `a` and `A` may be one file, so they share a claim.
-  const tag = hash("sha256", foldName(baseName(path))).slice(0, tagLength);
-  const claim = `${dirName(path)}/${claimPrefix}${tag}`;
+  const tag = hash("sha256", foldName(basename(path))).slice(0, tagLength);
+  const claim = `${dirname(path)}/${claimPrefix}${tag}`;
   return { temporary, path, tag, candidate: temporary + tag, claim };
 }
