@@ -38,7 +38,7 @@ import { IncomingQueue } from "./receiver/incoming-queue.js";
 import { fetchRules } from "./receiver/receive-rules.js";
 import { Receiver } from "./receiver/receiver.js";
 import { openBatch, sendBatches } from "./sender/directory.js";
-import { openFileSource, type SourceLimits } from "./sender/file-source.js";
+import { openFileSource, type SourceContext } from "./sender/file-source.js";
 import { listDirectory } from "./sender/list-directory.js";
 import { createRates } from "./sender/paced-writer.js";
 import { Responder } from "./sender/responder.js";
@@ -108,7 +108,7 @@ class Lane implements ShippingLane {
     checkArgument("sendFile()", "path", path, aPath);
     checkOptions("sendFile()", options, sendRules);
     const file = anchorPath(path, this.#context.fileSystem);
-    const open = (limits: SourceLimits) => openFileSource(this.#context, file, limits);
+    const open = (context: SourceContext) => openFileSource(context, file);
     return this.#send(connection, { name: options.name ?? basename(path), open }, options);
   }
 
@@ -125,16 +125,15 @@ class Lane implements ShippingLane {
     const batchOptions = copySendOptions(options);
     const name = checkName(options.name ?? basename(resolvePath(path, fileSystem)));
     const timeoutMs = options.noProgressTimeoutMs ?? config.noProgressTimeoutMs;
-    const toTree = (limits: SourceLimits) => ({ dependencies: this.#context, root, limits });
     const listing = await withSignal(this.#context, options.signal, (signal) =>
-      listDirectory(toTree({ signal, timeoutMs }), options.filter),
+      listDirectory({ ...this.#context, root, signal, timeoutMs }, options.filter),
     );
     const rates = createRates(options.maxBytesPerSecond ?? 0);
     const report = guardCallback(this.#context, options.onProgress);
     const hasMetadata = options.metadata !== undefined;
     const nextId = createBatchIds(listing.id, random);
     return sendBatches({ ...listing, hasMetadata }, logger, report, (batch, onProgress) => {
-      const open = (limits: SourceLimits) => openBatch(toTree(limits), batch);
+      const open = (context: SourceContext) => openBatch({ ...context, root }, batch);
       const pending = { name, open, rates, id: nextId() };
       return this.#send(connection, pending, { ...batchOptions, onProgress });
     });

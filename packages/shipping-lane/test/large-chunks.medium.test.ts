@@ -83,7 +83,7 @@ describe("the chunks of a large file", () => {
     const { fileSystem, clock, scheduler, random } = harness.a;
     const dependencies = resolveDependencies({ fileSystem, clock, scheduler, random });
     const limits = { signal: new AbortController().signal, timeoutMs: 1_000 };
-    const source = await harness.wait(openFileSource(dependencies, "/out/x", limits));
+    const source = await harness.wait(openFileSource({ ...dependencies, ...limits }, "/out/x"));
     // A resumed transfer reads this far ahead of the acknowledgements.
     const buffers: Uint8Array[] = [];
     for (let at = 0; at < 31; at += 1) buffers.push(await harness.wait(source.read(at * MiB, MiB)));

@@ -104,7 +104,7 @@ export class Responder extends HandledStream {
         const file = anchorPath(path, lane.fileSystem);
         const pending: PendingSource = {
           name,
-          open: (limits) => openFileSource(lane, file, limits),
+          open: (context) => openFileSource(context, file),
           takeStream: () => this.#takeStream(),
           onActivity: lane.onActivity,
         };

@@ -1,6 +1,5 @@
 import { orAborted } from "@octopii/common";
 import { type FileJob, type FileStep, runFileJob, type StepResult } from "@octopii/system";
-import type { ResolvedDependencies } from "../dependencies.js";
 import { getSystemCode, withDetails } from "../errors.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import {
@@ -9,14 +8,12 @@ import {
   createSizeError,
   createTimeoutError,
   getContentVersion,
-  type SourceLimits,
+  type SourceContext,
 } from "./file-source.js";
 
 /** A directory that is being sent. */
-export interface SourceTree {
-  readonly dependencies: ResolvedDependencies;
+export interface SourceTree extends SourceContext {
   readonly root: string;
-  readonly limits: SourceLimits;
 }
 
 interface ListedFile {
@@ -99,19 +96,19 @@ export function statFiles(
 
 /** Runs a job, and stops waiting for it on an abort or when it makes no progress. */
 async function runSourceJob(
-  { dependencies, root, limits }: SourceTree,
+  tree: SourceTree,
   sequences: FileJob["sequences"],
   content: Uint8Array,
 ): Promise<StepResult[]> {
-  const { signal, timeoutMs } = limits;
+  const { fileSystem, root, signal, timeoutMs } = tree;
   let watchdog: ProgressWatchdog | undefined;
   const running = new Promise<StepResult[]>((resolve, reject) => {
-    watchdog = new ProgressWatchdog(dependencies, timeoutMs, () =>
+    watchdog = new ProgressWatchdog(tree, timeoutMs, () =>
       reject(createTimeoutError("read files in", root, timeoutMs)),
     );
     const onWork = (): void => watchdog?.recordProgress();
     const job = { root, sequences, content, mayHang: true, signal, onWork };
-    runFileJob(dependencies.fileSystem, job).then(resolve, reject);
+    runFileJob(fileSystem, job).then(resolve, reject);
   });
   return orAborted(running, signal).finally(() => watchdog?.stop());
 }
