@@ -6,16 +6,22 @@ import { nodeFileSystem } from "@octopii/system";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { OnProgress, SaveResult, SendDirectoryOptions } from "../src/index.js";
 import { isSafeLink } from "../src/name.js";
-import { prepareBatch, saveLinks } from "../src/receiver/batch-files.js";
+import { type BatchContext, prepareBatch, saveLinks } from "../src/receiver/batch-files.js";
 import type { SaveOptions } from "../src/transfer.js";
 import { content, LaneHarness } from "./support/harness.js";
 import { TransportHarness } from "./support/transport-harness.js";
 
-const directories = {
-  async track(_path: string, _creator: unknown, write: () => unknown) {
-    await write();
-  },
-};
+/** Creates the part of a context that `prepareBatch` and `saveLinks` use. */
+function createContext(fileSystem: FileSystem, linkLock = new Semaphore(1)): BatchContext {
+  const directories = {
+    async track(_path: string, _creator: unknown, write: () => unknown) {
+      await write();
+    },
+  };
+  const { signal } = new AbortController();
+  const context = { fileSystem, linkLock, directories, signal, onWork: () => undefined };
+  return context as unknown as BatchContext;
+}
 
 /** Returns the type, mode, time and content of every entry. */
 function describeTree(path: string): unknown {
@@ -101,15 +107,13 @@ describe("on a real disk", () => {
     const { at, mode } = await setUp();
     const attributes = { permissions: 0o700, modifiedAtMs: 0 };
     const entries = [false, true].map((isFinal) => ({ path: "", size: null, attributes, isFinal }));
-    const { unchanged } = await prepareBatch(
-      {
-        fileSystem: nodeFileSystem,
-        signal: new AbortController().signal,
-        directories,
-        onWork: () => undefined,
-      },
-      { root: at("d"), entries, replace: false, links: false, maxPermissions: 0o777 },
-    );
+    const { unchanged } = await prepareBatch(createContext(nodeFileSystem), {
+      root: at("d"),
+      entries,
+      replace: false,
+      links: false,
+      maxPermissions: 0o777,
+    });
     expect([unchanged, mode("d")]).toEqual([[at("d")], 0o755]);
   });
 
@@ -184,13 +188,7 @@ describe("on a real disk", () => {
       const attributes = { permissions: 0o777, modifiedAtMs: 0 };
       const entries = [{ path, target, size: null, attributes }];
       return saveLinks(
-        {
-          fileSystem,
-          linkLock,
-          signal: new AbortController().signal,
-          directories,
-          onWork: () => undefined,
-        },
+        createContext(fileSystem, linkLock),
         { root: at("d"), entries, replace: true, links: true, maxPermissions: 0o777 },
         "temporary",
       );
@@ -429,15 +427,13 @@ describe("on simulated disks", () => {
     const { harness, disk } = await setUp();
     await harness.wait(disk("b").makeSymbolicLink(".", "/in/link"));
     const entries = [{ ...entry, size: null, attributes: { permissions: 0o777, modifiedAtMs: 0 } }];
-    const preparing = prepareBatch(
-      {
-        fileSystem: disk("b"),
-        signal: new AbortController().signal,
-        directories,
-        onWork: () => undefined,
-      },
-      { root: "/in", entries, replace: true, links: true, maxPermissions: 0o777 },
-    );
+    const preparing = prepareBatch(createContext(disk("b")), {
+      root: "/in",
+      entries,
+      replace: true,
+      links: true,
+      maxPermissions: 0o777,
+    });
     await expect(harness.wait(preparing)).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
   });
 });
