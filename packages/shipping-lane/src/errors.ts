@@ -178,3 +178,27 @@ export const createClosedError = (): LaneError =>
     "The shipping lane is closed. Create a new one.",
     "its shipping lane was closed",
   );
+
+/** The error for a directory that is accepted without `recursive`. */
+export function createDirectoryError(name: string): LaneError {
+  const message = `'${name}' is a directory. Accept it with saveTo(path, { recursive: true }).`;
+  return createLocalError("OCTOPII_LANE_REJECTED", message, "it does not accept directories");
+}
+
+/** The error for content above `maxBytes`. */
+export function createTooLargeError(
+  name: string,
+  size: number | null,
+  maxBytes: number,
+): LaneError {
+  const bytes = size ?? `more than ${maxBytes}`;
+  const message = `'${name}' is ${bytes} bytes, which exceeds the limit of ${maxBytes}. Raise maxBytes to accept it.`;
+  return createLocalError(
+    "OCTOPII_LANE_TOO_LARGE",
+    message,
+    `its size of ${bytes} bytes exceeds the limit of ${maxBytes}; raise maxBytes in the receiver's call`,
+    {
+      details: { size, maxBytes },
+    },
+  );
+}

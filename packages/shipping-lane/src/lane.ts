@@ -25,9 +25,12 @@ import { createClosedError, LaneError } from "./errors.js";
 import { guardCallback, type LaneContext, withSignal } from "./lane-context.js";
 import { checkMetadata, checkName } from "./name.js";
 import {
+  copySendOptions,
+  fetchRules,
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
+  sendRules,
 } from "./options.js";
 import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
 import { fetchProtocol, laneProtocol } from "./protocol/frame-format.js";
@@ -35,14 +38,12 @@ import { createAbortFrame } from "./protocol/incoming-protocol.js";
 import { createBatchIds } from "./protocol/tree-digest.js";
 import { Inbox } from "./receiver/inbox.js";
 import { IncomingQueue } from "./receiver/incoming-queue.js";
-import { fetchRules } from "./receiver/receive-rules.js";
 import { Receiver } from "./receiver/receiver.js";
 import { openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceContext } from "./sender/file-source.js";
 import { listDirectory } from "./sender/list-directory.js";
 import { createRates } from "./sender/paced-writer.js";
 import { Responder } from "./sender/responder.js";
-import { copySendOptions, sendRules } from "./sender/send-rules.js";
 import { openStream, type PendingSource, sendSource } from "./sender/sender.js";
 import { createMemorySource, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";

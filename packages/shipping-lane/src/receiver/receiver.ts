@@ -1,18 +1,28 @@
-import { aPath, checkArgument, checkOptions, onAbort, toHex } from "@octopii/common";
+import { createHash } from "node:crypto";
+import {
+  aPath,
+  checkArgument,
+  checkOptions,
+  onAbort,
+  toHex,
+  transferWindowBytes,
+} from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
-import { LaneError, withDetails } from "../errors.js";
+import { createDirectoryError, createTooLargeError, LaneError, withDetails } from "../errors.js";
 import { guardCallback, type LaneContext } from "../lane-context.js";
 import { runsOnWindows } from "../name.js";
-import { chunkHeaderBytes, maxOfferBytes } from "../protocol/frame-format.js";
+import { receiveRules, saveRules } from "../options.js";
+import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import {
+  computeDigest,
   type Entry,
   encodeCount,
   encodeTotal,
   isLastBatch,
   type Offer,
 } from "../protocol/frames.js";
-import { IncomingProtocol } from "../protocol/incoming-protocol.js";
+import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { computeCallId, computeDirectoryId } from "../protocol/tree-digest.js";
 import { ReceiptSender } from "../stream/frame-stream.js";
 import { HandledStream } from "../stream/handled-stream.js";
@@ -21,6 +31,7 @@ import { describeStall } from "../stream/progress-watchdog.js";
 import type {
   IncomingOffer,
   OfferHandler,
+  OnProgress,
   ReceiveOptions,
   SaveOptions,
   SaveResult,
@@ -28,13 +39,6 @@ import type {
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
 import type { LockRequester } from "./path-locks.js";
-import { type ContentContext, receiveContent } from "./receive-content.js";
-import {
-  createDirectoryError,
-  createTooLargeError,
-  receiveRules,
-  saveRules,
-} from "./receive-rules.js";
 import { requestOffer } from "./request-offer.js";
 import { aSink, SinkTarget } from "./sink-target.js";
 import type { StagedBatch } from "./staging.js";
@@ -374,13 +378,13 @@ export class Receiver extends HandledStream {
       if (signal?.aborted === true) cancelled();
       this.controller.signal.throwIfAborted();
       for (const { path, size } of offer.entries ?? [{ path: offer.name, size: offer.size }])
-        if ((size ?? 0) > maxBytes) throw createTooLargeError({ name: path, size }, maxBytes);
+        if ((size ?? 0) > maxBytes) throw createTooLargeError(path, size, maxBytes);
       if (offer.entries !== undefined && options.recursive !== true)
-        throw createDirectoryError(offer);
+        throw createDirectoryError(offer.name);
       target = await open(maxBytes);
       if (target.prepare) await this.frames.write([this.#protocol.need(await target.prepare())]);
       const report = guardCallback(this.lane, onProgress);
-      const digest = await receiveContent(this.#getContext(), offer, target, maxBytes, report);
+      const digest = await this.#receiveContent(offer, target, maxBytes, report);
       return { result: await this.#publish(offer, target, digest), target };
     } catch (error) {
       // Force the abort, because `publish()` itself may have failed, and the sender needs the
@@ -395,11 +399,70 @@ export class Receiver extends HandledStream {
     }
   }
 
-  #getContext(): ContentContext {
-    const { peer, stream } = this;
+  /** Receives all chunks and returns the digest of the content. */
+  async #receiveContent(
+    offer: Offer,
+    target: Target,
+    maxBytes: number,
+    onProgress: OnProgress,
+  ): Promise<Uint8Array> {
+    const { stream, frames, peer } = this;
     const { signal } = this.controller;
+    const protocol = this.#protocol;
+    const hash = createHash("sha256");
+    // The sender paces itself by this side's `receipt` frames, which report the bytes read. The
+    // stream's flow control window can therefore be wider than usual.
+    stream.widenWindow?.(transferWindowBytes);
+    await frames.write([protocol.accept(target.basis?.size ?? 0)]);
     const abort = (reason: unknown): void => this.abort(reason);
-    return { peer, stream, frames: this.frames, protocol: this.#protocol, signal, abort };
+    let writing = Promise.resolve();
+    for (;;) {
+      // A write may close the basis file, so reads of it must not overlap with one.
+      if (target.basis !== null) await writing;
+      await this.#sendHaves(target);
+      const bytes = await frames.next();
+      if (bytes === null)
+        throw new LaneError(
+          "OCTOPII_LANE_PROTOCOL",
+          `${peer.name} ended the stream before the transfer completed.`,
+        );
+      const frame = protocol.handleFrame(bytes);
+      if (frame.type === "end") break;
+      const transferredBytes = protocol.received;
+      if (offer.size === null && transferredBytes > maxBytes)
+        throw createTooLargeError(offer.name, null, maxBytes);
+      const isCopy = frame.type === "copy";
+      const data = isCopy ? await readBasis(target, frame) : frame.data;
+      hash.update(data);
+      await writing;
+      signal.throwIfAborted();
+      // The next chunk is received and hashed while this one is written.
+      writing = target.write(data, isCopy).then(() => {
+        signal.throwIfAborted();
+        frames.tryWrite(encodeCount("ack", transferredBytes));
+        onProgress({ transferredBytes, totalBytes: offer.size });
+      });
+      writing.catch(abort);
+    }
+    await writing;
+    if ((await frames.next()) !== null)
+      throw new LaneError("OCTOPII_LANE_PROTOCOL", "Unexpected frame after the end frame.");
+    return hash.digest();
+  }
+
+  /**
+   * Sends the digests of basis chunks a little ahead of the sender, so that frames keep flowing in
+   * both directions however large the basis is.
+   */
+  async #sendHaves(target: Target): Promise<void> {
+    const protocol = this.#protocol;
+    for (let span = protocol.nextHave(); span !== null; span = protocol.nextHave()) {
+      const data = await readBasis(target, span).catch(() => null);
+      // An all-zero digest matches no chunk, so the sender resends an unreadable one.
+      const digest = data === null ? new Uint8Array(digestBytes) : computeDigest(data);
+      this.controller.signal.throwIfAborted();
+      await this.frames.write([protocol.have(digest)]);
+    }
   }
 
   async #publish(offer: Offer, target: Target, digest: Uint8Array): Promise<TransferResult> {
@@ -446,3 +509,8 @@ export class Receiver extends HandledStream {
 
 const toPublicEntry = ({ path, size, target }: Entry) =>
   target === undefined ? { path, size } : { path, size, target };
+
+function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
+  if (basis === null) throw new Error("Cannot copy a chunk without a basis file.");
+  return basis.read(offset, length);
+}

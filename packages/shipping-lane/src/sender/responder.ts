@@ -5,6 +5,7 @@ import type { LaneConnection } from "../dependencies.js";
 import { getSystemCode, isLaneError, LaneError, withDetails } from "../errors.js";
 import { type LaneContext, withSignal } from "../lane-context.js";
 import { findNameProblem, runsOnWindows } from "../name.js";
+import { sendRules } from "../options.js";
 import { maxResponseBytes } from "../protocol/frame-format.js";
 import { decodeRequest, encodeCount } from "../protocol/frames.js";
 import { HandledStream } from "../stream/handled-stream.js";
@@ -12,7 +13,6 @@ import { createHandlerTimeoutError } from "../stream/handler-watchdog.js";
 import { describeStall } from "../stream/progress-watchdog.js";
 import type { IncomingRequest, RequestHandler } from "../transfer.js";
 import { openFileSource } from "./file-source.js";
-import { sendRules } from "./send-rules.js";
 import { type PendingSource, sendSource } from "./sender.js";
 
 /**
