@@ -85,7 +85,7 @@ describe("frame encoding", () => {
     await fc.assert(
       fc.property(size, data, fc.nat(), (offset, bytes, flip) => {
         const frame = body(new Uint8Array(Buffer.concat(encodeChunk(offset, bytes))));
-        expect(decodeChunk(frame)).toEqual({ offset: BigInt(offset), data: bytes });
+        expect(decodeChunk(frame)).toEqual({ offset, data: bytes });
         const bit = flip % (frame.length * 8);
         frame[bit >> 3] = (frame[bit >> 3] ?? 0) ^ (1 << (bit & 7));
         expect(decodeChunk(frame)).toBeNull();
@@ -96,7 +96,7 @@ describe("frame encoding", () => {
   it("round-trips counts, totals and aborts", async () => {
     await fc.assert(
       fc.property(size, digest, fc.nat(65_535), fc.boolean(), (count, bytes, number, isUnknown) => {
-        expect(decodeCount(body(encodeCount("ack", count)))).toBe(BigInt(count));
+        expect(decodeCount(body(encodeCount("ack", count)))).toBe(count);
         expect(
           matchesTotal(body(encodeTotal("end", { size: count, digest: bytes })), {
             size: count,

@@ -1,6 +1,15 @@
 import { hash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { addLengthPrefix, concatBytes, sanitizeText, toDataView } from "@octopii/common";
+import {
+  addLengthPrefix,
+  concatBytes,
+  readU32,
+  readU64,
+  sanitizeText,
+  toDataView,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
 import type { DirectorySummary } from "../transfer.js";
 import {
@@ -243,15 +252,11 @@ function decodeTexts(
  */
 export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint8Array] {
   const head = new Uint8Array(prefixBytes + chunkHeaderBytes);
-  const view = new DataView(head.buffer);
-  view.setUint32(0, chunkHeaderBytes + data.length, true);
-  view.setUint8(prefixBytes, frameKinds.chunk);
-  view.setBigUint64(prefixBytes + 2, BigInt(offset), true);
-  view.setUint32(
-    prefixBytes + 10,
-    crc32(data, crc32(head.subarray(prefixBytes, prefixBytes + 10))),
-    true,
-  );
+  writeU32(head, 0, chunkHeaderBytes + data.length);
+  head[prefixBytes] = frameKinds.chunk;
+  writeU64(head, prefixBytes + 2, offset);
+  const checksum = crc32(data, crc32(head.subarray(prefixBytes, prefixBytes + 10)));
+  writeU32(head, prefixBytes + 10, checksum);
   return [head, data];
 }
 
@@ -261,13 +266,12 @@ export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint
  */
 export function decodeChunk(
   bytes: Uint8Array,
-): { readonly offset: bigint; readonly data: Uint8Array } | string | null {
+): { readonly offset: number; readonly data: Uint8Array } | string | null {
   if (bytes.length <= chunkHeaderBytes) return "a chunk is empty";
-  const view = toDataView(bytes);
   const data = bytes.subarray(chunkHeaderBytes);
-  if (crc32(data, crc32(bytes.subarray(0, 10))) !== view.getUint32(10, true)) return null;
-  if (view.getUint8(1) !== 0) return `a chunk has the unknown flags ${view.getUint8(1)}`;
-  return { offset: view.getBigUint64(2, true), data };
+  if (crc32(data, crc32(bytes.subarray(0, 10))) !== readU32(bytes, 10)) return null;
+  if (bytes[1] !== 0) return `a chunk has the unknown flags ${bytes[1]}`;
+  return { offset: readU64(bytes, 2), data };
 }
 
 /**
@@ -282,9 +286,12 @@ export function encodeCount(
   return encodeFrame(kind, encodeInteger(8, count));
 }
 
-/** Decodes a frame whose body is one u64. Returns null if its length is wrong. */
-export function decodeCount(bytes: Uint8Array): bigint | null {
-  return bytes.length === 9 ? toDataView(bytes).getBigUint64(1, true) : null;
+/**
+ * Decodes a frame whose body is one u64. Returns null if its length is wrong. A value beyond the
+ * safe integers is rounded, but stays above every valid count.
+ */
+export function decodeCount(bytes: Uint8Array): number | null {
+  return bytes.length === 9 ? readU64(bytes, 1) : null;
 }
 
 /** Encodes `need`: one byte per entry of the batch, 1 if its content is needed. */
@@ -328,7 +335,7 @@ export function encodeTotal(kind: "end" | "done", { size, digest }: Total): Uint
  */
 export function matchesTotal(bytes: Uint8Array, { size, digest }: Total): boolean | null {
   if (bytes.length !== 9 + digestBytes) return null;
-  if (toDataView(bytes).getBigUint64(1, true) !== BigInt(size)) return false;
+  if (readU64(bytes, 1) !== size) return false;
   return digest.every((byte, at) => byte === bytes[9 + at]);
 }
 

@@ -53,7 +53,8 @@ export class IncomingProtocol {
   /** The SHA-256 that the content must have, in lowercase hexadecimal. */
   expectedChecksum: string | null = null;
   readonly #peer: string;
-  #offer: Offer | null = null;
+  /** Set by {@link offer}, which precedes all other calls. */
+  #offer!: Offer;
   /** The bytes received with a valid checksum or copied from the basis file. */
   received = 0;
   /** The bytes copied from the basis file. */
@@ -103,7 +104,7 @@ export class IncomingProtocol {
 
   /** Builds the `need` frame of a batch. Its content then consists of the needed files. */
   need(needed: readonly boolean[]): Uint8Array {
-    const offer = this.#requireOffer();
+    const offer = this.#offer;
     this.#offer = { ...offer, size: sumSizes(offer.entries?.filter((_, at) => needed[at]) ?? []) };
     return encodeNeed(needed);
   }
@@ -113,7 +114,7 @@ export class IncomingProtocol {
    * @param keptBytes - The size of the basis file. Only complete chunks of it are reused.
    */
   accept(keptBytes: number): Uint8Array {
-    const { features, size, chunkBytes } = this.#requireOffer();
+    const { features, size, chunkBytes } = this.#offer;
     if ((features & featureResume) !== 0 && size !== null)
       this.#kept = keptBytes >= size ? size : keptBytes - (keptBytes % chunkBytes);
     return encodeCount("accept", this.#kept);
@@ -126,7 +127,7 @@ export class IncomingProtocol {
   nextHave(): Span | null {
     const isDue =
       this.#announced < this.#kept &&
-      this.#announced - this.received < maxOutstandingHaves * this.#requireOffer().chunkBytes;
+      this.#announced - this.received < maxOutstandingHaves * this.#offer.chunkBytes;
     return isDue ? this.#keptAt(this.#announced) : null;
   }
 
@@ -141,7 +142,7 @@ export class IncomingProtocol {
    * @throws `CORRUPT`, `PROTOCOL`
    */
   handleFrame(frame: Uint8Array): SenderFrame {
-    const offer = this.#requireOffer();
+    const offer = this.#offer;
     if (frame[0] === frameKinds.end) {
       this.#end = frame;
       return { type: "end" };
@@ -156,7 +157,7 @@ export class IncomingProtocol {
         "OCTOPII_LANE_CORRUPT",
       );
     if (typeof chunk === "string") throw this.#error(chunk);
-    if (chunk.offset !== BigInt(this.received)) {
+    if (chunk.offset !== this.received) {
       throw this.#error(
         `expected a chunk at offset ${this.received}, but got offset ${chunk.offset}`,
       );
@@ -174,7 +175,7 @@ export class IncomingProtocol {
    * @throws `CORRUPT`, `PROTOCOL`
    */
   verify(digest: Uint8Array): Total {
-    const size = this.#requireOffer().size ?? this.received;
+    const size = this.#offer.size ?? this.received;
     if (this.received !== size)
       throw this.#error(`expected ${size} bytes, but received ${this.received}`);
     const total: Total = { size, digest };
@@ -191,7 +192,7 @@ export class IncomingProtocol {
   }
 
   #copy(frame: Uint8Array): SenderFrame {
-    if (this.received >= this.#announced || decodeCount(frame) !== BigInt(this.received)) {
+    if (this.received >= this.#announced || decodeCount(frame) !== this.received) {
       throw this.#error("a copy frame is out of order or has no matching have frame");
     }
     const span = this.#keptAt(this.received);
@@ -201,12 +202,7 @@ export class IncomingProtocol {
   }
 
   #keptAt(offset: number): Span {
-    return { offset, length: Math.min(this.#requireOffer().chunkBytes, this.#kept - offset) };
-  }
-
-  #requireOffer(): Offer {
-    if (this.#offer === null) throw new Error("The offer has not been received yet.");
-    return this.#offer;
+    return { offset, length: Math.min(this.#offer.chunkBytes, this.#kept - offset) };
   }
 
   #error(reason: string, code: LaneErrorCode = "OCTOPII_LANE_PROTOCOL"): LaneError {

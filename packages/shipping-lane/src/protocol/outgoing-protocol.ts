@@ -135,13 +135,13 @@ export class OutgoingProtocol {
     const kind = frame[0];
     if (kind === frameKinds.abort) throw this.#decodeAbort(frame);
     const read = kind === frameKinds.receipt ? decodeCount(frame) : null;
-    if (read !== null) return { type: "receipt", bytes: Number(read) };
+    if (read !== null) return { type: "receipt", bytes: read };
     // The receiver of a batch must send `need` before `accept`.
     if (this.#entries !== undefined) return this.#need(frame, this.#entries);
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);
-      if (kept !== null && kept <= BigInt(this.size ?? 0)) {
-        this.#kept = Number(kept);
+      if (kept !== null && kept <= (this.size ?? 0)) {
+        this.#kept = kept;
         this.#state = "accepted";
         return { type: "accepted" };
       }
@@ -155,8 +155,8 @@ export class OutgoingProtocol {
     }
     if (kind === frameKinds.ack && this.#state !== "offered") {
       const count = decodeCount(frame);
-      if (count !== null && count >= BigInt(this.acked) && count <= BigInt(this.sent)) {
-        this.acked = Number(count);
+      if (count !== null && count >= this.acked && count <= this.sent) {
+        this.acked = count;
         return { type: "ack", bytes: this.acked };
       }
     }
