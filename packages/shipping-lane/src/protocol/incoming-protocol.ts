@@ -1,4 +1,3 @@
-import { toHex } from "@octopii/common";
 import { LaneError, type LaneErrorCode } from "../errors.js";
 import { findEntryNameProblem, findNameProblem } from "../name.js";
 import { toFailureNumber } from "./failure-codes.js";
@@ -183,9 +182,9 @@ export class IncomingProtocol {
     if (matches === null) throw this.#error("malformed end frame");
     if (!matches) throw this.#error("content checksum mismatch", "OCTOPII_LANE_CORRUPT");
     const expected = this.expectedChecksum;
-    if (expected !== null && expected !== toHex(digest))
+    if (expected !== null && expected !== digest.toHex())
       throw this.#error(
-        `the file has the checksum ${toHex(digest)}, not the requested ${expected}`,
+        `the file has the checksum ${digest.toHex()}, not the requested ${expected}`,
         "OCTOPII_LANE_CORRUPT",
       );
     return total;

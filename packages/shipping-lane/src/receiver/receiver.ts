@@ -1,12 +1,5 @@
 import { createHash } from "node:crypto";
-import {
-  aPath,
-  checkArgument,
-  checkOptions,
-  onAbort,
-  toHex,
-  transferWindowBytes,
-} from "@octopii/common";
+import { aPath, checkArgument, checkOptions, onAbort, transferWindowBytes } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
 import { createDirectoryError, createTooLargeError, LaneError, withDetails } from "../errors.js";
@@ -216,7 +209,7 @@ export class Receiver extends HandledStream {
     const { peer } = this;
     const directoryId = computeDirectoryId(peer, offer);
     return {
-      id: toHex(offer.id),
+      id: offer.id.toHex(),
       directoryId,
       name: offer.name,
       entries: offer.entries?.map(toPublicEntry) ?? null,
@@ -481,12 +474,12 @@ export class Receiver extends HandledStream {
       this.frames.finish(done, 0);
     } else this.#heldDone = done;
     return {
-      id: toHex(offer.id),
+      id: offer.id.toHex(),
       name: offer.name,
       peer: this.peer,
       bytes: total.size,
       resumedBytes: this.#protocol.resumed,
-      checksum: toHex(digest),
+      checksum: digest.toHex(),
       durationMs: this.lane.clock.now() - this.#startedAt,
     };
   }

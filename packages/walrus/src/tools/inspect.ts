@@ -1,4 +1,3 @@
-import { toHex } from "@octopii/common";
 import { withFile } from "../files.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import { recover } from "../recovery/recovery.js";
@@ -67,7 +66,7 @@ async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
   return {
     directory,
     formatVersion: log.state.formatVersion,
-    logId: toHex(log.logId),
+    logId: log.logId.toHex(),
     clean,
     tornBytes,
     bytes,

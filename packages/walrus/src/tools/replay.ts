@@ -1,4 +1,3 @@
-import { toHex } from "@octopii/common";
 import {
   corruptionError,
   isWalrusError,
@@ -126,7 +125,7 @@ export class Replayer {
     return {
       valid: problem === null,
       problem,
-      logId: this.#before && toHex(this.#before.logId),
+      logId: this.#before?.logId.toHex() ?? null,
       clean: hasShutdownMarker,
       tornBytes: this.#tornBytes,
       deadCorruption: problem === null ? [...this.#corruption.values()] : [],

@@ -1,12 +1,4 @@
-import {
-  aFunction,
-  anObject,
-  aPath,
-  boolean,
-  checkDecision,
-  checkOptions,
-  toHex,
-} from "@octopii/common";
+import { aFunction, anObject, aPath, boolean, checkDecision, checkOptions } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
 import { asWalrusError, type WalrusError } from "../../errors.js";
@@ -140,7 +132,7 @@ async function repairLocked(
     const logId = keepsId ? intactLogId : random.bytes(logIdBytes);
     // The marker of an earlier repair that lost data carries over, even if this one loses nothing.
     const lostData = !keepsId || log.contents.hasRepairMarker;
-    const newLogId = keepsId ? null : toHex(logId);
+    const newLogId = keepsId ? null : logId.toHex();
     return await modify(() =>
       replaceLog(
         target,
