@@ -26,8 +26,8 @@ export class LogState {
   formatVersion: number = formatVersion;
   readonly #byId = new Map<number, TopicIndex>();
   readonly #byName = new Map<string, TopicIndex>();
-  /** Positions watched in topics that do not exist yet, by topic name. */
-  readonly #pendingCursors = new Map<string, Set<LiveCursor>>();
+  /** The positions of open cursors and tail iterators, by the name of their topic. */
+  readonly #watched = new Map<string, Set<LiveCursor>>();
   #highestId = 0;
   #headBytes = segmentHeaderBytes + frameHeaderBytes;
 
@@ -73,15 +73,14 @@ export class LogState {
 
   /** Registers a position so that truncations adjust it. The topic need not exist yet. */
   watch(topic: string, location: LiveCursor): void {
-    const locations = this.#byName.get(topic)?.liveCursors ?? this.#pendingCursors.get(topic);
-    if (locations === undefined) this.#pendingCursors.set(topic, new Set([location]));
+    const locations = this.#watched.get(topic);
+    if (locations === undefined) this.#watched.set(topic, new Set([location]));
     else locations.add(location);
   }
 
   unwatch(topic: string, location: LiveCursor): void {
-    this.#byName.get(topic)?.liveCursors.delete(location);
-    const pending = this.#pendingCursors.get(topic);
-    if (pending?.delete(location) && pending.size === 0) this.#pendingCursors.delete(topic);
+    const locations = this.#watched.get(topic);
+    if (locations?.delete(location) && locations.size === 0) this.#watched.delete(topic);
   }
 
   /** Applies a commit frame of `segment`. Returns the first inconsistency, or null. */
@@ -216,8 +215,7 @@ export class LogState {
     if (topic.id === 0 || this.#byId.has(topic.id))
       return `topic "${topic.name}" has ID ${topic.id}, which is not free`;
     if (this.#byName.has(topic.name)) return `topic "${topic.name}" is declared twice`;
-    const index = new TopicIndex(topic, this.segments, this.#pendingCursors.get(topic.name));
-    this.#pendingCursors.delete(topic.name);
+    const index = new TopicIndex(topic, this.segments);
     this.#byId.set(topic.id, index);
     this.#byName.set(topic.name, index);
     this.#headBytes += getTopicBytes(topic.name);
@@ -236,10 +234,7 @@ export class LogState {
     this.#byName.delete(topic.name);
     this.#resizeHead(-bytes);
     topic.recordTruncation(1);
-    for (const location of topic.liveCursors) {
-      location.position = 1;
-      this.watch(topic.name, location);
-    }
+    for (const location of this.#watched.get(topic.name) ?? []) location.position = 1;
   }
 
   #setCursor(type: number, cursor: CursorRecord | undefined): string | null {
@@ -287,20 +282,23 @@ export class LogState {
         if (index < topic.first || index >= topic.next)
           return `back truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateBack(index);
-        this.#resizeHead(topic.cursors.bytes - cursorBytes);
-        return null;
+        break;
       case RecordType.truncateFront:
         if (index <= topic.first)
           return `front truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateFront(index);
-        this.#resizeHead(topic.cursors.bytes - cursorBytes);
-        return null;
+        break;
       case RecordType.deleteTopic:
         this.delete(topic);
         return null;
       default:
         return `unknown record type ${type}`;
     }
+    // A truncation also moves the stored cursors and the watched positions.
+    this.#resizeHead(topic.cursors.bytes - cursorBytes);
+    for (const location of this.#watched.get(topic.name) ?? [])
+      location.position = topic.clamp(location.position);
+    return null;
   }
 }
 

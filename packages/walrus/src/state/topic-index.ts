@@ -27,8 +27,6 @@ export class TopicIndex {
   readonly id: number;
   readonly name: string;
   readonly cursors: StoredCursors = new StoredCursors();
-  /** The positions of open cursors and tail iterators. */
-  readonly liveCursors: Set<LiveCursor>;
   lastTruncation: TruncationLink = { next: null };
   readonly #segments: SegmentTable;
   readonly #runs: Run[] = [];
@@ -38,14 +36,9 @@ export class TopicIndex {
   #droppedTo: number;
   #backTruncations = 0;
 
-  constructor(
-    { id, name, first, next }: TopicDeclaration,
-    segments: SegmentTable,
-    liveCursors: Set<LiveCursor> = new Set(),
-  ) {
+  constructor({ id, name, first, next }: TopicDeclaration, segments: SegmentTable) {
     this.id = id;
     this.name = name;
-    this.liveCursors = liveCursors;
     this.#segments = segments;
     this.#first = first;
     this.#next = next;
@@ -200,7 +193,7 @@ export class TopicIndex {
     this.#next = index;
     this.#backTruncations++;
     this.recordTruncation(index);
-    this.#clampCursors();
+    this.cursors.clamp(this);
   }
 
   /** Drops the entries below `index`, which may be beyond `next`. Requires `index >= first`. */
@@ -209,7 +202,7 @@ export class TopicIndex {
     this.#remove(this.#first, Math.min(index, this.#next));
     this.#first = index;
     this.#next = Math.max(this.#next, index);
-    this.#clampCursors();
+    this.cursors.clamp(this);
   }
 
   /** Clamps a position to the topic's bounds. */
@@ -230,11 +223,6 @@ export class TopicIndex {
     const link = { next: null };
     this.lastTruncation.next = { end, link };
     this.lastTruncation = link;
-  }
-
-  #clampCursors(): void {
-    this.cursors.clamp(this);
-    for (const cursor of this.liveCursors) cursor.position = this.clamp(cursor.position);
   }
 
   /**
