@@ -2,8 +2,14 @@ import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { hashRowSchema } from "../../src/data/tables/hash-schema.js";
-import { defineStore, missing, type TableDefinition, table } from "../../src/index.js";
+import { hashRowSchema, mayHaveDefault } from "../../src/data/tables/hash-schema.js";
+import {
+  defineStore,
+  missing,
+  type StandardSchema,
+  type TableDefinition,
+  table,
+} from "../../src/index.js";
 
 type Row = { name: unknown; id?: number; role?: string; tags?: string[]; lines?: object[] };
 
@@ -137,6 +143,23 @@ describe("a new default", () => {
     expect(await run((await elect()).queries.get(0))).toMatchObject({ role: "founder" });
   });
 
+  it("is ruled out only for a field that the schema shows without one", () => {
+    const address = z.object({ city: z.string().default("Bern"), zip: z.string().optional() });
+    const zod = z.object({ address: address.optional(), at: z.date().optional() });
+    const fields = ["address.city", "address.zip", "at"];
+    expect(fields.map((field) => mayHaveDefault(zod, field))).toEqual([true, false, false]);
+    const transformed = zod.transform((row) => row);
+    expect(mayHaveDefault(transformed, "at")).toBe(true);
+    const list = v.array(v.string());
+    const valibot = v.object({ tags: v.optional(list, () => []), links: v.optional(list) });
+    expect(mayHaveDefault(valibot, "tags[]")).toBe(true);
+    expect(mayHaveDefault(valibot, "links[]")).toBe(false);
+    const opaque = {
+      "~standard": { version: 1, validate: (value: unknown) => ({ value }) },
+    } as const;
+    expect(mayHaveDefault(opaque, "at")).toBe(true);
+  });
+
   it("changes the hash of a schema whose field was optional", () => {
     const hash = (role: v.GenericSchema) => hashRowSchema(v.object({ role }));
     expect(hash(v.optional(v.string(), "user"))).not.toBe(hash(v.optional(v.string())));
@@ -237,6 +260,60 @@ describe("an index on a new default", () => {
     // The IDs show the order of the writes.
     const ids = (await deploy(users, 2, [])).map(({ id }) => id as number);
     expect(Math.max(...ids.slice(-3))).toBeLessThan(ids[14_000] as number);
+  });
+
+  const nullable = named.extend({ role: z.string().nullable().default("user") });
+  const variant = (name: string, role: z.ZodType) => z.object({ name: z.literal(name), role });
+  const fill = (role: string | null | undefined) => (role === undefined ? "user" : role);
+
+  it.each<[string, object, StandardSchema]>([
+    ["have null", { role: null }, nullable],
+    ["are invalid", { name: 7 }, withRole],
+    [
+      "get another default",
+      { name: "b" },
+      z.union([variant("a", withRole.shape.role), variant("b", z.string().default("guest"))]),
+    ],
+    [
+      "a transform leaves null",
+      { role: null },
+      named.extend({ role: z.string().nullish().transform(fill) }),
+    ],
+    [
+      "have null in a schema without JSON Schema",
+      { role: null },
+      v.object({ name: v.string(), role: v.optional(v.nullable(v.string()), "user") }),
+    ],
+  ])("has the old rows behind others that %s", async (_, fields, schema) => {
+    const rows = createRows(3_000).map((row, key) => (key < 2_000 ? { ...row, ...fields } : row));
+    const { run, restart, world } = await start(rows, byRole);
+    const users = table<Row>(schema as never).index("role", ["role"]);
+    const canary = await restart(1, define(users, 2));
+    await world.runUntil(() => canary.isExecuting);
+    expect(await run(canary.queries.count("user"))).toBe(1_000);
+  });
+
+  it.each([
+    ["no default", z.string().optional()],
+    ["the default null", z.string().nullable().default(null)],
+  ])("makes no lookup wait for rows that lack a field with %s", async (_, role) => {
+    const { run, restart, world } = await start(createRows(15_000), byRole);
+    const canary = await restart(
+      1,
+      define(table(withId.extend({ role })).index("role", ["role"]), 2),
+    );
+    await world.runUntil(() => canary.isExecuting);
+    const firstId = nextId;
+    expect(await run(canary.queries.count("user"))).toBe(0);
+    expect(nextId - firstId).toBeLessThan(5_000);
+  });
+
+  it("refuses a lookup that would miss a duplicate behind rows with null", async () => {
+    const rows = createRows(22).map((row, key) => (key < 20 ? { ...row, role: null } : row));
+    const { run, restart } = await start(rows as Row[]);
+    const { queries } = await restart(1, define(table(nullable).unique("role", ["role"]), 2));
+    await expect(run(queries.count("user"))).rejects.toThrow("lacks row 21");
+    expect(await run(queries.count("admin"))).toBe(0);
   });
 
   it("refuses a lookup that would miss a duplicate", async () => {

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
-import { objectOrEmpty } from "@octopii/common";
+import { isDeepStrictEqual } from "node:util";
+import { isObject, objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 
 type HashSchema = (schema: StandardSchema | undefined) => string;
@@ -9,9 +10,7 @@ function hashOnce(describe: (schema: StandardSchema) => string): HashSchema {
   const hashes = new WeakMap<StandardSchema, string>();
   return (schema) => {
     if (schema === undefined) return "";
-    if (!hashes.has(schema))
-      hashes.set(schema, hash("sha256", describe(schema), "hex").slice(0, 16));
-    return hashes.get(schema) as string;
+    return hashes.getOrInsertComputed(schema, () => hash("sha256", describe(schema)).slice(0, 16));
   };
 }
 
@@ -33,13 +32,60 @@ export const hashRowSchema: HashSchema = hashOnce(
 export const isOpaque = (schema: StandardSchema): boolean =>
   !("jsonSchema" in schema["~standard"]) && Object.keys(schema).length <= 1;
 
-/** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
-function describeSchema(schema: StandardSchema, side = "input", omitsUndefined = false): string {
+const defaultedFields = new WeakMap<StandardSchema, Map<string, boolean>>();
+
+/** Whether a schema may fill an indexed field. False only if its structure shows no default. */
+export function mayHaveDefault(schema: StandardSchema, field: string): boolean {
+  const known = defaultedFields.getOrInsertComputed(schema, () => new Map());
+  return known.getOrInsertComputed(field, () => {
+    const names = field.replace("[]", "").split(".");
+    try {
+      const { entries, ...rest } = objectOrEmpty(schema);
+      // Valibot has no JSON Schema, but its schemas are plain data.
+      if (isObject(entries))
+        return /default|fallback|transform|lazy/.test(
+          stringify([rest, entries[names[0] as string]], true),
+        );
+      const [input, output] = ["input", "output"].map((side) =>
+        listRequired(toJsonSchema(schema, side), names),
+      );
+      // A field with a default is optional in the input, and required in the output.
+      return input?.length === 0 || !isDeepStrictEqual(input, output);
+    } catch {
+      return true;
+    }
+  });
+}
+
+/**
+ * Returns whether each property of a JSON Schema with one of these names is required. One with the
+ * default null always counts as required, because that default moves no entry of an index.
+ */
+function listRequired(jsonSchema: unknown, names: readonly string[]): boolean[] {
+  const found: boolean[] = [];
+  JSON.stringify(jsonSchema, (_key, part) => {
+    for (const name of names) {
+      const property = part?.properties?.[name];
+      if (property) found.push(property.default === null || part.required?.includes(name) === true);
+    }
+    return part;
+  });
+  return found;
+}
+
+/** @throws if the library cannot produce Standard JSON Schema. */
+function toJsonSchema(schema: StandardSchema, side: string): unknown {
   const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
   const { jsonSchema } = objectOrEmpty(schema["~standard"]);
-  // This throws if the library cannot produce JSON Schema, and the loop tries the next way.
-  const toJsonSchema = () => (objectOrEmpty(jsonSchema)[side] as Convert).call(jsonSchema, options);
-  for (const describe of [toJsonSchema, () => ({ ...schema })]) {
+  return (objectOrEmpty(jsonSchema)[side] as (options: object) => unknown).call(
+    jsonSchema,
+    options,
+  );
+}
+
+/** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
+function describeSchema(schema: StandardSchema, side = "input", omitsUndefined = false): string {
+  for (const describe of [() => toJsonSchema(schema, side), () => ({ ...schema })]) {
     try {
       return stringify(describe(), omitsUndefined);
     } catch {
@@ -48,8 +94,6 @@ function describeSchema(schema: StandardSchema, side = "input", omitsUndefined =
   }
   return "";
 }
-
-type Convert = (options: object) => unknown;
 
 function stringify(root: unknown, omitsUndefined: boolean): string {
   const seen = new Map<unknown, number>();

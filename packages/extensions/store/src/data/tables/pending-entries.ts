@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { StoreError } from "../../definition/errors.js";
+import { createTooLargeError, StoreError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
 import type { StoredIndex } from "../machine/catalog.js";
 import { awaitRow, type FilledRow, fillDefaults, getBackfill } from "./defaults.js";
+import { mayHaveDefault } from "./hash-schema.js";
 import {
   encodeValues,
   formatRowKey,
@@ -19,7 +20,11 @@ import type { RowAccess, RowTarget } from "./row-access.js";
 
 type Target = Omit<RowTarget, "rowKey">;
 
-/** More than one, because a row may be invalid, or be a variant of a union without the default. */
+/**
+ * How many rows with a missing value a call examines. They cannot rule out a default in the others:
+ * they may have null, be invalid, or be another variant of a union. Beyond them, the call therefore
+ * waits for the backfill, unless the schema's structure shows that the fields have no default.
+ */
 const maxSampledRows = 8;
 
 /**
@@ -67,8 +72,8 @@ export function expectUnclaimed(access: RowAccess, target: RowTarget, row: unkno
 }
 
 /**
- * Returns the key of a row whose default moves it into, within or out of the selected entries. Such
- * a row is listed under `prefix` with some of its values missing, or with the next field missing.
+ * Returns the key of a row whose default may move it into, within or out of the selected entries.
+ * Such a row is listed under `prefix` with some of its values, or the next field, missing.
  * @param matchesVolatile - Whether a volatile default counts as equal to any value.
  * @param head - The values under which to search, with null for a missing one.
  */
@@ -100,8 +105,20 @@ function findPendingRow(
     const from = encodeValues(table, index, head);
     let sampled = 0;
     for (const [, pointer] of access.reader.range(from, from + endOfKeys, false)) {
-      if (++sampled > maxSampledRows || head.length < prefix.length) break;
+      sampled++;
+      if (head.length < prefix.length) break;
       const rowKey = toRowKey(table, pointer);
+      if (sampled > maxSampledRows) {
+        if (!index.fields.some((one, at) => head[at] === null && mayHaveDefault(schema, one)))
+          break;
+        if (getBackfill(access, table, schema)?.skippedRows === undefined) return rowKey;
+        // The backfill has ended, so waiting is of no use. Search on for the rows that it skipped.
+        if (--access.rowsLeft < 0) {
+          throw createTooLargeError(
+            `Index ${index.name} of table ${table} has too many missing values to search for the rows that the backfill skipped. Repair those rows, and deploy another schema or version.`,
+          );
+        }
+      }
       const stored = access.reader.get(rowKey) as Uint8Array;
       const filled = fillDefaults(schema, access.getStructures(table), stored);
       if (!filled?.added.length) continue;
