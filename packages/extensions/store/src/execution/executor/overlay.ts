@@ -5,27 +5,7 @@ import { countRows, type EngineReader, peekRow } from "../../data/engine/engine.
 import { createTree, scanTree, type Tree } from "../../data/engine/tree.js";
 import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 import { timeOffsetKey } from "../../data/machine/store-machine.js";
-
-/** What a transaction reads from: the rows, and the decoded form of their catalog row. */
-export interface RowSource {
-  readonly rows: EngineReader;
-  readonly catalog: Catalog;
-  /** A running count of the uncommitted deletions that scans have stepped over. */
-  readonly skippedRows?: number;
-  /**
-   * The time of log entries minus the time that handlers see, if the source has cached it. It is
-   * stored at `timeOffsetKey`, and is 0 until an operator resets the time; see `StoreClock`.
-   */
-  readonly timeOffsetMs?: number | undefined;
-  /**
-   * Returns a table's cached structures: the lists of field names that its rows refer to, with the
-   * decoder for those rows. A running node validates the CBOR of a snapshot's rows when it restores
-   * them, and trusts the rows in the log, which a leader encoded. Its decoder therefore skips that
-   * check. A source without this method, such as a backup file, gets a decoder that checks each
-   * row.
-   */
-  getStructures?(table: string): Structures;
-}
+import type { RowSource } from "../../data/tables/row-access.js";
 
 /** Returns the source for rows that belong to no running node. It has their current catalog. */
 export const toRowSource = (rows: EngineReader): RowSource => ({

@@ -1,6 +1,6 @@
 import type { Node, QueryOptions } from "@octopii/core";
 import type { StoreMachine } from "../../data/machine/store-machine.js";
-import type { RowSource } from "./overlay.js";
+import type { RowSource } from "../../data/tables/row-access.js";
 import type { StoreClock } from "./store-clock.js";
 import { ReadTransaction } from "./transaction.js";
 
