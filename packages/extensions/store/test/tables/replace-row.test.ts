@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { TableBinding } from "../../src/data/tables/row-table.js";
+import type { TableBinding } from "../../src/data/tables/row-range.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
 import { Transaction } from "../../src/execution/executor/transaction.js";
 import { table } from "../../src/index.js";

@@ -1,5 +1,5 @@
 import { keepWrite, type WriteKeeper } from "@octopii/common";
-import type { TableBinding } from "../../data/tables/row-table.js";
+import type { TableBinding } from "../../data/tables/row-range.js";
 import type { ReadTransaction } from "./transaction.js";
 
 const transactionOf = Symbol("transaction");
