@@ -1,4 +1,4 @@
-import { getErrorCode, linkSignals, onAbort, sleep, toAbortError } from "@octopii/common";
+import { getErrorCode, linkSignals, onAbort, settlesWithin, toAbortError } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { CoordinationError, isCoordinationError } from "../errors.js";
 import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
@@ -70,9 +70,7 @@ export async function acquire(
         keeper.assertHeld();
         return { keeper, grant };
       } catch (error) {
-        const released = new AbortController();
-        void keeper.release().then(() => released.abort());
-        await sleep(host.scheduler, maxCleanupWaitMs, released.signal);
+        await settlesWithin(keeper.release(), maxCleanupWaitMs, host.scheduler);
         signal.throwIfAborted();
         if (getErrorCode(error) === "LOCK_MISMATCH")
           throw toMismatchError(request, error as LockMismatch);

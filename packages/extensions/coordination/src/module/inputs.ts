@@ -13,18 +13,10 @@ import {
   type Rule,
   rule,
 } from "@octopii/common";
+import type { StandardSchema } from "@octopii/store";
 
 /** Returns an error message if `value` is invalid. `path` names the value in that message. */
 type Check = (value: unknown, path: string) => string | undefined;
-
-interface Schema<Input> {
-  readonly "~standard": {
-    readonly version: 1;
-    readonly vendor: string;
-    readonly validate: (value: unknown) => { value: Input } | { issues: { message: string }[] };
-    readonly types?: { readonly input: Input; readonly output: Input } | undefined;
-  };
-}
 
 /** Leaves room for the table name and a lease id within the store's limit on a key. */
 const maxKeyBytes = 960;
@@ -58,13 +50,14 @@ export const aClaimValue: Rule = rule(
 const aRevision = optional(integer(0));
 
 /** Wraps a check as a Standard Schema, which the store uses to validate a handler's input. */
-export function toSchema<Input>(expects: Rule | Check): Schema<Input> {
+export function toSchema<Input>(expects: Rule | Check): StandardSchema<Input, Input> {
   const check = toCheck(expects);
-  const validate = (value: unknown): { value: Input } | { issues: { message: string }[] } => {
+  const validate = (value: unknown) => {
     const message = check(value, "input");
     return message === undefined ? { value: value as Input } : { issues: [{ message }] };
   };
-  return { "~standard": { version: 1, vendor: "octopii", validate } };
+  const standard = { version: 1, vendor: "octopii", validate } as const;
+  return { "~standard": standard };
 }
 
 function toCheck(expects: Rule | Check): Check {

@@ -1,6 +1,13 @@
-import { checkArgument, isObject, objectOrEmpty, type Rule, rule, text } from "@octopii/common";
-import { StoreError } from "@octopii/store";
-import type { toSchema } from "./inputs.js";
+import {
+  checkArgument,
+  isObject,
+  objectOrEmpty,
+  type Rule,
+  rule,
+  text,
+  validateInput,
+} from "@octopii/common";
+import { type StandardSchema, StoreError } from "@octopii/store";
 
 /** Leaves room for a prefix and a suffix within the 64 characters of a handler's name. */
 export const aModuleName: Rule = text("1 to 40 letters, digits, _ and -", /^[\w-]{1,40}$/);
@@ -13,7 +20,7 @@ const aTarget = rule(
 );
 
 interface Handler<Context, Input> {
-  readonly input: ReturnType<typeof toSchema<Input>>;
+  readonly input: StandardSchema<Input, Input>;
   readonly run: (context: Context, input: Input) => unknown;
 }
 
@@ -41,10 +48,7 @@ export function toOperation<Context, Input>(
     checkArgument(call, "the first argument", target, aTarget);
     if (!("db" in target)) return getCaller(target, kind, name)(input, options) as never;
     if (!(module in objectOrEmpty(target.db))) throw createNotIncludedError(name);
-    const result = schema["~standard"].validate(input);
-    if ("value" in result) return run(target as Context, result.value) as never;
-    const message = `${call} got invalid input: ${result.issues[0]?.message}`;
-    throw new StoreError("OCTOPII_INVALID_INPUT", message, { details: result });
+    return run(target as Context, validateInput(call, schema, input, StoreError) as Input) as never;
   };
 }
 

@@ -5,7 +5,6 @@ import {
   checkArgument,
   checkOptions,
   integer,
-  isObject,
   isStandardSchema,
   nullable,
   objectOrEmpty,
@@ -29,8 +28,7 @@ const maxPageMessages = 1_000;
 const anOffset = integer(0);
 const aSchema = rule("a Standard Schema", isStandardSchema);
 const aMessage = rule("the offset and the time of a message", (value) => {
-  if (!isObject(value)) return false;
-  const { offset, time } = value;
+  const { offset, time } = objectOrEmpty(value);
   return anOffset.accepts(offset) && Number.isFinite(time);
 });
 const startRules = { from: anOffset, after: aMessage, consumer: aName, signal: aSignal };
