@@ -1,5 +1,5 @@
 import { getErrorMessage } from "@octopii/common";
-import { type Engine, type EngineReader, StoreError } from "@octopii/store";
+import { type Engine, StoreError } from "@octopii/store";
 import { RowFile } from "./io/row-file.js";
 import { StateFolder } from "./io/state-folder.js";
 import { createWriteBuffer, overlay } from "./write-buffer.js";
@@ -32,18 +32,23 @@ class LmdbEngine implements Engine {
   #buffer = createWriteBuffer();
   /** The writes of the running commit. They stay readable here until LMDB can read them. */
   #committing = createWriteBuffer();
-  #reader: EngineReader | null = null;
 
   get(key: string): Uint8Array | undefined {
-    return this.#getReader().get(key);
+    const { reader } = this.#getFile();
+    const value = this.#findWrite(key);
+    return value === undefined ? reader.get(key) : (value ?? undefined);
   }
 
   peek(key: string): Uint8Array | undefined {
-    return this.#getReader().peek?.(key);
+    const { reader } = this.#getFile();
+    const value = this.#findWrite(key);
+    return value === undefined ? reader.peek?.(key) : (value ?? undefined);
   }
 
   range(from: string, to: string, reverse: boolean): Iterable<[string, Uint8Array]> {
-    return this.#getReader().range(from, to, reverse);
+    const stored = this.#getFile().reader.range(from, to, reverse);
+    const committed = overlay(this.#committing, stored, from, to, reverse);
+    return overlay(this.#buffer, committed, from, to, reverse);
   }
 
   put(key: string, value: Uint8Array): void {
@@ -75,7 +80,8 @@ class LmdbEngine implements Engine {
     const file = this.#file;
     this.#closeCount++;
     this.#file = null;
-    this.#dropBuffers();
+    this.#buffer = createWriteBuffer();
+    this.#committing = createWriteBuffer();
     if (file === null) return;
     await file.close();
     this.#folder.recordClosed();
@@ -137,30 +143,20 @@ class LmdbEngine implements Engine {
     if (this.#isDamaged) return;
     this.#committing = this.#buffer;
     this.#buffer = createWriteBuffer();
-    this.#reader = null;
     await file.commit(this.#committing.entries(), checkpoint).catch((error: unknown) => {
       if (isDamage(error)) this.#recordDamage();
       throw this.#wrapError("write to", error);
     });
     this.#committing = createWriteBuffer();
-    this.#reader = null;
     if (!this.#isChecking) return;
     this.#isChecking = false;
     this.#folder.recordCheckPassed();
   }
 
-  #dropBuffers(): void {
-    this.#buffer = createWriteBuffer();
-    this.#committing = createWriteBuffer();
-    this.#reader = null;
-  }
-
-  #getReader(): EngineReader {
-    this.#reader ??= overlay(
-      this.#buffer,
-      overlay(this.#committing, this.#getFile().createReader()),
-    );
-    return this.#reader;
+  /** Returns the latest value that LMDB cannot read yet, or null if that is a deletion. */
+  #findWrite(key: string): Uint8Array | null | undefined {
+    const value = this.#buffer.get(key);
+    return value === undefined ? this.#committing.get(key) : value;
   }
 
   #getFile(): RowFile {

@@ -1,4 +1,3 @@
-import type { EngineReader } from "@octopii/store";
 // The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
 
@@ -9,23 +8,16 @@ const compare = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
 
 export const createWriteBuffer = (): WriteBuffer => new BTreeEx(undefined, compare);
 
-/** Returns a reader of `base` with the writes in `buffer` applied. */
-export function overlay(buffer: WriteBuffer, base: EngineReader): EngineReader {
-  return {
-    get(key) {
-      const value = buffer.get(key);
-      return value === undefined ? base.get(key) : (value ?? undefined);
-    },
-    peek(key) {
-      const value = buffer.get(key);
-      return value === undefined ? base.peek?.(key) : (value ?? undefined);
-    },
-    range(from, to, reverse) {
-      const rows = base.range(from, to, reverse);
-      const [firstKey = to] = buffer.getPairOrNextHigher(from) ?? [];
-      return firstKey < to ? merge(rows, scan(buffer, from, to, reverse), reverse) : rows;
-    },
-  };
+/** Returns the `rows` of the range `from <= key < to`, with the writes in `buffer` applied. */
+export function overlay(
+  buffer: WriteBuffer,
+  rows: Iterable<[string, Uint8Array]>,
+  from: string,
+  to: string,
+  reverse: boolean,
+): Iterable<[string, Uint8Array]> {
+  const [firstKey = to] = buffer.getPairOrNextHigher(from) ?? [];
+  return firstKey < to ? merge(rows, scan(buffer, from, to, reverse), reverse) : rows;
 }
 
 function* merge(

@@ -6,7 +6,7 @@ const [directory, moment] = process.argv.slice(2) as [string, string];
 const file = new RowFile(directory, () => undefined);
 const write = (value: number) => file.commit([["key", Uint8Array.of(value)]], new Uint8Array(1));
 await write(1);
-if (moment === "after") file.createReader().get("key");
+if (moment === "after") file.reader.get("key");
 
 // A second copy of the package initializes the same addon again. The addon then writes to a buffer
 // in the new exports, so they must stay reachable, as they would in the module cache.
@@ -17,7 +17,7 @@ process.dlopen(secondCopy, loaded.find((path) => /@lmdb.*\.node$/.test(path)) as
 
 await write(2);
 try {
-  console.log(file.createReader().get("key"));
+  console.log(file.reader.get("key"));
 } catch (error) {
   console.log(String(error));
 }

@@ -42,14 +42,14 @@ const valueEncoder = {
 export class RowFile {
   /** The checkpoint at the time of opening. */
   readonly checkpoint: Uint8Array | null;
+  /** Reads the latest commit. */
+  readonly reader: EngineReader;
   readonly #root: RootDatabase;
   readonly #meta: Rows;
   readonly #rows: Rows;
-  readonly #onDamage: () => void;
 
   /** @param onDamage - Called before a read throws. */
   constructor(directory: string, onDamage: () => void) {
-    this.#onDamage = onDamage;
     markReadBuffer();
     // Without `overlappingSync`, a commit resolves after its fsync.
     const options = { noSubdir: false, overlappingSync: false, eventTurnBatching: false };
@@ -65,15 +65,11 @@ export class RowFile {
       this.#meta = openDatabase("meta");
       this.checkpoint = createReader(this.#meta, onDamage).get("checkpoint") ?? null;
       this.#rows = openDatabase("rows");
+      this.reader = createReader(this.#rows, onDamage);
     } catch (error) {
       void this.#root.close();
       throw error;
     }
-  }
-
-  /** Returns a reader of the latest commit. */
-  createReader(): EngineReader {
-    return createReader(this.#rows, this.#onDamage);
   }
 
   /** @throws if a row is damaged. A damaged page may end the process instead. */
@@ -82,7 +78,7 @@ export class RowFile {
     let bytes = 0;
     // Keys are byte strings, so all of them sort before this end.
     const end = "\u0100";
-    for (const [, value] of this.createReader().range("", end, false)) {
+    for (const [, value] of this.reader.range("", end, false)) {
       bytes += value.length;
       if (++rows < maxGroupRows && bytes < maxGroupBytes) continue;
       rows = bytes = 0;
