@@ -6,18 +6,12 @@ import { realScheduler } from "./io/real-scheduler.js";
 
 type JobHandler = (input: never, context: JobContext) => unknown;
 
-interface Attempt {
-  readonly name: string;
-  /** Resolves when the handler has ended, or its signal has aborted. */
-  readonly ended: Promise<void>;
-  isAwaited: boolean;
-}
-
 const defaultMaxWaitMs = 2_000;
 
 /** Tracks the handlers of jobs, which run in real time, so that `advance()` can wait for them. */
 export class RunningJobs {
-  readonly #attempts = new Set<Attempt>();
+  /** The type of each attempt, by a promise of its handler's end or the abort of its signal. */
+  readonly #attempts = new Map<Promise<void>, string>();
   readonly #maxWaitMs: number | undefined;
   readonly #logger: Logger;
 
@@ -36,9 +30,8 @@ export class RunningJobs {
     const handler = replacement ?? (settings.run as JobHandler);
     const run: JobHandler = async (input, context) => {
       const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-      const attempt = { name, ended, isAwaited: false };
-      this.#attempts.add(attempt);
-      void ended.then(() => this.#attempts.delete(attempt));
+      this.#attempts.set(ended, name);
+      void ended.then(() => this.#attempts.delete(ended));
       onAbort(context.signal, () => end());
       try {
         return await handler(input, context);
@@ -49,24 +42,18 @@ export class RunningJobs {
     return { ...settings, run };
   }
 
-  /** Makes the next {@link wait} include the attempts that an earlier one has waited for. */
-  resetWaits(): void {
-    for (const attempt of this.#attempts) attempt.isAwaited = false;
-  }
-
-  /** Waits for the attempts that it has not waited for yet. Returns whether there were any. */
-  async wait(): Promise<boolean> {
-    const attempts = [...this.#attempts].filter(({ isAwaited }) => !isAwaited);
+  /** Waits for the attempts that are not in `awaited`, and adds them. Returns whether it waited. */
+  async wait(awaited: WeakSet<Promise<void>>): Promise<boolean> {
+    const attempts = [...this.#attempts.keys()].filter((ended) => !awaited.has(ended));
     if (attempts.length === 0) return false;
-    for (const attempt of attempts) attempt.isAwaited = true;
-    const ended = Promise.all(attempts.map((attempt) => attempt.ended));
+    for (const ended of attempts) awaited.add(ended);
     const haveEnded = await settlesWithin(
-      ended,
+      Promise.all(attempts),
       this.#maxWaitMs ?? defaultMaxWaitMs,
       realScheduler,
     );
     if (!haveEnded && this.#maxWaitMs === undefined) {
-      const job = attempts.find((attempt) => this.#attempts.has(attempt))?.name;
+      const job = attempts.map((ended) => this.#attempts.get(ended)).find(Boolean);
       const remedy = "Set maxJobWaitMs of testStore(), and advanceTimers if timers are fake.";
       this.#logger.warn({ job, remedy }, "Job is still running; advancing the time anyway");
     }

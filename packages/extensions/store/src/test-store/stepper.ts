@@ -46,10 +46,10 @@ export class Stepper {
   }
 
   async #advanceTo(end: number): Promise<void> {
-    this.#running.resetWaits();
+    const awaited = new WeakSet<Promise<void>>();
     for (;;) {
       do await this.#time.runDue();
-      while (await this.#running.wait());
+      while (await this.#running.wait(awaited));
       if (this.#isClosed)
         throw new StoreError("OCTOPII_CLOSED", "The store is closed. Await advance() first.");
       const now = this.#time.wallTime();
