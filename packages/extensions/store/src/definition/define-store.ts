@@ -309,8 +309,8 @@ export function defineStore(options: object): StoreDefinition {
     minCallerVersion,
     migrations,
     maxHistoryBytes,
-    ...(historyRetentionMs !== undefined && { historyRetentionMs }),
-    ...(resumeWindowMs !== undefined && { resumeWindowMs }),
+    historyRetentionMs,
+    resumeWindowMs,
   };
 }
 

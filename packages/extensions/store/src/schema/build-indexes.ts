@@ -9,7 +9,7 @@ import {
   getIndexTable,
   getProblemKey,
   getProgressKey,
-  listProblems,
+  readProblems,
   toIndexEntries,
   toPointer,
 } from "../data/tables/index-entries.js";
@@ -41,7 +41,7 @@ export function hasIndexWork(access: RowAccess): boolean {
   return listUnready(catalog).some(([table, index]) => {
     if (index.state === "building") return true;
     // A failed index can continue once the first row that blocked it is gone or can be indexed.
-    const [first] = listProblems(access, table, index.id, 1);
+    const [first] = readProblems(access, table, index.id);
     return first === undefined || findProblem(access, table, index, first) === null;
   });
 }
@@ -152,7 +152,7 @@ function indexRow(
  * the index's new state.
  */
 function retryProblems(tx: Transaction, table: string, index: StoredIndex): StoredIndex["state"] {
-  const rowKeys = listProblems(tx, table, index.id, maxStepRows);
+  const rowKeys = readProblems(tx, table, index.id).take(maxStepRows).toArray();
   let readBytes = 0;
   for (const rowKey of rowKeys) {
     if (tx.isLarge || readBytes >= maxStepReadBytes) return index.state;

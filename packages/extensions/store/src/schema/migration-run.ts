@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { formatValue, getErrorMessage, isWatchdogTimeout } from "@octopii/common";
 import { decodeValue, encodeValue } from "../data/encoding/values.js";
 import { updateCatalog } from "../data/tables/row-access.js";
@@ -67,7 +67,7 @@ export class MigrationRun {
     this.version = version;
     this.#parts = parts;
     this.#migration = migration;
-    this.#interruptions = beginAttempt(tx, attemptName, hash(`${version} ${migration}`));
+    this.#interruptions = beginAttempt(tx, attemptName, digest(`${version} ${migration}`));
   }
 
   /**
@@ -115,7 +115,7 @@ export class MigrationRun {
       throw new NoProgressError(
         `The step returned ${formatValue(cursor)}, which does not advance its cursor. Return nothing when the migration is done, and otherwise a new cursor, such as the last key or a count.`,
       );
-    const rows = hash(keys.join("\n"));
+    const rows = digest(keys.join("\n"));
     const repeats = keys.length > 0 && rows === before.rows ? before.repeats + 1 : 1;
     if (repeats >= maxRepeatedSteps)
       throw new NoProgressError(
@@ -183,7 +183,6 @@ export function createMigrationError(target: number, cause: unknown): StoreError
   });
 }
 
-const hash = (data: string | Uint8Array): string =>
-  createHash("sha256").update(data).digest("base64");
+const digest = (data: string | Uint8Array): string => hash("sha256", data, "base64");
 
-const hashCursor = (cursor: unknown): string => hash(encodeValue(cursor ?? null, "The cursor"));
+const hashCursor = (cursor: unknown): string => digest(encodeValue(cursor ?? null, "The cursor"));

@@ -71,8 +71,17 @@ export class ReleaseGate {
   /**
    * Returns `SCHEMA_MISMATCH` if the data was migrated past the caller's version, otherwise null.
    */
-  findObsoleteError({ version }: CallerRelease): StoreError | null {
-    return findObsoleteError(readSchema(this.#engine), version);
+  findObsoleteError(
+    { version }: CallerRelease,
+    stored: StoredSchema | undefined = readSchema(this.#engine),
+  ): StoreError | null {
+    if (stored === undefined || version === undefined) return null;
+    if (version >= (stored.minCallerVersion ?? stored.version)) return null;
+    const isPartial = stored.cursor !== undefined;
+    const needed = getNeededVersion(stored);
+    const message = `The caller has schema version ${version}, but the data is ${isPartial ? "partly " : ""}migrated to ${needed}. Deploy version ${needed} or later to the caller.`;
+    const details = { storedVersion: stored.version };
+    return new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details });
   }
 
   /** Returns a retryable error if the caller's code is newer than this node's. */
@@ -103,7 +112,7 @@ export class ReleaseGate {
    */
   canQuery(caller: CallerRelease): boolean {
     const stored = readSchema(this.#engine);
-    const obsolete = findObsoleteError(stored, caller.version);
+    const obsolete = this.findObsoleteError(caller, stored);
     if (obsolete !== null) throw obsolete;
     if (stored !== undefined && !isMatching(stored, this.release.version)) return false;
     if (caller.number === undefined && this.#isBehind(stored)) return false;
@@ -128,7 +137,7 @@ export class ReleaseGate {
     const { version } = caller;
     // A caller that accepts any version also accepts the changes of a migration.
     if (stored === undefined || version === undefined) return;
-    const obsolete = findObsoleteError(stored, version);
+    const obsolete = this.findObsoleteError(caller, stored);
     if (obsolete !== null) throw obsolete;
     if (version > stored.version || stored.cursor !== undefined) {
       throw createUnavailableError(
@@ -154,17 +163,4 @@ export class ReleaseGate {
   #isBehind(stored: StoredSchema | undefined): boolean {
     return stored?.leader !== undefined && isNewer(stored.leader, this.release);
   }
-}
-
-function findObsoleteError(
-  stored: StoredSchema | undefined,
-  version: number | undefined,
-): StoreError | null {
-  if (stored === undefined || version === undefined) return null;
-  if (version >= (stored.minCallerVersion ?? stored.version)) return null;
-  const isPartial = stored.cursor !== undefined;
-  const needed = getNeededVersion(stored);
-  const message = `The caller has schema version ${version}, but the data is ${isPartial ? "partly " : ""}migrated to ${needed}. Deploy version ${needed} or later to the caller.`;
-  const details = { storedVersion: stored.version };
-  return new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details });
 }

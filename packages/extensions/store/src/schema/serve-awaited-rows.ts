@@ -1,13 +1,13 @@
-import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
+import { defineService, unary } from "@octopii/rpc";
 import { getTableName } from "../data/encoding/keys.js";
 import { getBackfill, maxAwaitedRows } from "../data/tables/defaults.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { tryFillRow } from "./backfill-rows.js";
 import type { StoreParts } from "./store-parts.js";
 
-const backfillService: Service<{
-  fill: ServiceMethod<"unary", Codec<string[]>, Codec<null>>;
-}> = defineService("octopii-store-backfill.v1", { fill: unary<string[], null>() });
+const backfillService = defineService("octopii-store-backfill.v1", {
+  fill: unary<string[], null>(),
+});
 
 /**
  * Has the leader write the rows that calls wait for, ahead of its backfill. A call thus waits for

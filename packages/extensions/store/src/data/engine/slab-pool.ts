@@ -30,8 +30,9 @@ export class Block {
  * one, so the last slabs become empty whichever blocks are freed, and their memory is returned.
  */
 export class SlabPool {
+  /** The allocated blocks, by slot. Only the pool may change them. */
+  readonly blocks: Block[] = [];
   readonly #slotBytes: number;
-  readonly #blocks: Block[] = [];
   /** The free slots, the last one first. */
   readonly #free: Buffer[] = [];
   /** The number of slots in each slab. They double, so that a small store stays small. */
@@ -41,34 +42,29 @@ export class SlabPool {
     this.#slotBytes = slotBytes;
   }
 
-  /** The allocated blocks, by slot. */
-  get blocks(): readonly Block[] {
-    return this.#blocks;
-  }
-
   /** @param Kind - Is constructed with memory that is not initialized. */
   allocate<Kind extends Block>(Kind: new (bytes: Buffer) => Kind): Kind {
     if (this.#free.length === 0) this.#addSlab();
     const block = new Kind(this.#free.pop() as Buffer);
-    block.slot = this.#blocks.push(block) - 1;
+    block.slot = this.blocks.push(block) - 1;
     return block;
   }
 
   free(block: Block): void {
-    const last = this.#blocks.pop() as Block;
+    const last = this.blocks.pop() as Block;
     this.#free.push(last.bytes);
     if (last !== block) {
       block.bytes.set(last.bytes);
       last.moveTo(block.bytes);
       last.slot = block.slot;
-      this.#blocks[block.slot] = last;
+      this.blocks[block.slot] = last;
     }
     this.trim();
   }
 
   /** Frees all blocks, but keeps the slabs until {@link trim}. */
   clear(): void {
-    for (const { bytes } of this.#blocks.splice(0).reverse()) this.#free.push(bytes);
+    for (const { bytes } of this.blocks.splice(0).reverse()) this.#free.push(bytes);
   }
 
   /** Drops the slabs that are empty. */

@@ -212,18 +212,6 @@ export function* readProblems(access: RowAccess, table: string, id: number): Gen
     yield toRowKey(table, pointer);
 }
 
-/** Returns the first `limit` keys of {@link readProblems}. */
-export function listProblems(
-  access: RowAccess,
-  table: string,
-  id: number,
-  limit: number,
-): string[] {
-  const rowKeys: string[] = [];
-  for (const rowKey of readProblems(access, table, id)) if (rowKeys.push(rowKey) === limit) break;
-  return rowKeys;
-}
-
 /** Checks a row again, and returns why it cannot be indexed, or null if it now can or is gone. */
 export function findProblem(
   access: RowAccess,
@@ -252,7 +240,7 @@ export function getIndexStatus(access: RowAccess, table: string, index: StoredIn
   const declaredBy = readValue<Map<number, number[]>>(access.reader, declarersKey)?.get(id) ?? [];
   const problems: IndexStatus["problems"][number][] = [];
   if (state === "ready") return { state, scannedRows: 0, problems, declaredBy };
-  for (const rowKey of listProblems(access, table, id, maxCheckedProblems)) {
+  for (const rowKey of readProblems(access, table, id).take(maxCheckedProblems).toArray()) {
     const problem = findProblem(access, table, index, rowKey);
     if (problem !== null && problems.push(problem) === maxListedProblems) break;
   }
