@@ -67,7 +67,7 @@ export class ReadRounds {
     }
   }
 
-  /** The membership may change while a read waits, so a quorum of any configuration since counts. */
+  /** The membership may change while a read waits, so any configuration since then counts. */
   #isConfirmed(read: ForwardedRead, leader: NodeId, { echoed }: TermRounds): boolean {
     const hasConfirmed = (id: NodeId): boolean =>
       id === leader || (echoed.get(id) ?? 0) > read.round;
