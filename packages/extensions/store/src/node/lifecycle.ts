@@ -1,10 +1,9 @@
 import { onAbort, settlesWithin } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core";
-import type { Engine } from "../data/engine/engine.js";
+import { type Engine, noRows } from "../data/engine/engine.js";
 import type { JobService } from "../features/jobs/job-client.js";
 import type { Caller } from "../remote/client/caller.js";
 import type { StoreParts } from "../schema/store-parts.js";
-import { releaseEngine } from "./engine-claims.js";
 import type { Leadership } from "./leadership.js";
 
 /** Equals the default of core's option `closeTimeoutMs`. */
@@ -21,16 +20,37 @@ interface Parts extends StoreParts {
   readonly onClosed: () => void;
 }
 
-/** Closes the components of a store node in an order that lets pending calls finish. */
-export class Shutdown {
+/** The last node of each engine in memory. An engine on disk detects a second node itself. */
+const engineOwners = new WeakMap<Engine, Lifecycle>();
+
+/** Starts a store node, and closes its components in an order that lets pending calls finish. */
+export class Lifecycle {
   readonly #parts: Parts;
   readonly #timeoutMs: number;
+  /** Resolves when the engine no longer has the rows of an earlier node. */
+  #emptied: Promise<void> | undefined;
+  #hasReleasedEngine = false;
   #isDraining = false;
   #closing: Promise<void> | null = null;
 
   constructor(parts: Parts, timeoutMs: number) {
     this.#parts = parts;
     this.#timeoutMs = timeoutMs;
+  }
+
+  /**
+   * First reserves an engine in memory, because two nodes would overwrite each other's rows, and
+   * removes the rows of the last node that used the engine.
+   */
+  start(): Promise<void> {
+    const { engine, cluster } = this.#parts;
+    if (engine.persistence || this.#hasReleasedEngine) return cluster.start();
+    const last = engineOwners.get(engine) ?? this;
+    if (last.#hasReleasedEngine) this.#emptied = engine.restore(noRows());
+    else if (last !== this)
+      throw new TypeError("Another node uses options.engine. Create one for each node.");
+    engineOwners.set(engine, this);
+    return this.#emptied ? this.#emptied.then(() => cluster.start()) : cluster.start();
   }
 
   close(): Promise<void> {
@@ -79,8 +99,8 @@ export class Shutdown {
   }
 
   async #closeEngine(deadline: number): Promise<void> {
-    const { engine, cluster, clock, scheduler } = this.#parts;
-    releaseEngine(cluster);
+    const { engine, clock, scheduler } = this.#parts;
+    this.#hasReleasedEngine = true;
     const closed = Promise.resolve(engine.close());
     if (await settlesWithin(closed, Math.max(0, deadline - clock.now()), scheduler)) return;
     const message = `The store's engine did not close within ${this.#timeoutMs} ms. Check the disk and end the process; acknowledged writes are safe.`;
