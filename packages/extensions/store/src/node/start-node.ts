@@ -14,7 +14,6 @@ import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
-import type { CertificateOptions } from "../remote/client/connect-options.js";
 import { checkNodeArguments } from "./check-arguments.js";
 import { createStoreNode } from "./create-store-node.js";
 import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";
@@ -32,7 +31,14 @@ import { issueRunCredentials, type RunCredentials, serveDirectory } from "./io/s
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /** Options of {@link startNode}. */
-export interface StartOptions extends Partial<StoreNodeOptions>, Pick<CertificateOptions, "dev"> {}
+export interface StartOptions extends Partial<StoreNodeOptions> {
+  /**
+   * Creates and reuses the development certificates of a single local node and its clients, in the
+   * `certificates` directory if given and otherwise in `~/.octopii/dev-certificates`. Default:
+   * false.
+   */
+  readonly dev?: boolean;
+}
 
 /**
  * Creates and starts a node. Calls wait for a leader, so they can be made at once.

@@ -1,14 +1,11 @@
-import type { CertificateFiles } from "@octopii/certificates";
-import type { TransportName } from "@octopii/core";
-import type { ClientOptions } from "@octopii/core/client";
-import type { DuplexTransport, TlsCredentials } from "@octopii/interfaces";
+import type { ConnectOptions as CoreConnectOptions } from "@octopii/core/client";
 import type { Tracing } from "../../definition/tracing.js";
 
 /**
  * Options of `connect()`. Either `directory` or `addresses` is required. With `addresses`, so
  * is one of `certificates`, `dev` and `credentials`, unless a transport is passed in.
  */
-export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptions {
+export interface ConnectOptions extends Partial<CoreConnectOptions> {
   /**
    * The data directory of a node that `startNode` runs on this machine. The client attaches to that
    * node only, also after it restarts, and has the rights of the node's own process. It must run as
@@ -29,27 +26,8 @@ export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptio
   readonly version?: number | "any";
   /** Calls wait until the leader's definition has at least this `release`. Default: 0. */
   readonly release?: number;
-  /** The client's certificate, its private key and the authorities that it trusts, as PEM. */
-  readonly credentials?: TlsCredentials;
-  /** The protocol to dial, or a custom transport. Default: `auto`, which is TCP. */
-  readonly transport?: TransportName | DuplexTransport;
   /** Whether this client's workers store the error's stack with a dead letter. Default: true. */
   readonly recordStacks?: boolean;
   /** Records spans: pass `openTelemetry` of `@octopii/store/opentelemetry`. Default: none. */
   readonly tracing?: Tracing | undefined;
-}
-
-/** Where a node or a client finds its certificates. */
-export interface CertificateOptions {
-  /**
-   * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
-   * one identity, or the paths of the three files. Renewed files are loaded within seconds.
-   */
-  readonly certificates?: string | CertificateFiles;
-  /**
-   * Creates and reuses the development certificates of a single local node and its clients, in the
-   * `certificates` directory if given and otherwise in `~/.octopii/dev-certificates`. Default:
-   * false.
-   */
-  readonly dev?: boolean;
 }

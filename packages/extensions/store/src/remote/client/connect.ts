@@ -17,10 +17,6 @@ export function connect<D extends ModuleDefinition>(
         ? { version?: V | "any" }
         : { version: V | "any" }
       : unknown),
-  dependencies?: Partial<ClientDependencies>,
-): Store<D>;
-export function connect<D extends ModuleDefinition>(
-  options: ConnectOptions,
   dependencies: Partial<ClientDependencies> = {},
 ): Store<D> {
   checkRuntime();
