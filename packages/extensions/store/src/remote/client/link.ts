@@ -3,7 +3,6 @@ import {
   adaptLogger,
   anObject,
   aPath,
-  arrayOf,
   aTransportChoice,
   between,
   boolean,
@@ -57,12 +56,11 @@ import type { ConnectOptions } from "./connect-options.js";
 import { createOwnerTransport } from "./io/owner-file.js";
 import { createStoreClient } from "./store-client.js";
 
-const addressList = arrayOf(
-  rule("host:port", (one) => typeof one === "string" && parseAddress(one, { minPort: 1 }) !== null),
-);
+const isAddress = (value: unknown): boolean =>
+  typeof value === "string" && parseAddress(value, { minPort: 1 }) !== null;
 const addresses = rule(
   "an array of at least one host:port",
-  (value) => addressList.accepts(value) && (value as unknown[]).length > 0,
+  (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
 );
 const optionRules: Rules<ConnectOptions> = {
   addresses,
@@ -201,8 +199,11 @@ async function openClient(
 ): Promise<Client> {
   const { name, version, release, recordStacks, tracing, directory, ...shared } = options;
   const { certificates, dev, credentials, transport, addresses = [ownerAddress], ...rest } = shared;
+  const { logger, scheduler } = dependencies;
+  const forOwner = { ...(logger && { logger }), ...(scheduler?.isBackground && { scheduler }) };
   try {
-    const given = dependencies.transport ?? findOwnerTransport(directory, dependencies);
+    const given =
+      dependencies.transport ?? (directory && createOwnerTransport({ directory }, forOwner));
     if (given) return createClient({ ...rest, addresses }, { ...dependencies, transport: given });
     const identity = { certificates, dev, credentials };
     return await connectToCluster({ ...rest, ...identity, addresses, transport }, dependencies);
@@ -210,15 +211,6 @@ async function openClient(
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
   }
-}
-
-function findOwnerTransport(
-  directory: string | undefined,
-  { logger, scheduler }: Partial<ClientDependencies>,
-) {
-  if (directory === undefined) return undefined;
-  const background = scheduler?.isBackground && { scheduler };
-  return createOwnerTransport({ directory }, { ...(logger && { logger }), ...background });
 }
 
 /**

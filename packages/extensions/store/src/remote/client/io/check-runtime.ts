@@ -13,12 +13,8 @@ function findUnsupportedRuntime(): string | null {
   if ("EdgeRuntime" in globalThis || "WebSocketPair" in globalThis) return "An edge runtime";
   if ("Deno" in globalThis) return "Deno";
   const { bun, node } = globalThis.process?.versions ?? {};
-  if (bun !== undefined) return isAtLeast(bun, 1, 4) ? null : `Bun ${bun}`;
+  if (bun !== undefined)
+    return bun.localeCompare("1.4", "en", { numeric: true }) < 0 ? `Bun ${bun}` : null;
   // Loading the package has checked the version of Node.js.
   return node === undefined ? "This JavaScript runtime" : null;
-}
-
-function isAtLeast(version: string, minMajor: number, minMinor: number): boolean {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  return major > minMajor || (major === minMajor && minor >= minMinor);
 }
