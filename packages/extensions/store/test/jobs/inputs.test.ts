@@ -1,11 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import {
-  encodeJobInput,
-  findJobInputError,
-  readJobInput,
-} from "../../src/features/jobs/job-input.js";
+import { encodeJobInput, readJobInput } from "../../src/features/jobs/job-input.js";
 import { defineStore } from "../../src/index.js";
 
 const withSchema = (input: z.ZodType, number = 1) => ({
@@ -58,10 +54,10 @@ it("takes only new fields and changed types from a newer schema", () => {
   ]);
   // An older schema does not know the field that a default has added.
   const older = withSchema(z.array(z.strictObject({ at: z.number() })));
-  expect(findJobInputError(older, "work", stored)).toBeUndefined();
-  expect(findJobInputError(withSchema(z.string()), "work", stored)).toMatchObject({
-    code: "OCTOPII_INVALID_INPUT",
-  });
+  expect(() => readJobInput(older, "work", stored)).not.toThrow();
+  expect(() => readJobInput(withSchema(z.string()), "work", stored)).toThrow(
+    expect.objectContaining({ code: "OCTOPII_INVALID_INPUT" }),
+  );
 });
 
 it("stores an input once if the schema only reorders it or builds class instances", () => {

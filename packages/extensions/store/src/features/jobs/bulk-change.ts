@@ -86,7 +86,8 @@ export function runBulkStep(tx: Transaction, host: JobHost, request: BulkRequest
       Object.assign(progress, { queue: 0, hasChanged: false });
       continue;
     }
-    const page = readPage(tx, name, state, progress.cursor);
+    const queue = scanQueue(new JobReader(tx), name, state, progress.cursor);
+    const page = queue.take(maxPageJobs).toArray();
     scanned += page.length;
     if (page.length === 0)
       Object.assign(progress, { queue: progress.queue + 1, cursor: undefined });
@@ -112,18 +113,6 @@ function startProgress(tx: Transaction, host: JobHost, name: string): BulkProgre
   if (sequence === 0 && !host.policies.has(name)) throw createUnknownJobError(name);
   const position = { queue: 0, cursor: undefined, hasChanged: false };
   return { endSequence: sequence, id: host.random.uint32(), ...position };
-}
-
-function readPage(
-  tx: Transaction,
-  name: string,
-  state: JobState,
-  cursor: string | undefined,
-): [position: string, id: string][] {
-  const page: [string, string][] = [];
-  for (const [position, id] of scanQueue(new JobReader(tx), name, state, cursor))
-    if (page.push([position, id]) === maxPageJobs) break;
-  return page;
 }
 
 /** Excludes newer jobs, and those that this bulk change has already changed. */

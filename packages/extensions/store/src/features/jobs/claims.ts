@@ -1,6 +1,6 @@
 import { defaultPolicy, type JobPolicy, maxRetryDelayMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
-import { findJobInputError, getInputBytes, type StoredInput } from "./job-input.js";
+import { getInputBytes, readJobInput, type StoredInput } from "./job-input.js";
 import {
   countClaimable,
   type JobHost,
@@ -213,8 +213,13 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 function mayFitOtherRelease(writer: JobWriter, id: string): boolean {
   const { name } = writer.get(id) as JobRow;
   const { host } = writer;
-  const error = findJobInputError(host, name, writer.getInput(id) as StoredInput);
-  return error === undefined || host.releaseGate.hasOtherJob(name);
+  const input = writer.getInput(id) as StoredInput;
+  try {
+    readJobInput(host, name, input);
+    return true;
+  } catch {
+    return host.releaseGate.hasOtherJob(name);
+  }
 }
 
 const leaseExpired: JobFailure = {

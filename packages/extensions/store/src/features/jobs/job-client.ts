@@ -48,7 +48,7 @@ export class JobService {
     return [...this.#workers].some((worker) => worker.isBusy);
   }
 
-  createClient<D extends ModuleDefinition>(): JobClient<D> {
+  createClient(): JobClient {
     const { command, query } = this.#connection;
     const bind = (call: typeof command, method: string) => call.bind(null, `$jobs.${method}`);
     const client: Record<keyof JobClient, unknown> = {
@@ -69,24 +69,22 @@ export class JobService {
       retry: bind(command, "retry"),
       promote: bind(command, "promote"),
       delete: bind(command, "delete"),
-      cancelAll: (name: string, states: JobState[], options?: CallOptions) =>
-        this.#changeAll({ action: "cancel", name, states }, options),
+      cancelAll: this.#changeAll.bind(this, "cancel"),
       retryAll: (name: string, options?: CallOptions) =>
-        this.#changeAll({ action: "retry", name, states: ["failed"] }, options),
+        this.#changeAll("retry", name, ["failed"], options),
       promoteAll: (name: string, options?: CallOptions) =>
-        this.#changeAll({ action: "promote", name, states: ["delayed"] }, options),
-      deleteAll: (name: string, states: JobState[], options?: CallOptions) =>
-        this.#changeAll({ action: "delete", name, states }, options),
+        this.#changeAll("promote", name, ["delayed"], options),
+      deleteAll: this.#changeAll.bind(this, "delete"),
       pause: bind(command, "pause"),
       resume: bind(command, "resume"),
-      wait: (id: string, options?: LiveOptions) => this.#wait(id, options),
+      wait: this.#wait.bind(this),
       startWorker: (definition: ModuleDefinition, options?: WorkerOptions) => {
         const worker = this.createWorker(definition, options);
         worker.start();
         return worker;
       },
     };
-    return client as JobClient<D>;
+    return client as JobClient;
   }
 
   /** Returns a worker that has not started. */
@@ -120,8 +118,14 @@ export class JobService {
     for (const worker of this.#workers) worker.abandon();
   }
 
-  async #changeAll(request: BulkRequest, options: CallOptions = {}): Promise<number> {
-    const call = `jobs.${request.action}All()`;
+  async #changeAll(
+    action: BulkRequest["action"],
+    name: string,
+    states: JobState[],
+    options: CallOptions = {},
+  ): Promise<number> {
+    const call = `jobs.${action}All()`;
+    const request = { action, name, states };
     checkBulkRequest(request);
     // Refuse an idempotency key, which cannot identify several commands.
     checkOptions(call, options, { timeoutMs: anything, signal: aSignal });

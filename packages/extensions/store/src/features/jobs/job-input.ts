@@ -83,16 +83,6 @@ export function readJobInput(code: Code, name: string, stored: StoredInput): unk
   return keepGenerated(decided, own, decodeValue(raw), isSameSchema);
 }
 
-/** Returns why a definition does not accept a stored job, or undefined if it does. */
-export function findJobInputError(code: Code, name: string, stored: StoredInput): unknown {
-  try {
-    readJobInput(code, name, stored);
-    return undefined;
-  } catch (error) {
-    return error;
-  }
-}
-
 function findSchema({ jobs, release }: Code, name: string) {
   const job: JobDefinition | undefined = typeof name === "string" ? jobs[name] : undefined;
   if (job === undefined) throw createUnknownJobError(name);
