@@ -5,6 +5,7 @@ import { defineStore } from "../../src/index.js";
 import { createHandlers } from "../../src/node/create-handlers.js";
 import { createManifest } from "../../src/schema/manifest.js";
 import { ReleaseGate } from "../../src/schema/release-gate.js";
+import type { StoreParts } from "../../src/schema/store-parts.js";
 import { createManualLog } from "../support/manual-log.js";
 import { byCity } from "../tables/directory.js";
 
@@ -35,7 +36,7 @@ export function createRunner(maxTotalBytes = Infinity) {
   const releaseGate = new ReleaseGate(createManifest(module), log.machine.rows);
   const host = { random: systemRandom, releaseGate, maxEntryBytes: 2 ** 20 };
   const { handlers } = createHandlers(module, host, guard);
-  const runner = new LiveQueryRunner({
+  const parts: Partial<StoreParts> = {
     ...log,
     handlers,
     clock,
@@ -47,10 +48,10 @@ export function createRunner(maxTotalBytes = Infinity) {
         return { cancel: () => undefined };
       },
     },
-    maxResultBytes: 100_000,
-    maxTotalBytes,
+    executor: { maxEntryBytes: 100_000 } as StoreParts["executor"],
     logFailure: (error) => error,
-  });
+  };
+  const runner = new LiveQueryRunner(parts as StoreParts, maxTotalBytes);
   /** Subscribes, and runs the next turn. */
   const add = (name: string, input?: unknown) => {
     const subscription = runner.add({ name, input: encodeValue(input) }, () => null);

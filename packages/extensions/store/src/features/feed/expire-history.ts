@@ -1,4 +1,4 @@
-import { onAbort } from "@octopii/common";
+import { sleep } from "@octopii/common";
 import { encodeKey } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
 import type { EngineReader } from "../../data/engine/engine.js";
@@ -32,7 +32,7 @@ const getMarkIntervalMs = (definition: StoreDefinition, retentionMs = defaultRet
  * @throws {StoreError} `REVISION_UNAVAILABLE` if it has a change from before `resumeWindowMs`.
  */
 export function checkResumeWindow(
-  { definition, machine }: Pick<StoreParts, "definition" | "machine">,
+  { definition, machine }: StoreParts,
   table: string,
   { changes: [first] }: ChangePage,
   now: number,
@@ -55,26 +55,24 @@ const readMarks = (rows: EngineReader): Mark[] => readValue<Mark[]>(rows, marksK
  * Drops the history that is older than `historyRetentionMs`, until `signal` aborts. History rows
  * have no time, so the leader stores a few marks. It writes nothing while the history is empty.
  */
-export function expireHistory(parts: StoreParts, signal: AbortSignal): void {
+export async function expireHistory(parts: StoreParts, signal: AbortSignal): Promise<void> {
   const { definition, executor, reads, scheduler, logger } = parts;
   const stepMs = getMarkIntervalMs(definition, definition.historyRetentionMs);
-  const schedule = () => scheduler.setTimer(Math.min(stepMs, maxCheckIntervalMs), () => void run());
-  const run = async (): Promise<void> => {
+  for (;;) {
+    await sleep(scheduler, Math.min(stepMs, maxCheckIntervalMs), signal);
+    if (signal.aborted) return;
     try {
-      if (reads.read((view) => planExpiry(parts, view, executor.now())) !== null)
-        await executor.submit((tx) => {
-          const plan = planExpiry(parts, tx, tx.now);
-          if (plan === null) return;
-          if (plan.expired !== undefined) dropHistory(tx, plan.expired[1]);
-          tx.table<Mark[]>("$settings").set("historyMarks", plan.marks);
-        });
+      if (reads.read((view) => planExpiry(parts, view, executor.now())) === null) continue;
+      await executor.submit((tx) => {
+        const plan = planExpiry(parts, tx, tx.now);
+        if (plan === null) return;
+        if (plan.expired !== undefined) dropHistory(tx, plan.expired[1]);
+        tx.table<Mark[]>("$settings").set("historyMarks", plan.marks);
+      });
     } catch (error) {
       if (!signal.aborted) logger.warn({ error }, "Failed to expire the history; retrying later");
     }
-    if (!signal.aborted) timer = schedule();
-  };
-  let timer = schedule();
-  onAbort(signal, () => timer.cancel());
+  }
 }
 
 /** Returns the newest mark that has expired and the marks to keep, or null if nothing changes. */

@@ -36,11 +36,7 @@ export function createFeedFeature(parts: StoreParts): FeedFeature {
     },
     onRestored: () => feed.reset(),
   });
-  const runner = new LiveQueryRunner({
-    ...parts,
-    maxResultBytes: executor.maxEntryBytes,
-    maxTotalBytes: maxLiveBytes,
-  });
+  const runner = new LiveQueryRunner(parts, maxLiveBytes);
   const closing = new AbortController();
   /** Keeps the longest history that a member declares, so that a canary cannot shorten it. */
   const updateHistoryLimit = (tx: Transaction): void => {
@@ -67,7 +63,7 @@ export function createFeedFeature(parts: StoreParts): FeedFeature {
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
     },
     prepare: updateHistoryLimit,
-    lead: (signal) => expireHistory(parts, signal),
+    lead: (signal) => void expireHistory(parts, signal),
     // If this fails, the leadership has ended, and the next leader sets the limit.
     onMembersChanged: () => void executor.submit(updateHistoryLimit).catch(() => undefined),
     close: () => closing.abort(new StoreError("OCTOPII_CLOSED", "The node is closed.")),

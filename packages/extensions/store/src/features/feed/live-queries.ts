@@ -14,24 +14,14 @@ import type { ReadSet } from "./read-set.js";
 import {
   checkRelease,
   createBehindError,
-  createSharedQuery,
   type LiveSubscription,
   measureReads,
   measureRequest,
   type Outcome,
-  type RunDependencies,
   type RunOutcome,
   runLiveQuery,
-  type SharedQuery,
+  SharedQuery,
 } from "./shared-query.js";
-
-/** The dependencies of {@link LiveQueryRunner}. */
-interface LiveQueryDependencies
-  extends RunDependencies,
-    Pick<StoreParts, "clock" | "scheduler" | "logFailure"> {
-  /** The limit of the memory that all subscriptions of the node hold. */
-  readonly maxTotalBytes: number;
-}
 
 /** A group's outcomes, for the session that sends them. */
 interface GroupSubscription {
@@ -62,7 +52,8 @@ const isUnused = (query: SharedQuery): boolean =>
 
 /** Runs each distinct live query of a node again when a row that it has read changes. */
 export class LiveQueryRunner {
-  readonly #dependencies: LiveQueryDependencies;
+  readonly #parts: StoreParts;
+  readonly #maxTotalBytes: number;
   readonly #queries = new Map<string, SharedQuery>();
   readonly #index = new RangeIndex<SharedQuery | [query: SharedQuery, rangeId: string]>();
   /** The catalog of the last run, or of a later entry. */
@@ -90,9 +81,11 @@ export class LiveQueryRunner {
   #restedAt = -Infinity;
   #bytes = 0;
 
-  constructor(dependencies: LiveQueryDependencies) {
-    this.#dependencies = dependencies;
-    dependencies.machine.subscribe({
+  /** @param maxTotalBytes - The limit of the memory that all subscriptions of the node hold. */
+  constructor(parts: StoreParts, maxTotalBytes: number) {
+    this.#parts = parts;
+    this.#maxTotalBytes = maxTotalBytes;
+    parts.machine.subscribe({
       onApplied: (entry) => this.#queries.size > 0 && this.#onApplied(entry),
       onRestored: () => this.#onGlobalChange(),
     });
@@ -103,7 +96,7 @@ export class LiveQueryRunner {
    * @throws `BUSY` at the limit of the memory, or as {@link read}.
    */
   add(request: LiveRequest, wake: () => void): LiveSubscription {
-    checkRelease(this.#dependencies, request);
+    checkRelease(this.#parts, request);
     this.#reserve(measureRequest(request));
     const query = this.#acquire(request);
     const subscription: LiveSubscription = { query, request, wake, state: "new" };
@@ -125,10 +118,10 @@ export class LiveQueryRunner {
     budget: LiveBudget,
     wake: () => void,
   ): GroupSubscription {
-    const { clock, machine } = this.#dependencies;
+    const { clock, machine } = this.#parts;
     const first = requests[0] as LiveRequest;
     const requestBytes = requests.reduce((sum, request) => sum + measureRequest(request), 0);
-    checkRelease(this.#dependencies, first);
+    checkRelease(this.#parts, first);
     this.#reserve(requestBytes);
     const group = new LiveGroup(this.#getCaller(budget), machine.head.revision, {
       clock,
@@ -142,7 +135,7 @@ export class LiveQueryRunner {
       hasUnread: () => group.unread.size > 0,
       read: () => {
         const { revision, unread } = group;
-        checkRelease(this.#dependencies, first);
+        checkRelease(this.#parts, first);
         if (revision < (first.after?.revision ?? 0)) throw createBehindError();
         const outcomes = [...unread];
         unread.clear();
@@ -162,7 +155,7 @@ export class LiveQueryRunner {
   read(subscription: LiveSubscription): RawResult {
     const { request, query } = subscription;
     const { revision, outcome } = query;
-    checkRelease(this.#dependencies, request);
+    checkRelease(this.#parts, request);
     subscription.state = "read";
     if (outcome === null || "error" in outcome) throw outcome?.error;
     if (revision < (request.after?.revision ?? 0)) throw createBehindError();
@@ -173,7 +166,7 @@ export class LiveQueryRunner {
     const caller: GroupCaller =
       this.#callers.get(id) ??
       new GroupCaller(maxBytes, {
-        scheduler: this.#dependencies.scheduler,
+        scheduler: this.#parts.scheduler,
         enqueue: () => this.#enqueue(caller),
         forget: () => this.#callers.delete(id),
       });
@@ -181,9 +174,9 @@ export class LiveQueryRunner {
     return caller;
   }
 
-  #acquire({ name, input }: LiveRequest): SharedQuery {
-    const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
-    const query = this.#queries.getOrInsertComputed(id, () => createSharedQuery(id, name, input));
+  #acquire(request: LiveRequest): SharedQuery {
+    const id = `${request.name}\u0100${asBuffer(request.input).toString("latin1")}`;
+    const query = this.#queries.getOrInsertComputed(id, () => new SharedQuery(id, request));
     this.#endIdle(query);
     this.#updateTicker();
     return query;
@@ -201,7 +194,7 @@ export class LiveQueryRunner {
     const idleBytes = this.#idleBytes + measureRequest(query) + query.bytes;
     if (query.isStale || idleBytes > maxIdleBytes) return this.#end(query);
     this.#idleBytes = idleBytes;
-    this.#idle.set(query, this.#dependencies.clock.now());
+    this.#idle.set(query, this.#parts.clock.now());
     this.#updateTicker();
   }
 
@@ -222,9 +215,8 @@ export class LiveQueryRunner {
   }
 
   #reserve(bytes: number): void {
-    const { maxTotalBytes } = this.#dependencies;
-    if (this.#bytes + bytes > maxTotalBytes) {
-      const message = `The inputs, results and read keys of this node's live queries would exceed ${maxTotalBytes} bytes. End some, or read fewer rows.`;
+    if (this.#bytes + bytes > this.#maxTotalBytes) {
+      const message = `The inputs, results and read keys of this node's live queries would exceed ${this.#maxTotalBytes} bytes. End some, or read fewer rows.`;
       throw new StoreError("OCTOPII_BUSY", message);
     }
     this.#bytes += bytes;
@@ -258,7 +250,7 @@ export class LiveQueryRunner {
 
   /** Reruns the queries of the tables whose indexes or TTLs have changed. */
   #onCatalogChange(): void {
-    const [before, after] = [this.#catalog?.tables, this.#dependencies.machine.catalog];
+    const [before, after] = [this.#catalog?.tables, this.#parts.machine.catalog];
     this.#catalog = after;
     const changed = [...(before?.keys() ?? []), ...after.tables.keys()].filter(
       (name) => !isDeepStrictEqual(before?.get(name), after.tables.get(name)),
@@ -294,11 +286,11 @@ export class LiveQueryRunner {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#dependencies.scheduler.nextTurn(() => this.#runTurn());
+    this.#parts.scheduler.nextTurn(() => this.#runTurn());
   }
 
   #runTurn(): void {
-    const { clock, scheduler } = this.#dependencies;
+    const { clock, scheduler } = this.#parts;
     const startedAt = clock.now();
     const isOver = (): boolean => clock.now() - startedAt >= maxBusyMs;
     while (this.#ended.length > 0 && !isOver())
@@ -343,7 +335,7 @@ export class LiveQueryRunner {
     let timeout: StoreError | undefined;
     try {
       // One write reruns a query on several nodes, so a handler that loops would stop them all.
-      this.#dependencies.handlers.watchdog.runShared(() => {
+      this.#parts.handlers.watchdog.runShared(() => {
         hasContextChanged = watchAsyncContext();
         for (const due of this.#due) {
           if ("waiting" in due) runGroups(due);
@@ -385,10 +377,10 @@ export class LiveQueryRunner {
         for (const member of query.members) member.onRun({ error }, false);
         return;
       }
-      outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
+      outcome = { error: this.#parts.logFailure(error, `queries.${query.name}`) };
     }
     query.outcome = outcome;
-    query.ranAt = this.#dependencies.clock.now();
+    query.ranAt = this.#parts.clock.now();
     const isSame =
       !query.mustResend &&
       previous !== null &&
@@ -405,9 +397,9 @@ export class LiveQueryRunner {
   }
 
   #execute(query: SharedQuery): RunOutcome {
-    const { clock } = this.#dependencies;
+    const { clock } = this.#parts;
     const startedAt = clock.now();
-    const run = runLiveQuery(this.#dependencies, query, (catalog) => {
+    const run = runLiveQuery(this.#parts, query, (catalog) => {
       this.#catalog = catalog;
     });
     const elapsedMs = clock.now() - startedAt;
@@ -441,7 +433,7 @@ export class LiveQueryRunner {
     if (this.#queries.size === 0) {
       this.#ticker?.cancel();
       this.#ticker = null;
-    } else this.#ticker ??= this.#dependencies.scheduler.setTimer(tickMs, () => this.#tick());
+    } else this.#ticker ??= this.#parts.scheduler.setTimer(tickMs, () => this.#tick());
   }
 
   /**
@@ -449,7 +441,7 @@ export class LiveQueryRunner {
    * sooner, but the leader may be behind with its deletions.
    */
   #tick(): void {
-    const idleBefore = this.#dependencies.clock.now() - tickMs;
+    const idleBefore = this.#parts.clock.now() - tickMs;
     for (const [query, since] of this.#idle) if (since <= idleBefore) this.#end(query);
     const now = this.#readTime();
     for (const [query, deadline] of this.#deadlines) if (deadline <= now) this.#markStale(query);
@@ -477,6 +469,6 @@ export class LiveQueryRunner {
   }
 
   #readTime(): number {
-    return this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
+    return this.#parts.reads.readIfIntact((view) => view.now) ?? Infinity;
   }
 }

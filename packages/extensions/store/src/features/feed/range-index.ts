@@ -1,3 +1,5 @@
+import { hashWord } from "@octopii/common";
+
 interface RangeNode<Value> {
   readonly from: string;
   readonly to: string;
@@ -38,7 +40,8 @@ export class RangeIndex<Value> {
       return () => this.deleteKey(from, value);
     }
     const id = this.#sequence++;
-    const node = { from, to, value, id, priority: hash(id), maxTo: to, left: null, right: null };
+    const priority = hashWord(0, id);
+    const node = { from, to, value, id, priority, maxTo: to, left: null, right: null };
     const [before, after] = split(this.#root, node);
     this.#root = merge(merge(before, node), after);
     return () => {
@@ -121,10 +124,4 @@ function remove<Value>(node: Subtree<Value>, target: RangeNode<Value>): Subtree<
   return precedes(target, node)
     ? link(node, remove(node.left, target), node.right)
     : link(node, node.left, remove(node.right, target));
-}
-
-/** Mixes the bits of a counter by multiplying and folding. */
-function hash(counter: number): number {
-  const mixed = Math.imul(counter ^ (counter >>> 16), 0x9e3779b1);
-  return Math.imul(mixed ^ (mixed >>> 15), 0x9e3779b1);
 }

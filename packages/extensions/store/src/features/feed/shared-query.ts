@@ -34,51 +34,38 @@ export interface LiveSubscription {
 }
 
 /** The subscriptions that have the same name and input. */
-export interface SharedQuery {
+export class SharedQuery {
   readonly id: string;
   readonly name: string;
   readonly input: Uint8Array;
-  readonly subscriptions: Set<LiveSubscription>;
-  readonly members: Set<QueryListener>;
+  readonly subscriptions: Set<LiveSubscription> = new Set();
+  readonly members: Set<QueryListener> = new Set();
   /** Whether `outcome` may differ from that of a new run. */
-  isStale: boolean;
+  isStale = true;
   /** Whether the next outcome counts as changed even if it is equal. */
-  mustResend: boolean;
+  mustResend = false;
   /** For each range that the last run read, the function that removes it from the index. */
-  ranges: Map<string, () => void>;
+  ranges: Map<string, () => void> = new Map();
   /** The single keys that the last run read. Each is in the index. */
-  keys: Set<string>;
+  keys: Set<string> = new Set();
   /** The tables that the last run looked up in the catalog. Null while it waits for an index. */
-  tables: Set<string> | null;
-  revision: number;
-  outcome: Outcome | null;
+  tables: Set<string> | null = null;
+  revision = 0;
+  outcome: Outcome | null = null;
   /** The monotonic time at which the last run ended. */
-  ranAt: number;
+  ranAt: number = -Infinity;
   lastRunMs: number | undefined;
   /** The shorter of the last two runs, because a pause of the process makes one look slow. */
-  costMs: number;
+  costMs = 0;
   /** The memory of the last result and its ranges. */
-  bytes: number;
-}
+  bytes = 0;
 
-export const createSharedQuery = (id: string, name: string, input: Uint8Array): SharedQuery => ({
-  id,
-  name,
-  input,
-  subscriptions: new Set(),
-  members: new Set(),
-  isStale: true,
-  mustResend: false,
-  ranges: new Map(),
-  keys: new Set(),
-  tables: null,
-  revision: 0,
-  outcome: null,
-  ranAt: -Infinity,
-  lastRunMs: undefined,
-  costMs: 0,
-  bytes: 0,
-});
+  constructor(id: string, { name, input }: LiveRequest) {
+    this.id = id;
+    this.name = name;
+    this.input = input;
+  }
+}
 
 /** Roughly the memory of the objects for one subscription or one range. */
 const overheadBytes = 256;
@@ -96,12 +83,6 @@ export function measureReads({ keys, ranges }: ReadSet): number {
   return bytes;
 }
 
-/** The dependencies of {@link runLiveQuery}. */
-export interface RunDependencies
-  extends Pick<StoreParts, "machine" | "reads" | "handlers" | "releaseGate"> {
-  readonly maxResultBytes: number;
-}
-
 /** The result of one run of a query, and what would change it. */
 interface Run extends RawResult {
   readonly recorded: ReadSet;
@@ -115,11 +96,11 @@ const maxRejectionBytes = 16 * 1024;
 
 /** Runs a query once, and records what it reads. Passes the catalog that it uses to `onCatalog`. */
 export function runLiveQuery(
-  dependencies: RunDependencies,
+  parts: StoreParts,
   { name, input, revision }: SharedQuery,
   onCatalog: (catalog: Catalog) => void,
 ): RunOutcome {
-  const { machine, reads, handlers, releaseGate, maxResultBytes } = dependencies;
+  const { machine, reads, handlers, releaseGate, executor } = parts;
   const rows = new ReadSet(machine.rows);
   const run = (view: ReadTransaction): Run => {
     // A node that rebuilds its rows passes through old revisions.
@@ -129,17 +110,12 @@ export function runLiveQuery(
     });
     // A view would keep the encoder's whole buffer alive.
     const result = encodeValue(value, "The result").slice();
-    if (result.length <= maxResultBytes)
-      return {
-        result,
-        revision: view.revision,
-        recorded: rows,
-        validUntil: view.validUntil,
-      };
-    throw createResultSizeError(name, result.length, maxResultBytes);
+    if (result.length > executor.maxEntryBytes)
+      throw createResultSizeError(name, result.length, executor.maxEntryBytes);
+    return { result, revision: view.revision, recorded: rows, validUntil: view.validUntil };
   };
   try {
-    checkRelease(dependencies, releaseGate);
+    checkRelease(parts, releaseGate);
     onCatalog(machine.catalog);
     const getStructures = (table: string) => machine.getStructures(table);
     return reads.read(run, { rows, catalog: rows.observe(machine.catalog), getStructures });
@@ -152,7 +128,7 @@ export function runLiveQuery(
 
 /** @throws `UNAVAILABLE` if a caller with this release needs another node. */
 export function checkRelease(
-  { releaseGate }: RunDependencies,
+  { releaseGate }: StoreParts,
   { release = {} }: Pick<LiveRequest, "release">,
 ): void {
   if (releaseGate.canQuery(release)) return;

@@ -13,12 +13,8 @@ import { readRowChanges } from "./read-row-changes.js";
 import { createRowReader, listStoredTables } from "./read-rows.js";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
-export function createAdminFeature({
-  definition,
-  executor,
-  machine,
-  releaseGate,
-}: StoreParts): Feature {
+export function createAdminFeature(parts: StoreParts): Feature {
+  const { definition, executor, releaseGate } = parts;
   const { version } = definition;
   const read = (view: ReadTransaction) => createRowReader(view, definition.tables);
   const getTables = (view: ReadTransaction) =>
@@ -40,7 +36,7 @@ export function createAdminFeature({
       "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),
       "$data.page": (view, selection: RowSelection) => read(view).page(selection),
       "$data.changePage": (view, request: [string, ChangePosition]) =>
-        readRowChanges(view, { definition, machine }, request, executor.maxEntryBytes),
+        readRowChanges(view, parts, request),
       "$data.checkImport": (view, batch: ImportBatch) =>
         checkImport(view, { tables: getTables(view), version }, batch, executor.maxEntryBytes),
     },

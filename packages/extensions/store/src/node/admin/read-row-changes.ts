@@ -30,15 +30,14 @@ const maxSteps = 32;
  */
 export function readRowChanges(
   view: ReadTransaction,
-  parts: Pick<StoreParts, "definition" | "machine">,
+  parts: StoreParts,
   [table, after]: [string, ChangePosition],
-  maxEntryBytes: number,
 ): EncodedChangePage {
   const { head } = parts.machine;
   checkArgument("changePage()", "table", table, aTableName);
   checkArgument("changePage()", "after.revision", after?.revision, integer(0, head.revision));
   const selection = { table, prefix: getPrefixRange(table)[0] };
-  const maxBytes = Math.min(maxPageBytes, maxEntryBytes / 2);
+  const maxBytes = Math.min(maxPageBytes, parts.executor.maxEntryBytes / 2);
   const changes: EncodedChangePage["changes"] = [];
   const structures = view.getStructures(table);
   const expiries = new Map<Uint8Array | null, RowExpiry>();
