@@ -4,7 +4,7 @@ import { systemClock, systemScheduler } from "@octopii/system";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
 import { type Structures, structuresTable } from "../../data/encoding/structures.js";
 import { decodeValue, readValue } from "../../data/encoding/values.js";
-import type { Engine, EngineReader } from "../../data/engine/engine.js";
+import type { Engine, EngineReader, ReadRows } from "../../data/engine/engine.js";
 import { memoryEngine } from "../../data/engine/memory-engine.js";
 import { readSnapshot } from "../../data/machine/snapshot.js";
 import { type Head, headKey } from "../../data/machine/store-machine.js";
@@ -19,7 +19,6 @@ import { describeExpiry } from "./row-expiry.js";
 
 type StoredRow = [rowKey: string, stored: Uint8Array];
 type Range = Parameters<EngineReader["range"]>;
-type ReadRows = () => AsyncIterable<StoredRow[]>;
 
 /** How many bytes of rows one scan loads from the file. It exceeds the largest page. */
 const maxWindowBytes = 2 * 1024 * 1024;
@@ -38,9 +37,7 @@ export async function openBackup(
     const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, which has no tables. Use a backup of a store.`;
     throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
   }
-  const { clock = systemClock, scheduler = systemScheduler } = dependencies;
-  const readRows = () => readSnapshot(readBackupState(path, dependencies), { clock, scheduler });
-  const backup = new Backup(readRows);
+  const backup = new Backup(openRows(path, dependencies));
   await backup.summarize();
   const declared = getOperatorTables(listManifests(backup.view()));
   // A backup has no code. Report version 1 if no leader had stored a version yet.
@@ -56,6 +53,12 @@ export async function openBackup(
     page: (selection) => backup.page(selection),
     rows: (tables) => backup.rows(tables),
   };
+}
+
+/** Returns the reader of the rows in a store's backup file. */
+export function openRows(path: string, dependencies: StorageDependencies): ReadRows {
+  const { clock = systemClock, scheduler = systemScheduler } = dependencies;
+  return () => readSnapshot(readBackupState(path, dependencies), { clock, scheduler });
 }
 
 const settingsTables = ["$head", "$settings", manifestsTable, structuresTable];
@@ -153,9 +156,10 @@ class Backup {
       for (const [rowKey, stored] of batch) {
         const table = getTableName(rowKey);
         if (!(tables?.includes(table) ?? table[0] !== "$")) continue;
-        if (!structures.has(table)) structures.set(table, view.getStructures(table));
-        const row = { table, key: decodeKey(rowKey), value: structures.get(table)?.decode(stored) };
-        yield { ...row, ...describeExpiry(view, table, stored) };
+        const value = structures
+          .getOrInsertComputed(table, () => view.getStructures(table))
+          .decode(stored);
+        yield { table, key: decodeKey(rowKey), value, ...describeExpiry(view, table, stored) };
       }
   }
 

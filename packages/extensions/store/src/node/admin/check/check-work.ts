@@ -27,8 +27,7 @@ export function* checkPendingWork(
     try {
       read();
     } catch (error) {
-      const tally = rejected[kind].get(name) ?? new Tally();
-      rejected[kind].set(name, tally);
+      const tally = rejected[kind].getOrInsert(name, new Tally());
       const isDefined = name in (kind === "job" ? definition.jobs : definition.commands);
       tally.add(() => `${id}: ${isDefined ? getErrorMessage(error) : "It has no handler."}`);
     }
