@@ -1,6 +1,11 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { createTooLargeError, StoreError } from "../../definition/errors.js";
-import { measureRequest, type Outcome, type SharedQuery } from "./shared-query.js";
+import {
+  measureRequest,
+  type Outcome,
+  type QueryListener,
+  type SharedQuery,
+} from "./shared-query.js";
 
 /** What a group needs from the runner. */
 interface LiveGroupOwner {
@@ -11,10 +16,9 @@ interface LiveGroupOwner {
   readonly wake: () => void;
 }
 
-interface Member {
+interface Member extends QueryListener {
   readonly index: number;
   readonly query: SharedQuery;
-  readonly leave: () => void;
   /** The part of the caller's budget that it uses. */
   bytes: number;
   /** Whether it is stale only because time has passed. */
@@ -58,15 +62,16 @@ export class LiveGroup {
    */
   start(queries: readonly SharedQuery[], minRanAt: number): void {
     for (const [index, query] of queries.entries()) {
-      const listener = {
-        onStale: (isRefresh: boolean) => this.#markStale(member, isRefresh),
+      const member: Member = {
+        index,
+        query,
+        bytes: 0,
+        isRefresh: false,
+        onStale: (isRefresh) => this.#markStale(member, isRefresh),
         // `bytes` is 0 until a member's first outcome, which is new to it even if `isSame` is set.
-        onRun: (outcome: Outcome, isSame: boolean) =>
-          this.#record(member, outcome, isSame && member.bytes > 0),
+        onRun: (outcome, isSame) => this.#record(member, outcome, isSame && member.bytes > 0),
       };
-      const leave = () => query.members.delete(listener);
-      const member: Member = { index, query, bytes: 0, isRefresh: false, leave };
-      query.members.add(listener);
+      query.members.add(member);
       this.#members.add(member);
       this.#markStale(member);
     }
@@ -155,7 +160,7 @@ export class LiveGroup {
   #remove(member: Member): void {
     this.#members.delete(member);
     this.#caller.bytes -= member.bytes;
-    member.leave();
+    member.query.members.delete(member);
     this.#owner.release(member.query);
   }
 }

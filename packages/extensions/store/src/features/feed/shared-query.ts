@@ -17,7 +17,7 @@ import { ReadSet } from "./read-set.js";
 export type Outcome = { readonly result: Uint8Array } | { readonly error: unknown };
 
 /** A group's interest in a query. */
-interface QueryListener {
+export interface QueryListener {
   /** @param isRefresh - Whether only time has passed, and none of its rows has changed. */
   onStale(isRefresh: boolean): void;
   onRun(outcome: Outcome, isSame: boolean): void;
