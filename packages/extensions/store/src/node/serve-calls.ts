@@ -3,7 +3,6 @@ import { type Codec, defineService, type Service, type ServiceMethod, unary } fr
 import { isOverloadRefusal, StoreError } from "../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../definition/operations.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
-import type { Transaction } from "../execution/executor/transaction.js";
 import { maxGuardedMs } from "../execution/executor/watchdog.js";
 import { Admission } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.js";
@@ -56,15 +55,22 @@ function guardQueries(run: RunQuery, { handlers, clock }: StoreParts): RunQuery 
   };
 }
 
-/** Like `Executor.submit`, but adds the state after the batch's entry to the response. */
+/** Runs a batch in one transaction, and adds the state after its entry to the response. */
 function submitBatch(
-  { executor, machine }: StoreParts,
-  work: (tx: Transaction) => BatchResponse,
+  { executor, machine, clock }: StoreParts,
+  batch: Batch,
+  run: RunCommand,
   flow?: string,
+  isResumed?: boolean,
 ): Promise<BatchResponse> {
   return new Promise((resolve, reject) => {
     const respond = (response: BatchResponse) => resolve({ ...response, position: machine.head });
-    executor.enqueue(work, respond, reject, flow);
+    executor.enqueue(
+      (tx) => runBatch(tx, batch, run, clock, undefined, isResumed),
+      respond,
+      reject,
+      flow,
+    );
   });
 }
 
@@ -82,7 +88,7 @@ function refuseBatch(
   batch: BatchRequest,
   runCommand: RunCommand,
 ): Promise<BatchResponse> | null {
-  const { machine, reads, releaseGate, clock } = parts;
+  const { machine, reads, releaseGate } = parts;
   const { release = {} } = batch;
   const isCurrent = leadership.isExecuting && release.version === releaseGate.release.version;
   const obsolete = isCurrent ? null : releaseGate.findObsoleteError(release);
@@ -97,7 +103,7 @@ function refuseBatch(
       // A worker's report can also request new jobs. Accept the report, but give it no jobs.
       return runWithoutClaims(runCommand)(tx, name, input);
     };
-    return submitBatch(parts, (tx) => runBatch(tx, batch, run, clock));
+    return submitBatch(parts, batch, run);
   }
   // Return the recorded response if an earlier attempt already ran on a leader with newer code.
   const response = reads.read((view) => findResponse(view, batch));
@@ -164,12 +170,11 @@ function createExecute(
   const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
     if (!leadership.isExecuting) return refuse();
     const deadline = clock.now() + timeoutMs;
-    const runAtOnce = (run: RunCommand, isResumed = false) =>
-      submitBatch(parts, (tx) => runBatch(tx, batch, run, clock, undefined, isResumed), retryFlow);
     const { isClaimed, hasRun } = await claims.claim(batch, timeoutMs);
     // Return the record. If another process claimed the batch, a call after the recorded ones may
     // have crashed it. Refuse those, or the caller would send them to a third node as a new batch.
-    if (hasRun || !isClaimed) return runAtOnce(refuseCommand, !isClaimed);
+    if (hasRun || !isClaimed)
+      return submitBatch(parts, batch, refuseCommand, retryFlow, !isClaimed);
     const runSlice: RunSlice = (tx, isResumed) =>
       claims.run(batch, () => runBatch(tx, batch, runGuarded, clock, inRetry, isResumed));
     try {
@@ -179,9 +184,10 @@ function createExecute(
       if (!isOverloadRefusal(error)) throw error;
       // The earlier attempt may still arrive and run, so a plain refusal would leave the outcome
       // unknown. Record the refusal as the batch's result, which that attempt then finds too.
-      return runAtOnce(() => {
+      const fail = () => {
         throw error;
-      });
+      };
+      return submitBatch(parts, batch, fail, retryFlow);
     }
   };
   const runOrRefuse = (batch: BatchRequest, timeoutMs: number) =>
@@ -198,7 +204,7 @@ function createExecute(
     if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
     // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
     // first attempt could make the worker miss them.
-    if (batch.isSuspect) return submitBatch(parts, (tx) => runBatch(tx, batch, () => null, clock));
+    if (batch.isSuspect) return submitBatch(parts, batch, () => null);
     return polls.hold(batch, timeoutMs, context?.signal, async () =>
       getResponse(runOrRefuse(batch, timeoutMs)),
     );
