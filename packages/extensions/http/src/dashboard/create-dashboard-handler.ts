@@ -2,8 +2,7 @@ import { aFunction, checkArgument } from "@octopii/common";
 import { systemClock } from "@octopii/system";
 import { createRouter, type HttpHandler } from "../router.js";
 import type { PollMembers } from "./member-report.js";
-import { Monitor } from "./monitor.js";
-import { createDashboardRoutes } from "./page.js";
+import { createDashboardRoutes, Monitor } from "./monitor.js";
 
 /** A handler that serves only the dashboard. */
 export interface DashboardHandler extends HttpHandler {

@@ -1,7 +1,14 @@
 import type { Alarm, NodeStatus } from "@octopii/core";
-import type { ClusterEvent, DashboardState, MemberRow, Sample } from "@octopii/dashboard";
+import {
+  type ClusterEvent,
+  type DashboardState,
+  getClusterPage,
+  type MemberRow,
+  type Sample,
+} from "@octopii/dashboard";
 import type { Clock, NodeId } from "@octopii/interfaces";
 import { describeAlarm, findProblems } from "../problems.js";
+import { createReply, type Routes } from "../router.js";
 import type { MemberReport, PollMembers } from "./member-report.js";
 
 const maxEvents = 100;
@@ -101,6 +108,23 @@ export class Monitor {
       this.log.observeAlarms(status, observedIds.includes(id) ? time : null);
     }
   }
+}
+
+/** Creates the routes of the page and of the data that it polls. */
+export function createDashboardRoutes(monitor: Monitor): Routes {
+  return {
+    "/": () => {
+      const { html, policy } = getClusterPage();
+      return createReply(200, html, {
+        "content-type": "text/html; charset=utf-8",
+        "content-security-policy": `${policy}; frame-ancestors 'self'`,
+      });
+    },
+    "/dashboard.json": async () =>
+      createReply(200, JSON.stringify(await monitor.read()), {
+        "content-type": "application/json",
+      }),
+  };
 }
 
 function getCommitIndex(statuses: readonly NodeStatus[]): number {
