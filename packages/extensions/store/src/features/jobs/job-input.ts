@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatValue, hasFields, isObject } from "@octopii/common";
+import { formatValue, hasFields } from "@octopii/common";
 import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.js";
 import { hashSchema } from "../../data/tables/hash-schema.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
@@ -17,8 +17,6 @@ interface Code {
   readonly jobs: ModuleDefinition["jobs"];
   readonly release: CallerRelease;
 }
-
-type Fields = Record<string, unknown>;
 
 /**
  * The encoded input of a job. With a schema, it has the schema's hash and the enqueuing release, as
@@ -161,8 +159,8 @@ const getPart = (value: unknown, key: string | number): unknown =>
 
 const getKind = (value: unknown): string => Object.prototype.toString.call(value);
 
-const isRecord = (value: unknown): value is Fields =>
-  isObject(value) && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  hasFields(value) && !Array.isArray(value);
 
 export const createUnknownJobError = (name: unknown): StoreError =>
   new StoreError(
