@@ -3,7 +3,7 @@ import { connect, type TLSSocket } from "node:tls";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { parseSocketAddress } from "@octopii/transport-common";
 import { encodeHeader, encodeHello, frameHeaderBytes, type Hello } from "../src/wire/frame.js";
-import { type FrameHandler, FrameReader } from "../src/wire/frame-reader.js";
+import { type FrameHandler, FrameReader, type FrameReaderOwner } from "../src/wire/frame-reader.js";
 import { until } from "./support.js";
 
 const goodHello: Hello = {
@@ -39,7 +39,8 @@ export class RawPeer {
 
   private constructor(socket: TLSSocket) {
     this.socket = socket;
-    const reader = new FrameReader(this.#handler());
+    const handler = this.#handler();
+    const reader = new FrameReader(handler, handler);
     socket.on("error", () => undefined);
     socket.on("data", (bytes: Uint8Array) => void reader.push(bytes));
   }
@@ -95,14 +96,14 @@ export class RawPeer {
     this.socket.destroy();
   }
 
-  #handler(): FrameHandler {
+  #handler(): FrameHandler & FrameReaderOwner {
     const note = (name: string) => () => {
       this.frames.push(name);
       return null;
     };
     return {
-      isDone: false,
-      hello: note("hello"),
+      isClosingOrClosed: false,
+      onHello: note("hello"),
       open: note("open"),
       dataBegins: note("data"),
       data: (_id, bytes) => {
@@ -114,11 +115,10 @@ export class RawPeer {
       streamLimit: note("streamLimit"),
       connectionLimit: note("connectionLimit"),
       streamCount: note("streamCount"),
-      ping: note("ping"),
-      pong: note("pong"),
-      close: (code, reason) => {
+      onPing: note("ping"),
+      onPong: note("pong"),
+      onRemoteClose: (code, reason) => {
         this.closed = { code, reason };
-        return null;
       },
     };
   }

@@ -26,13 +26,14 @@ import * as tcp from "../../../packages/transport-tcp/src/wire/frame.js";
 import {
   type FrameHandler,
   FrameReader,
+  type FrameReaderOwner,
 } from "../../../packages/transport-tcp/src/wire/frame-reader.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples, type Sample } from "../samples.js";
 
 /** A TCP frame, for which the reader must call the handler's method `name` with `args`. */
 function createFrame<Args extends unknown[]>(
-  name: keyof FrameHandler,
+  name: keyof (FrameHandler & FrameReaderOwner),
   encode: (...args: Args) => Uint8Array,
   ...args: Args
 ): Sample {
@@ -46,10 +47,10 @@ function createFrame<Args extends unknown[]>(
           if (key === name) received = values;
           return null;
         };
-      const handler = new Proxy({} as FrameHandler, {
-        get: (_, key) => key !== "isDone" && listen(key),
+      const handler = new Proxy({} as FrameHandler & FrameReaderOwner, {
+        get: (_, key) => key !== "isClosingOrClosed" && listen(key),
       });
-      return new FrameReader(handler).push(bytes) ?? received;
+      return new FrameReader(handler, handler).push(bytes) ?? received;
     },
   });
 }
@@ -87,7 +88,7 @@ const createRenewal = (message: RenewalMessage): Sample =>
 
 export const transportFrames: Format = defineSamples({
   "tcp constants": createConstants({ alpn: tcpProtocol, ...transportCodes }),
-  "tcp hello": createFrame("hello", tcp.encodeHello, hello),
+  "tcp hello": createFrame("onHello", tcp.encodeHello, hello),
   "tcp open": createFrame("open", tcp.encodeOpen, id, "sample/1"),
   "tcp data": createFrame("data", encodeStreamFrame.bind(null, tcp.frameTypes.data), id, token),
   "tcp end": createFrame("end", encodeStreamFrame.bind(null, tcp.frameTypes.end), id),
@@ -96,9 +97,9 @@ export const transportFrames: Format = defineSamples({
   "tcp stream limit": createFrame("streamLimit", tcp.encodeStreamLimit, id, 70_000),
   "tcp connection limit": createFrame("connectionLimit", tcp.encodeConnectionLimit, 80_000),
   "tcp stream count": createFrame("streamCount", tcp.encodeStreamCount, 3, 4),
-  "tcp ping": createFrame("ping", tcp.encodePing, token),
-  "tcp pong": createFrame("pong", tcp.encodePong, token),
-  "tcp close": createFrame("close", tcp.encodeClose, 7, "closing"),
+  "tcp ping": createFrame("onPing", tcp.encodePing, token),
+  "tcp pong": createFrame("onPong", tcp.encodePong, token),
+  "tcp close": createFrame("onRemoteClose", tcp.encodeClose, 7, "closing"),
   "quic constants": createConstants({ alpn: quicProtocol, endMark, abortMark, ...transportCodes }),
   "quic preamble": createSample(
     { kind: "complete", protocol: "sample/1", length: 10 },

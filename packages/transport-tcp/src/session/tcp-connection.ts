@@ -8,17 +8,18 @@ import {
   FramedStreams,
   type FramedStreamsOwner,
   FramedStreamTable,
+  FrameReceiver,
   FrameSender,
+  noHello,
   toRemoteClose,
   transportCodes,
   truncateReason,
 } from "@octopii/transport-common";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { TcpTransportConfig } from "../options.js";
-import { encodeClose, encodeHello, frameFormat } from "../wire/frame.js";
-import { FrameReader } from "../wire/frame-reader.js";
+import { encodeClose, encodeHello, encodePong, frameFormat, type Hello } from "../wire/frame.js";
+import { FrameReader, type FrameReaderOwner } from "../wire/frame-reader.js";
 import { KeepAlive } from "./keep-alive.js";
-import { type ReceiverOwner, TcpFrameReceiver } from "./tcp-frame-receiver.js";
 
 /** The operations that a connection calls on its transport. */
 export interface TcpConnectionOwner extends ConnectionOwner<TcpTransportConfig> {
@@ -50,10 +51,10 @@ const maxRounds = 8;
  */
 export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
-  implements FramedStreamsOwner, ReceiverOwner
+  implements FramedStreamsOwner, FrameReaderOwner
 {
   readonly transportName = "tcp";
-  readonly receiver: TcpFrameReceiver;
+  readonly receiver: FrameReceiver<Uint8Array>;
   readonly #socket: TlsSocket;
   readonly #owner: TcpConnectionOwner;
   readonly #table: FramedStreamTable;
@@ -86,9 +87,8 @@ export class TcpConnection
       onTimeout: () => this.closeWith(closes.idleTimeout),
       onInterval: () => this.enforceTrust(),
     });
-    const parts = { table, sender, streams: this.#streams, keepAlive: this.#keepAlive };
-    this.receiver = new TcpFrameReceiver(this, parts, config);
-    this.#reader = new FrameReader(this.receiver);
+    this.receiver = new FrameReceiver(this, { table, sender, streams: this.#streams }, config);
+    this.#reader = new FrameReader(this.receiver, this);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
     // Bytes that all belong to the current data frame have one reader, which may free their buffer.
@@ -163,9 +163,7 @@ export class TcpConnection
   #onSecure(problem: string | null): void {
     if (this.state !== "handshake" || !this.authenticate(problem)) return;
     const { config } = this.context;
-    const { maxFrameBytes, streamWindowBytes, connectionWindowBytes } = config;
-    const streams = config.maxIncomingStreams;
-    this.#push(encodeHello({ maxFrameBytes, streamWindowBytes, connectionWindowBytes, streams }));
+    this.#push(encodeHello({ ...config, streams: config.maxIncomingStreams }));
   }
 
   readonly #onData = (bytes: Uint8Array): void => {
@@ -276,14 +274,12 @@ export class TcpConnection
     return this.pendingClose?.by === "local";
   }
 
-  // ReceiverOwner
+  // FrameReaderOwner
 
-  get acceptsFrames(): boolean {
-    return this.state === "confirming" || this.state === "open";
-  }
-
-  onHello(): void {
-    if (this.state !== "confirming") return;
+  /** The peer's first frame means that it accepts this side. */
+  onHello(hello: Hello): string | null {
+    const problem = this.receiver.hello(hello);
+    if (problem !== null) return problem;
     this.#timer?.cancel();
     this.#timer = null;
     this.state = "open";
@@ -293,10 +289,20 @@ export class TcpConnection
     if (!this.accepted) this.#defer();
     this.#keepAlive.start();
     this.#owner.onOpened(this);
+    return null;
+  }
+
+  onPing(token: Uint8Array): string | null {
+    if (this.state === "confirming") return noHello;
+    this.#push(encodePong(token));
+    return null;
+  }
+
+  onPong(token: Uint8Array): void {
+    this.#keepAlive.onPong(token);
   }
 
   onRemoteClose(code: number, reason: string): void {
-    if (this.isClosingOrClosed) return;
     this.state = "closing";
     this.pendingClose = toRemoteClose(code, truncateReason(reason));
     // The streams are closed later, in `#send`, so that data sent before the close is delivered

@@ -1,4 +1,4 @@
-import { isProtocolName } from "@octopii/transport-common";
+import { type FrameReceiver, isProtocolName } from "@octopii/transport-common";
 import {
   frameHeaderBytes,
   frameTypes,
@@ -8,25 +8,23 @@ import {
   readUnsigned,
 } from "./frame.js";
 
-/** Receives parsed frames. Each method returns a description of a protocol violation, or null. */
-export interface FrameHandler {
-  hello(hello: Hello): string | null;
-  open(id: number, protocol: string): string | null;
-  /** The header of a data frame. The payload follows in calls of {@link data}. */
-  dataBegins(id: number, length: number): string | null;
-  /** Part of the current data frame, as a view of the bytes passed to the reader. */
-  data(id: number, bytes: Uint8Array): void;
-  end(id: number): string | null;
-  reset(id: number, code: number): string | null;
-  stop(id: number, code: number): string | null;
-  streamLimit(id: number, limit: number): string | null;
-  connectionLimit(limit: number): string | null;
-  streamCount(bidirectional: number, unidirectional: number): string | null;
-  ping(token: Uint8Array): string | null;
-  pong(token: Uint8Array): string | null;
-  close(code: number, reason: string): string | null;
-  /** Whether the last control frame closed the connection. The reader then stops. */
-  readonly isDone: boolean;
+/**
+ * Receives the frames of streams and of flow control. `dataBegins` gets the header of a data frame,
+ * and `data` its payload in parts, as views of the bytes passed to the reader.
+ */
+export type FrameHandler = Omit<
+  FrameReceiver<Uint8Array>,
+  "peerStreamWindow" | "onConsumed" | "hello"
+>;
+
+/** Receives the frames that concern the whole connection. A string describes a violation. */
+export interface FrameReaderOwner {
+  onHello(hello: Hello): string | null;
+  onPing(token: Uint8Array): string | null;
+  onPong(token: Uint8Array): void;
+  onRemoteClose(code: number, reason: string): void;
+  /** The reader stops if this is true after a control frame. */
+  readonly isClosingOrClosed: boolean;
 }
 
 const decoder = new TextDecoder();
@@ -49,14 +47,16 @@ const fixedLengths: Readonly<Record<number, number>> = {
  */
 export class FrameReader {
   readonly #handler: FrameHandler;
+  readonly #owner: FrameReaderOwner;
   readonly #buffered: Uint8Array = new Uint8Array(frameHeaderBytes + maxControlPayloadBytes);
   #bufferedBytes = 0;
   #dataId = 0;
   #dataLeft = 0;
   #isDone = false;
 
-  constructor(handler: FrameHandler) {
+  constructor(handler: FrameHandler, owner: FrameReaderOwner) {
     this.#handler = handler;
+    this.#owner = owner;
   }
 
   /** The bytes of the current data frame that have not arrived yet. */
@@ -88,8 +88,6 @@ export class FrameReader {
           at += frameHeaderBytes + (bytes[at] === frameTypes.data ? 0 : length);
           continue;
         }
-        const problem = findLengthProblem(bytes[at] ?? 0, length);
-        if (problem !== null) return problem;
       }
       at = this.#buffer(bytes, at);
       const problem = this.#readBuffered();
@@ -137,7 +135,7 @@ export class FrameReader {
     const problem =
       findLengthProblem(type, length) ??
       this.#control(type, id, view(bytes, start, start + length));
-    this.#isDone = this.#handler.isDone;
+    this.#isDone = this.#owner.isClosingOrClosed;
     return problem;
   }
 
@@ -165,11 +163,13 @@ export class FrameReader {
       case frameTypes.streamCount:
         return handler.streamCount(readUnsigned(payload, 0, 6), readUnsigned(payload, 6, 6));
       case frameTypes.ping:
-        return handler.ping(payload);
+        return this.#owner.onPing(payload);
       case frameTypes.pong:
-        return handler.pong(payload);
+        this.#owner.onPong(payload);
+        return null;
       default:
-        return handler.close(readUnsigned(payload, 0, 6), decoder.decode(payload.subarray(6)));
+        this.#owner.onRemoteClose(readUnsigned(payload, 0, 6), decoder.decode(payload.subarray(6)));
+        return null;
     }
   }
 
@@ -177,7 +177,7 @@ export class FrameReader {
     const version = payload[0];
     if (version !== helloVersion)
       return `unsupported frame format version ${version} (expected ${helloVersion})`;
-    return this.#handler.hello({
+    return this.#owner.onHello({
       maxFrameBytes: readUnsigned(payload, 1, 4),
       streamWindowBytes: readUnsigned(payload, 5, 4),
       connectionWindowBytes: readUnsigned(payload, 9, 4),

@@ -15,10 +15,14 @@ import {
   frameHeaderBytes,
   frameTypes,
 } from "../../src/wire/frame.js";
-import { type FrameHandler, FrameReader } from "../../src/wire/frame-reader.js";
+import {
+  type FrameHandler,
+  FrameReader,
+  type FrameReaderOwner,
+} from "../../src/wire/frame-reader.js";
 
 /** Records the frames that it receives, joining the parts of each data frame. */
-function recorder(): FrameHandler & { readonly seen: unknown[] } {
+function recorder(): FrameHandler & FrameReaderOwner & { readonly seen: unknown[] } {
   const seen: unknown[] = [];
   const note =
     (name: string) =>
@@ -31,8 +35,8 @@ function recorder(): FrameHandler & { readonly seen: unknown[] } {
     };
   return {
     seen,
-    isDone: false,
-    hello: note("hello"),
+    isClosingOrClosed: false,
+    onHello: note("hello"),
     open: note("open"),
     dataBegins: (id, length) => {
       seen.push(["data", id, length, [] as number[]]);
@@ -48,9 +52,9 @@ function recorder(): FrameHandler & { readonly seen: unknown[] } {
     streamLimit: note("streamLimit"),
     connectionLimit: note("connectionLimit"),
     streamCount: note("streamCount"),
-    ping: note("ping"),
-    pong: note("pong"),
-    close: note("close"),
+    onPing: note("ping"),
+    onPong: note("pong"),
+    onRemoteClose: note("close"),
   };
 }
 
@@ -112,7 +116,7 @@ describe("frames", () => {
         (frames, cuts) => {
           const whole = Buffer.concat(frames.map(([written]) => written));
           const handler = recorder();
-          const reader = new FrameReader(handler);
+          const reader = new FrameReader(handler, handler);
           for (let at = 0, step = 0; at < whole.length; step += 1) {
             const length = cuts[step % cuts.length] ?? 1;
             expect(reader.push(new Uint8Array(whole.subarray(at, at + length)))).toBeNull();
@@ -128,7 +132,7 @@ describe("frames", () => {
   it("never make the reader throw", async () => {
     await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 20 }), (pieces) => {
-        const reader = new FrameReader(recorder());
+        const reader = new FrameReader(recorder(), recorder());
         for (const piece of pieces) if (reader.push(piece) !== null) return;
       }),
       { numRuns: 500 },
@@ -141,7 +145,7 @@ describe("frames", () => {
       const header = new Uint8Array(frameHeaderBytes);
       header.set(encodeHeader(type, 0, 0xff_ff_ff));
       for (const pieces of [[header], [header.subarray(0, 4), header.subarray(4)]]) {
-        const reader = new FrameReader(recorder());
+        const reader = new FrameReader(recorder(), recorder());
         expect(pieces.map((piece) => reader.push(piece)).at(-1)).toMatch(/declares 16777215 bytes/);
       }
     },

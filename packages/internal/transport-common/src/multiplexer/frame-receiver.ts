@@ -23,7 +23,7 @@ export interface ReceiveLimits {
 export class FrameReceiver<Frame extends SizedFrame> {
   /** The initial send limit of each stream, from the peer's hello. */
   peerStreamWindow = 0;
-  protected hasHello = false;
+  #hasHello = false;
   readonly #owner: { wake(): void };
   readonly #table: FramedStreamTable;
   readonly #streams: FramedStreams<Frame>;
@@ -66,8 +66,8 @@ export class FrameReceiver<Frame extends SizedFrame> {
 
   /** Applies the peer's limits. `streams` is how many of each kind this side may open. */
   hello(hello: ReceiveLimits & { readonly streams: number }): string | null {
-    if (this.hasHello) return "received a second hello";
-    this.hasHello = true;
+    if (this.#hasHello) return "received a second hello";
+    this.#hasHello = true;
     this.peerStreamWindow = hello.streamWindowBytes;
     this.#sender.open(Math.max(1, hello.maxFrameBytes), hello.connectionWindowBytes);
     this.#table.addCredit(hello.streams, hello.streams);
@@ -75,7 +75,7 @@ export class FrameReceiver<Frame extends SizedFrame> {
   }
 
   open(id: number, protocol: string): string | null {
-    if (!this.hasHello) return noHello;
+    if (!this.#hasHello) return noHello;
     if (!this.#table.mayOpen(id)) return `stream ${id} was opened out of order or without credit`;
     this.#streams.createIncoming(id, protocol);
     return null;
@@ -137,14 +137,14 @@ export class FrameReceiver<Frame extends SizedFrame> {
   }
 
   connectionLimit(limit: number): string | null {
-    if (!this.hasHello) return noHello;
+    if (!this.#hasHello) return noHello;
     this.#sender.raiseLimit(limit);
     this.#owner.wake();
     return null;
   }
 
   streamCount(bidirectional: number, unidirectional: number): string | null {
-    if (!this.hasHello) return noHello;
+    if (!this.#hasHello) return noHello;
     this.#table.addCredit(bidirectional, unidirectional);
     this.#owner.wake();
     return null;
