@@ -5,9 +5,7 @@ import { createTcpTransport } from "../src/index.js";
 import {
   encodeOpen,
   encodePing,
-  encodeReset,
-  encodeStop,
-  encodeStreamLimit,
+  frameFormat,
   frameTypes,
   helloVersion,
 } from "../src/wire/frame.js";
@@ -127,11 +125,11 @@ describe("an authenticated peer that violates the protocol", () => {
     ["data for an unopened stream", [data(0, 1)], /stream 0, which is not open/],
     ["data after the end", [open(0), end(0), data(0, 1)], /stream 0, which is not open/],
     ["two ends", [open(0), end(0), end(0)], /ended twice/],
-    ["a reset after the end", [open(0), end(0), encodeReset(0, 1)], /reset after its end/],
-    ["a stop for an unopened stream", [encodeStop(0, 1)], /stream 0, which was never opened/],
+    ["a reset after the end", [open(0), end(0), frameFormat.reset(0, 1)], /reset after its end/],
+    ["a stop for an unopened stream", [frameFormat.stop(0, 1)], /stream 0, which was never opened/],
     [
       "credit for an unopened stream",
-      [encodeStreamLimit(1, 1)],
+      [frameFormat.streamLimit(1, 1)],
       /stream 1, which was never opened/,
     ],
     [
@@ -177,9 +175,9 @@ describe("an authenticated peer that violates the protocol", () => {
     const peer = await connectPeer();
     peer.send(
       open(0),
-      encodeReset(0, 5),
-      encodeStop(0, 6),
-      encodeStreamLimit(0, 9),
+      frameFormat.reset(0, 5),
+      frameFormat.stop(0, 6),
+      frameFormat.streamLimit(0, 9),
       open(4),
       data(4, 3),
     );

@@ -190,9 +190,7 @@ export class FrameReader {
 const view = (bytes: Uint8Array, from: number, to: number): Uint8Array =>
   new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
 
-function payloadLength(bytes: Uint8Array, at: number): number {
-  return ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0);
-}
+const payloadLength = (bytes: Uint8Array, at: number): number => readUnsigned(bytes, at + 1, 3);
 
 /** Validates a frame's type and, except for data frames, its declared length. */
 function findLengthProblem(type: number, length: number): string | null {

@@ -1,4 +1,4 @@
-import { type FrameFormat, maxReasonBytes } from "@octopii/transport-common";
+import { type FrameFormat, maxReasonBytes, type ReceiveLimits } from "@octopii/transport-common";
 
 /**
  * The `octopii-tcp/1` protocol sends frames back to back on the TLS stream. Each frame starts with
@@ -46,12 +46,7 @@ const helloBytes = 1 + 4 * 4;
 const encoder = new TextEncoder();
 
 /** The limits that a side announces in its first frame. */
-export interface Hello {
-  /** The largest data frame that the sender accepts. */
-  readonly maxFrameBytes: number;
-  /** The initial flow control limits for each stream and for the connection. */
-  readonly streamWindowBytes: number;
-  readonly connectionWindowBytes: number;
+export interface Hello extends ReceiveLimits {
   /** The initial number of streams of each kind that the recipient may open. */
   readonly streams: number;
 }
@@ -117,17 +112,6 @@ export function encodeOpen(id: number, protocol: string): Uint8Array {
   return out;
 }
 
-export const encodeReset = (id: number, code: number): Uint8Array =>
-  numbers(frameTypes.reset, id, code);
-export const encodeStop = (id: number, code: number): Uint8Array =>
-  numbers(frameTypes.stop, id, code);
-export const encodeStreamLimit = (id: number, limit: number): Uint8Array =>
-  numbers(frameTypes.streamLimit, id, limit);
-export const encodeConnectionLimit = (limit: number): Uint8Array =>
-  numbers(frameTypes.connectionLimit, 0, limit);
-export const encodeStreamCount = (bidirectional: number, unidirectional: number): Uint8Array =>
-  numbers(frameTypes.streamCount, 0, bidirectional, unidirectional);
-
 function encodeProbe(type: number, token: Uint8Array): Uint8Array {
   const out = frame(type, 0, tokenBytes);
   out.set(token.subarray(0, tokenBytes), frameHeaderBytes);
@@ -156,9 +140,10 @@ export const frameFormat: FrameFormat<Uint8Array> = {
   open: encodeOpen,
   data: (id, length) => encodeHeader(frameTypes.data, id, length),
   end: (id) => encodeHeader(frameTypes.end, id, 0),
-  reset: encodeReset,
-  stop: encodeStop,
-  streamLimit: encodeStreamLimit,
-  connectionLimit: encodeConnectionLimit,
-  streamCount: encodeStreamCount,
+  reset: (id, code) => numbers(frameTypes.reset, id, code),
+  stop: (id, code) => numbers(frameTypes.stop, id, code),
+  streamLimit: (id, limit) => numbers(frameTypes.streamLimit, id, limit),
+  connectionLimit: (limit) => numbers(frameTypes.connectionLimit, 0, limit),
+  streamCount: (bidirectional, unidirectional) =>
+    numbers(frameTypes.streamCount, 0, bidirectional, unidirectional),
 };

@@ -2,16 +2,12 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   encodeClose,
-  encodeConnectionLimit,
   encodeHeader,
   encodeHello,
   encodeOpen,
   encodePing,
   encodePong,
-  encodeReset,
-  encodeStop,
-  encodeStreamCount,
-  encodeStreamLimit,
+  frameFormat,
   frameHeaderBytes,
   frameTypes,
 } from "../../src/wire/frame.js";
@@ -91,15 +87,23 @@ const anyFrame: fc.Arbitrary<readonly [Uint8Array, unknown]> = fc.oneof(
         [withHeader(frameTypes.data, of, data), ["data", of, data.length, [...data]]] as const,
     ),
   id.map((of) => [withHeader(frameTypes.end, of, new Uint8Array(0)), ["end", of]] as const),
-  fc.tuple(id, number48).map(([of, code]) => [encodeReset(of, code), ["reset", of, code]] as const),
-  fc.tuple(id, number48).map(([of, code]) => [encodeStop(of, code), ["stop", of, code]] as const),
   fc
     .tuple(id, number48)
-    .map(([of, limit]) => [encodeStreamLimit(of, limit), ["streamLimit", of, limit]] as const),
-  number48.map((limit) => [encodeConnectionLimit(limit), ["connectionLimit", limit]] as const),
+    .map(([of, code]) => [frameFormat.reset(of, code), ["reset", of, code]] as const),
+  fc
+    .tuple(id, number48)
+    .map(([of, code]) => [frameFormat.stop(of, code), ["stop", of, code]] as const),
+  fc
+    .tuple(id, number48)
+    .map(
+      ([of, limit]) => [frameFormat.streamLimit(of, limit), ["streamLimit", of, limit]] as const,
+    ),
+  number48.map(
+    (limit) => [frameFormat.connectionLimit(limit), ["connectionLimit", limit]] as const,
+  ),
   fc
     .tuple(number48, number48)
-    .map(([two, one]) => [encodeStreamCount(two, one), ["streamCount", two, one]] as const),
+    .map(([two, one]) => [frameFormat.streamCount(two, one), ["streamCount", two, one]] as const),
   token.map((value) => [encodePing(value), ["ping", [...value]]] as const),
   token.map((value) => [encodePong(value), ["pong", [...value]]] as const),
   fc
