@@ -1,4 +1,4 @@
-import type { DuplexTransport, TransportDependencies } from "@octopii/interfaces";
+import type { DuplexTransport, TlsCredentials, TransportDependencies } from "@octopii/interfaces";
 
 /** Replaceable dependencies of the TCP transport. */
 export interface TcpTransportDependencies extends TransportDependencies {
@@ -6,12 +6,8 @@ export interface TcpTransportDependencies extends TransportDependencies {
   readonly duplex?: DuplexTransport;
 }
 
-/** The settings of a {@link TlsContext}. Certificates and the key are PEM text. */
-export interface TlsSettings {
-  readonly certificate: string;
-  readonly privateKey: string;
-  /** The trusted authorities. No others are trusted, including the system's. */
-  readonly authorities: string;
+/** The settings of a {@link TlsContext}. It trusts only `authorities`, and not the system's. */
+export interface TlsSettings extends TlsCredentials {
   /** The ALPN protocol (RFC 7301). The handshake fails unless both sides offer it. */
   readonly applicationProtocol: string;
   /** The DNS name that a dialed peer's certificate must contain. */

@@ -40,7 +40,7 @@ export class NodeTlsSocket implements TlsSocket {
     this.#tcp = socket;
     this.remoteAddress = remoteAddress;
     socket.on("error", (error) => this.fail(error));
-    socket.on("close", () => this.#closed());
+    socket.once("close", () => this.onClose?.(this.#failure));
   }
 
   get isSilent(): boolean {
@@ -125,12 +125,6 @@ export class NodeTlsSocket implements TlsSocket {
   destroy(): void {
     this.#tls?.destroy();
     this.#tcp.destroy();
-  }
-
-  #closed(): void {
-    const { onClose } = this;
-    this.onClose = null;
-    onClose?.(this.#failure);
   }
 }
 

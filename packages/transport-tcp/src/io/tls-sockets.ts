@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { appendFileSync, closeSync, openSync } from "node:fs";
-import { type AddressInfo, createServer, Socket } from "node:net";
+import { lstat } from "node:fs/promises";
+import { type AddressInfo, createConnection, createServer, Socket } from "node:net";
 import {
   connect,
   createSecureContext,
@@ -18,7 +19,7 @@ import {
   settlesWithin,
 } from "@octopii/common";
 import type { DuplexListener, DuplexTransport } from "@octopii/interfaces";
-import { HandshakeQueue, QueuedSocket, type RawSocket, systemScheduler } from "@octopii/system";
+import { HandshakeQueue, QueuedSocket, type RawSocket, rm, systemScheduler } from "@octopii/system";
 import type {
   TlsContext,
   TlsDial,
@@ -29,15 +30,12 @@ import type {
   TlsSockets,
 } from "../dependencies.js";
 import { DuplexSocket } from "./duplex-socket.js";
-import { listenOnPath } from "./listen-on-path.js";
 import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**
  * The handshake timeout of Node.js. It is the maximum of `handshakeTimeoutMs`, so ours fires first.
  */
 const handshakeLimitMs = 24 * 60 * 60 * 1000;
-/** The length of the kernel's accept queue. */
-const backlog = 511;
 /** How long the `listen()` of a custom transport may take. */
 const listenTimeoutMs = 15_000;
 /**
@@ -163,15 +161,32 @@ async function listenOnTcp(
   const server = createServer({ noDelay: true }, (tcp) =>
     acceptor.accept(isBackground ? tcp.unref() : tcp, isPath ? host : getRemoteAddress(tcp)),
   );
-  if (isPath) await listenOnPath(server, host);
+  if (isPath && (await isStaleSocket(host))) await rm(host, { force: true });
   // Workers of node:cluster may share a fixed port, but port 0 must select a free one.
-  else await once(server.listen({ host, port, backlog, exclusive: port === 0 }), "listening");
+  const target = isPath ? { path: host, exclusive: true } : { host, port, exclusive: port === 0 };
+  await once(server.listen(target), "listening");
   if (isBackground) server.unref();
   // An error such as EMFILE loses one connection. The listener keeps running.
   server.on("error", () => undefined);
   const bound = isPath ? { address: host, port } : (server.address() as AddressInfo);
   // The callback of `close` would wait for all open connections.
   return { host: bound.address, port: bound.port, close: () => void server.close() };
+}
+
+/** Whether `path` is a socket file that a dead process left. */
+async function isStaleSocket(path: string): Promise<boolean> {
+  // If the path is unusable, `listen()` reports why.
+  const file = await lstat(path).catch(() => null);
+  if (!file?.isSocket()) return false;
+  const probe = createConnection(path);
+  try {
+    await once(probe, "connect");
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ECONNREFUSED";
+  } finally {
+    probe.destroy();
+  }
 }
 
 /**
