@@ -49,6 +49,7 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
   readonly closed: Promise<ConnectionClose>;
   readonly backlog: StreamBacklog;
   peer: PeerIdentity = unknownPeer;
+  protected abstract readonly streams: { open(protocol: string, unidirectional: boolean): Stream };
   protected state: ConnectionState = "handshake";
   /** Why the connection is closing. Null before that. */
   protected pendingClose: ConnectionClose | null = null;
@@ -72,9 +73,6 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
   abstract stats(): ConnectionStats;
   /** Like {@link close}, but with any code and cause. Does nothing if already closing. */
   abstract closeWith(close: ConnectionClose): void;
-  protected abstract createStream(protocol: string, unidirectional: boolean): Stream;
-  /** Returns the peer's DER certificates, leaf first. */
-  protected abstract getPeerChain(): readonly Uint8Array[];
 
   get onStream(): Connection["onStream"] {
     return this.backlog.onStream;
@@ -99,7 +97,7 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
       const message = `The connection to ${this.remoteAddress} is closed. Reconnect to open a stream.`;
       throw new TransportError("OCTOPII_TRANSPORT_CLOSED", message);
     }
-    return this.createStream(protocol, options.unidirectional ?? false);
+    return this.streams.open(protocol, options.unidirectional ?? false);
   }
 
   close(code: number, reason: string): void {
@@ -147,10 +145,11 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
    * Identifies the peer after the TLS handshake. Moves to `confirming` and returns true if the peer
    * is accepted, and closes the connection otherwise.
    * @param problem - a reason to reject the peer without calling `identify`, or null.
+   * @param getChain - returns the peer's DER certificates, leaf first.
    */
-  protected authenticate(problem: string | null): boolean {
+  protected authenticate(problem: string | null, getChain: () => readonly Uint8Array[]): boolean {
     const result: Identification =
-      problem === null ? this.#identify() : { accepted: false, reason: problem };
+      problem === null ? this.#identify(getChain) : { accepted: false, reason: problem };
     if (result.accepted) {
       this.peer = result.peer;
       this.state = "confirming";
@@ -197,10 +196,10 @@ export abstract class BaseConnection<Config extends TlsTransportConfig = TlsTran
     if (this.accepted) this.#rejections.record(this.remoteAddress, reason);
   }
 
-  #identify(): Identification {
+  #identify(getChain: () => readonly Uint8Array[]): Identification {
     try {
       const { identify, serverName } = this.context.config;
-      const chain = this.getPeerChain();
+      const chain = getChain();
       const reason = findPeerProblem(chain, this.accepted ? null : serverName);
       if (reason !== null) return { accepted: false, reason };
       this.#peerChain = chain;

@@ -7,7 +7,6 @@ import {
   checkArgument,
   checkOptions,
   describeCause,
-  findOptionsError,
   formatAddress,
   type HostPort,
   hasTransportCode,
@@ -84,16 +83,13 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   /** Closes every listener and connection. Called once. */
   protected abstract closeSockets(): Promise<void>;
 
-  connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
-    const invalid = findOptionsError("connect()", options, { signal: aSignal, timeoutMs: aNumber });
-    if (invalid !== null) return Promise.reject(invalid);
+  async connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
+    checkOptions("connect()", options, { signal: aSignal, timeoutMs: aNumber });
     const { signal, timeoutMs = this.context.config.connectTimeoutMs } = options;
-    if (signal?.aborted) return Promise.reject(signal.reason);
+    signal?.throwIfAborted();
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
-      return Promise.reject(
-        new RangeError(`timeoutMs must be greater than 0, but got ${timeoutMs}.`),
-      );
-    if (this.isClosed) return Promise.reject(this.createClosedError());
+      throw new RangeError(`timeoutMs must be greater than 0, but got ${timeoutMs}.`);
+    this.checkOpen();
     const dial: Dial<C> = new Dial(this.context, address, { signal, timeoutMs }, () =>
       this.#dials.delete(dial),
     );

@@ -1,5 +1,5 @@
 import { TransportError } from "@octopii/common";
-import type { ConnectionClose, ConnectionStats, Stream, Timer } from "@octopii/interfaces";
+import type { ConnectionClose, ConnectionStats, Timer } from "@octopii/interfaces";
 import {
   BaseConnection,
   type ConnectionOwner,
@@ -58,7 +58,7 @@ export class TcpConnection
   readonly #socket: TlsSocket;
   readonly #owner: TcpConnectionOwner;
   readonly #table: FramedStreamTable;
-  readonly #streams: FramedStreams<Uint8Array>;
+  protected readonly streams: FramedStreams<Uint8Array>;
   readonly #sender: FrameSender<Uint8Array>;
   readonly #reader: FrameReader;
   readonly #keepAlive: KeepAlive;
@@ -77,17 +77,17 @@ export class TcpConnection
     this.#owner = owner;
     const table = new FramedStreamTable(accepted, config.maxIncomingStreams);
     const sender = new FrameSender(socket, frameFormat, config.maxFrameBytes, (stream, isLast) =>
-      this.#streams.onSent(stream, isLast),
+      this.streams.onSent(stream, isLast),
     );
     this.#table = table;
     this.#sender = sender;
-    this.#streams = new FramedStreams(this, table, sender);
+    this.streams = new FramedStreams(this, table, sender);
     this.#keepAlive = new KeepAlive(owner.context, {
       push: (frame) => this.#push(frame),
       onTimeout: () => this.closeWith(closes.idleTimeout),
       onInterval: () => this.enforceTrust(),
     });
-    this.receiver = new FrameReceiver(this, { table, sender, streams: this.#streams }, config);
+    this.receiver = new FrameReceiver(this, { table, sender, streams: this.streams }, config);
     this.#reader = new FrameReader(this.receiver, this);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
@@ -115,16 +115,8 @@ export class TcpConnection
       bytesSent: this.#sender.bytesSent,
       bytesReceived: this.#bytesReceived,
       roundTripMs: this.#keepAlive.roundTripMs,
-      openStreams: this.#streams.openCount,
+      openStreams: this.streams.openCount,
     };
-  }
-
-  protected createStream(protocol: string, unidirectional: boolean): Stream {
-    return this.#streams.open(protocol, unidirectional);
-  }
-
-  protected getPeerChain(): readonly Uint8Array[] {
-    return this.#socket.peerChain();
   }
 
   closeWith(close: ConnectionClose): void {
@@ -135,7 +127,7 @@ export class TcpConnection
       this.state !== "handshake" || close.code === transportCodes.identityRejected;
     this.state = "closing";
     this.pendingClose = close;
-    this.#streams.closeAll(close.code);
+    this.streams.closeAll(close.code);
     if (canSendClose) {
       this.#sender.push(encodeClose(close.code, close.reason));
       this.#linger();
@@ -161,7 +153,8 @@ export class TcpConnection
   // Socket events
 
   #onSecure(problem: string | null): void {
-    if (this.state !== "handshake" || !this.authenticate(problem)) return;
+    if (this.state !== "handshake" || !this.authenticate(problem, () => this.#socket.peerChain()))
+      return;
     const { config } = this.context;
     this.#push(encodeHello({ ...config, streams: config.maxIncomingStreams }));
   }
@@ -186,7 +179,7 @@ export class TcpConnection
     this.#timer?.cancel();
     if (this.state !== "closed") {
       // Deliver the data that has already arrived, because nothing else will.
-      this.#streams.emitEvents();
+      this.streams.emitEvents();
       const close = this.pendingClose ?? toSocketClose(failure);
       this.#finish(close, this.pendingClose === null ? failure : null);
     }
@@ -218,7 +211,7 @@ export class TcpConnection
   /** Calls the application for pending events, and sends everything that was written so far. */
   readonly #run = (): void => {
     if (this.#runState !== "due") return;
-    const streams = this.#streams;
+    const streams = this.streams;
     try {
       for (let round = 0; round < maxRounds && this.state !== "closed"; round += 1) {
         if (streams.withPendingEvents.length > 0) streams.emitEvents();
@@ -244,10 +237,10 @@ export class TcpConnection
 
   #send(): void {
     this.#hasOutput = false;
-    if (this.state === "open" && this.#table.hasChanged) this.#streams.openWaiting();
+    if (this.state === "open" && this.#table.hasChanged) this.streams.openWaiting();
     // Discard anything that the application has written since the peer closed.
     if (this.state === "closing" && this.pendingClose !== null)
-      this.#streams.closeAll(this.pendingClose.code);
+      this.streams.closeAll(this.pendingClose.code);
     const isFlushed = this.#sender.flush();
     if (this.state !== "closing" || !isFlushed) return;
     const close = this.pendingClose ?? toSocketClose(null);
@@ -263,7 +256,7 @@ export class TcpConnection
   }
 
   scheduleEvents(): void {
-    if (this.state === "closed") this.context.scheduler.nextTurn(() => this.#streams.emitEvents());
+    if (this.state === "closed") this.context.scheduler.nextTurn(() => this.streams.emitEvents());
     else if (this.#runState === "idle") {
       this.#runState = "due";
       queueMicrotask(this.#run);
@@ -331,9 +324,9 @@ export class TcpConnection
 
   #finish(close: ConnectionClose, failure: TlsFailure | null): void {
     this.#keepAlive.stop();
-    this.#streams.closeAll(close.code);
+    this.streams.closeAll(close.code);
     this.state = "closed";
-    this.#streams.emitEvents();
+    this.streams.emitEvents();
     this.#owner.onClosed(this, close, failure);
     this.resolveClosed(close);
   }
