@@ -68,15 +68,11 @@ class QuicTransport
   readonly #opening = new Map<4 | 6, Promise<Endpoint>>();
   /** Unused sockets, and the timers that will close them. */
   readonly #lingering = new Map<Endpoint, Timer>();
-  #engine: Promise<EngineContext> | null = null;
-  /**
-   * The resolved value of {@link #engine}. Endpoints fetch it for each new connection, so they
-   * never use replaced credentials.
-   */
-  #current: EngineContext | null = null;
+  /** Null until the first use. */
+  #engine: QuicEngine | null = null;
+  /** Endpoints fetch it for each new connection, so they never use replaced credentials. */
+  #engineContext: EngineContext | null = null;
   #credentials: TlsCredentials;
-  /** Resolves when all earlier {@link replaceCredentials} calls have settled. Never rejects. */
-  #replacing: Promise<void> = Promise.resolve();
 
   constructor(config: QuicTransportConfig, dependencies: QuicTransportDependencies) {
     super({ network: "UDP", config }, dependencies);
@@ -120,23 +116,10 @@ class QuicTransport
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     this.checkOpen();
     const copy = { ...credentials };
-    validateCredentials(copy, this.context.clock.wallTime());
-    // Calls are serialized so that the last call wins, not the one whose engine loads last.
-    const replaced = this.#replacing.then(() => this.#replace(copy));
-    this.#replacing = replaced.catch(noop);
-    await replaced;
-  }
-
-  async #replace(credentials: TlsCredentials): Promise<void> {
-    if (this.#engine !== null) {
-      // Dials use the old credentials until this resolves. A failure to load those no longer
-      // matters.
-      const engine = await this.#createContext(credentials);
-      this.#current = engine;
-      this.#engine = Promise.resolve(engine);
-    }
-    this.#credentials = credentials;
-    this.adoptCredentials(credentials);
+    if (this.#engine === null) validateCredentials(copy, this.context.clock.wallTime());
+    else this.#engineContext = this.#createContext(this.#engine, copy);
+    this.#credentials = copy;
+    this.adoptCredentials(copy);
   }
 
   protected async closeSockets(): Promise<void> {
@@ -166,32 +149,13 @@ class QuicTransport
     throw new TransportError("OCTOPII_TRANSPORT_LIMIT_EXCEEDED", message);
   }
 
-  protected prepare(): Promise<EngineContext> {
-    if (this.#engine !== null) return this.#engine;
-    const loading: Promise<EngineContext> = this.#createContext(this.#credentials).then(
-      (context) => {
-        // If `replaceCredentials` finished during the load, this context has the old credentials,
-        // and must not overwrite the new one.
-        if (this.#engine === loading) this.#current = context;
-        return context;
-      },
-      (error: unknown) => {
-        // Allow the next call to retry.
-        if (this.#engine === loading) this.#engine = null;
-        throw error;
-      },
-    );
-    this.#engine = loading;
-    return loading;
+  protected async prepare(): Promise<void> {
+    this.#engine ??= await this.#importEngine();
+    // The credentials are read after the load, during which they may have been replaced.
+    this.#engineContext ??= this.#createContext(this.#engine, this.#credentials);
   }
 
-  #currentEngine(): EngineContext {
-    if (this.#current === null) throw new Error("A socket was used before the engine was loaded.");
-    return this.#current;
-  }
-
-  async #createContext(credentials: TlsCredentials): Promise<EngineContext> {
-    const engine = await this.#importEngine();
+  #createContext(engine: QuicEngine, credentials: TlsCredentials): EngineContext {
     const { config } = this.context;
     return this.loadCredentials(credentials, (normalized) =>
       engine.createContext({
@@ -226,7 +190,8 @@ class QuicTransport
   async #open({ host, family }: ResolvedHost, port: number): Promise<Endpoint> {
     const endpointHost: EndpointOwner = {
       context: this.context,
-      getEngine: () => this.#currentEngine(),
+      // A socket is opened only after `prepare`.
+      getEngine: () => this.#engineContext as EngineContext,
       // The endpoint derives its stateless reset tokens (RFC 9000 §10.3) from the key. A restarted
       // process has the same key, so it can reset the connections that the old process left open.
       getPrivateKey: () => this.#credentials.privateKey,

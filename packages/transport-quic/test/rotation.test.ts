@@ -75,17 +75,13 @@ function createFixture() {
 const getCertificate = (own: typeof first): string => own?.credentials.certificate ?? "";
 
 describe("concurrent replaceCredentials calls", () => {
-  it("apply the last call, regardless of which engine loads last", async () => {
+  it("apply the last call, without loading the engine again", async () => {
     const { loads, shown, dial, replace } = createFixture();
     await dial();
     await loads[0]?.succeed();
     const calls = [replace(second), replace(third)];
-    await settled();
-    // Resolve the loads in reverse order.
-    for (const load of loads.slice(1).reverse()) await load.succeed();
-    await settled();
-    for (const load of loads.slice(1)) await load.succeed();
     await Promise.all(calls);
+    expect(loads).toHaveLength(1);
     await dial();
     expect(shown).toEqual([getCertificate(first), getCertificate(third)]);
   });
@@ -103,12 +99,8 @@ describe("concurrent replaceCredentials calls", () => {
         .catch(note("nonsense")),
       replace(third).then(note("third")),
     ];
-    for (let i = 1; i < 4; i++) {
-      await settled();
-      await loads[i]?.succeed();
-    }
     await Promise.all(calls);
-    expect(order).toEqual(["nonsense", "second", "third"]);
+    expect(order).toEqual(["second", "nonsense", "third"]);
     await dial();
     expect(shown).toEqual([getCertificate(first), getCertificate(third)]);
   });
@@ -118,14 +110,22 @@ describe("concurrent replaceCredentials calls", () => {
     await dial();
     const replaced = replace(second);
     await settled();
-    // The first load fails, and a second dial starts another load with the old credentials.
+    // The first load fails, and a second dial starts another.
     await loads[0]?.fail();
     await dial();
     await loads[1]?.succeed();
-    await loads[2]?.succeed();
     await replaced;
     await settled();
     await dial();
     expect(shown.at(-1)).toBe(getCertificate(second));
+  });
+
+  it("apply to the dial whose engine is still loading", async () => {
+    const { loads, shown, dial, replace } = createFixture();
+    await dial();
+    await replace(second);
+    await loads[0]?.succeed();
+    await settled();
+    expect(shown).toEqual([getCertificate(second)]);
   });
 });
