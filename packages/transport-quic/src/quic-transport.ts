@@ -4,7 +4,6 @@ import type {
   ListenOptions,
   ResolvedHost,
   RotatingTransport,
-  Timer,
   TlsCredentials,
   TransportDependencies,
 } from "@octopii/interfaces";
@@ -34,11 +33,6 @@ export interface QuicTransportDependencies extends TransportDependencies {
   readonly loadEngine?: () => Promise<QuicEngine>;
 }
 
-/** Three probe timeouts (RFC 9000 §10.2) at a round-trip time of 300 ms. */
-const lingerMs = 3_000;
-
-const noop = (): void => undefined;
-
 /**
  * Creates a transport over QUIC with mutual TLS 1.3. No socket is opened and no native code is
  * loaded until `listen()` or `connect()` is called.
@@ -66,8 +60,6 @@ class QuicTransport
   readonly #links = new LocalLinks(this.context.clock);
   /** Dial-only sockets that are being opened, by IP family. Concurrent dials share one. */
   readonly #opening = new Map<4 | 6, Promise<Endpoint>>();
-  /** Unused sockets, and the timers that will close them. */
-  readonly #lingering = new Map<Endpoint, Timer>();
   /** Null until the first use. */
   #engine: QuicEngine | null = null;
   /** Endpoints fetch it for each new connection, so they never use replaced credentials. */
@@ -123,8 +115,6 @@ class QuicTransport
   }
 
   protected async closeSockets(): Promise<void> {
-    for (const timer of this.#lingering.values()) timer.cancel();
-    this.#lingering.clear();
     await Promise.allSettled(this.openings);
     await Promise.all(Array.from(this.#endpoints, (endpoint) => endpoint.close()));
     this.#endpoints.clear();
@@ -139,7 +129,7 @@ class QuicTransport
     do {
       if (dial.isSettled) return;
       endpoint = await this.#getEndpoint(remote);
-      if (dial.isSettled && endpoint.isUnused) this.#linger(endpoint);
+      if (dial.isSettled) endpoint.lingerIfUnused();
       // The endpoint's linger timer may have closed it in the meantime.
     } while (!this.#endpoints.has(endpoint));
     if (dial.isSettled) return;
@@ -196,7 +186,7 @@ class QuicTransport
       // process has the same key, so it can reset the connections that the old process left open.
       getPrivateKey: () => this.#credentials.privateKey,
       getLinkPayloadBytes: (remoteHost) => this.#links.getPayloadBytes(remoteHost),
-      onUnused: (unused) => this.#linger(unused),
+      onUnused: (unused) => void this.#drop(unused).catch(() => undefined),
     };
     const endpoint = new Endpoint(endpointHost, family);
     try {
@@ -212,25 +202,8 @@ class QuicTransport
     return endpoint;
   }
 
-  /**
-   * An open socket keeps the process alive, so an unused one must close. This closes it after a
-   * delay, during which it can retransmit a lost CONNECTION_CLOSE or serve the next dial. The delay
-   * restarts each time the socket becomes unused.
-   */
-  #linger(endpoint: Endpoint): void {
-    if (this.isClosed) return;
-    this.#lingering.get(endpoint)?.cancel();
-    const timer = this.context.scheduler.setTimer(lingerMs, () => {
-      this.#lingering.delete(endpoint);
-      if (endpoint.isUnused) this.#drop(endpoint).catch(noop);
-    });
-    this.#lingering.set(endpoint, timer);
-  }
-
   #drop(endpoint: Endpoint): Promise<void> {
     this.#endpoints.delete(endpoint);
-    this.#lingering.get(endpoint)?.cancel();
-    this.#lingering.delete(endpoint);
     return endpoint.close();
   }
 }
