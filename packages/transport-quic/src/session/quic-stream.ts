@@ -4,7 +4,7 @@ import { abortMark, encodePreamble, endMark } from "../wire/preamble.js";
 /** The operations that a QUIC stream calls on its connection. */
 export interface QuicStreamOwner extends StreamOwner {
   /** Queues a reset or stop message for the control stream. */
-  queueAbort(stream: QuicStream, direction: "send" | "receive", code: number): void;
+  queueAbort(stream: QuicStream, type: "reset" | "stop", code: number): void;
   /**
    * Reads from the engine, or returns null if no data is available. Reports the end of the stream
    * through the stream's `receive…` methods.
@@ -103,13 +103,13 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
 
   abortSend(code: number): void {
     if (this.sendState === "closed") return;
-    this.owner.queueAbort(this, "send", code);
+    this.owner.queueAbort(this, "reset", code);
     this.#sendAbortMark({ by: "local", code });
   }
 
   abortReceive(code: number): void {
     if (this.isReceiveClosed) return;
-    this.owner.queueAbort(this, "receive", code);
+    this.owner.queueAbort(this, "stop", code);
     this.closeReceive({ by: "local", code });
   }
 

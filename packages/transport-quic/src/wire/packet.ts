@@ -1,3 +1,4 @@
+import { readU32 } from "@octopii/common";
 import { Reader } from "./bytes.js";
 
 /**
@@ -45,17 +46,11 @@ export function isLongHeader(datagram: Uint8Array): boolean {
 }
 
 /**
- * Returns the routing key of a connection ID: its first 30 bits. Local IDs are random and their
- * keys are checked for uniqueness. A stray packet that shares a key fails decryption.
+ * Returns the routing key of a connection ID: 30 bits of its first four bytes. Local IDs are random
+ * and their keys are checked for uniqueness. A stray packet that shares a key fails decryption.
  */
 export function connectionKey(bytes: Uint8Array, offset: number): number {
-  const [a = 0, b = 0, c = 0, d = 0] = [
-    bytes[offset],
-    bytes[offset + 1],
-    bytes[offset + 2],
-    bytes[offset + 3],
-  ];
-  return ((a << 22) | (b << 14) | (c << 6) | (d >>> 2)) & 0x3fffffff;
+  return readU32(bytes, offset) >>> 2;
 }
 
 /**

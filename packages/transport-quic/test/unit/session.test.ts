@@ -212,7 +212,7 @@ describe("the control stream", () => {
     for (let i = 0; i < streams; i += 1) {
       const stream = own[i % own.length] as QuicStream;
       stream.id = i * 4;
-      sender.queueAbort(stream, "send", transportCodes.streamRejected);
+      sender.queueAbort(stream, "reset", transportCodes.streamRejected);
       if (i % own.length === 0) sender.flush();
     }
     sender.flush();
