@@ -1,7 +1,12 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frames/frame-decoder.js";
-import { encodePrefix, getPrefixSize, PlainFrame } from "../src/frames/frame-encoder.js";
+import {
+  createFrame,
+  encodePrefix,
+  getPrefixSize,
+  type OutgoingFrame,
+} from "../src/frames/frame-encoder.js";
 import { frameTypes, rpcStreamCodes } from "../src/frames/frame-format.js";
 import { decodeMetadata, encodeMetadata } from "../src/frames/metadata.js";
 import { decodeRequestBody } from "../src/frames/request-body.js";
@@ -31,7 +36,7 @@ class Recorder implements FrameSink {
   }
 }
 
-function encode(frame: PlainFrame): Uint8Array {
+function encode(frame: OutgoingFrame): Uint8Array {
   const bytes = new Uint8Array(getPrefixSize(frame) + frame.payload.length);
   bytes.set(frame.payload, encodePrefix(frame, bytes, 0, 0));
   return bytes;
@@ -67,7 +72,7 @@ describe("frames", () => {
     await fc.assert(
       fc.property(frames, fc.array(fc.nat(400), { maxLength: 12 }), (list, rawCuts) => {
         const stream = new Uint8Array(
-          Buffer.concat(list.map((fields) => encode(new PlainFrame(fields)))),
+          Buffer.concat(list.map((fields) => encode(createFrame(fields)))),
         );
         const cuts = rawCuts.filter((cut) => cut <= stream.length).sort((a, b) => a - b);
         const recorder = new Recorder();
@@ -87,8 +92,8 @@ describe("frames", () => {
 
   it("decodes byte by byte and for every pair of split points", () => {
     const list = [
-      new PlainFrame({ frameType: 3, callId: 7, payload: new Uint8Array([1, 2, 3]) }),
-      new PlainFrame({ frameType: 5, callId: 9 }),
+      createFrame({ frameType: 3, callId: 7, payload: new Uint8Array([1, 2, 3]) }),
+      createFrame({ frameType: 5, callId: 9 }),
     ];
     const stream = new Uint8Array(Buffer.concat(list.map(encode)));
     const whole = new Recorder();
@@ -164,13 +169,13 @@ describe("frames", () => {
   });
 
   it("keeps the wire format stable", () => {
-    const request = new PlainFrame({
+    const request = createFrame({
       frameType: frameTypes.oneWay,
       methodBytes: new Uint8Array([0x61, 0x62]),
       payload: new Uint8Array([9]),
     });
     expect([...encode(request)]).toEqual([11, 0, 0, 0, 0x12, 0, 2, 0, 0, 0, 0, 0, 0x61, 0x62, 9]);
-    const error = new PlainFrame({
+    const error = createFrame({
       frameType: frameTypes.error,
       flags: 2,
       extra: 14,

@@ -1,6 +1,6 @@
 import { describeCause, type Messages, toAbortError } from "@octopii/common";
 import { isRpcError, RpcError } from "../errors.js";
-import { PlainFrame } from "../frames/frame-encoder.js";
+import { createFrame } from "../frames/frame-encoder.js";
 import { frameTypes, headerBytes } from "../frames/frame-format.js";
 import type { StreamMethod } from "../method.js";
 import type { RpcStatus } from "../status.js";
@@ -76,7 +76,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     duplex.sender.run(requests).then(
       () => {
         if (stream.isPending(call))
-          stream.frames.send(new PlainFrame({ frameType: frameTypes.end, callId: call.callId }));
+          stream.frames.send(createFrame({ frameType: frameTypes.end, callId: call.callId }));
       },
       (cause: unknown) =>
         cancel(

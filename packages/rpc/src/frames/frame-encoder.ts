@@ -74,34 +74,26 @@ export function encodePrefix(
   return offset + size;
 }
 
-/** A frame without a call object, such as CANCEL, ONE_WAY or the ERROR for a rejected request. */
-export class PlainFrame implements OutgoingFrame {
-  readonly frameType: number;
-  readonly flags: number;
-  readonly extra: number;
-  readonly callId: number;
-  readonly deadline = 0;
-  readonly methodBytes: Uint8Array;
-  readonly metadataBytes: Uint8Array;
-  readonly payload: Uint8Array;
-  frameState: FrameState = "idle";
-
-  constructor(fields: PlainFrameFields) {
-    this.frameType = fields.frameType;
-    this.flags = fields.flags ?? 0;
-    this.extra = fields.extra ?? 0;
-    this.callId = fields.callId ?? 0;
-    this.methodBytes = fields.methodBytes ?? noBytes;
-    this.metadataBytes = fields.metadataBytes ?? noBytes;
-    this.payload = fields.payload ?? noBytes;
-  }
+/** Creates a frame without a call object, such as CANCEL, ONE_WAY or the ERROR of a rejection. */
+export function createFrame(fields: FrameFields): OutgoingFrame {
+  return {
+    frameType: fields.frameType,
+    flags: fields.flags ?? 0,
+    extra: fields.extra ?? 0,
+    callId: fields.callId ?? 0,
+    deadline: 0,
+    methodBytes: fields.methodBytes ?? noBytes,
+    metadataBytes: fields.metadataBytes ?? noBytes,
+    payload: fields.payload ?? noBytes,
+    frameState: "idle",
+  };
 }
 
-/** The fields of a {@link PlainFrame}. Numbers default to 0, and bytes to empty. */
-export type PlainFrameFields = Pick<OutgoingFrame, "frameType"> &
+/** The argument of {@link createFrame}. Numbers default to 0, and bytes to empty. */
+export type FrameFields = Pick<OutgoingFrame, "frameType"> &
   Partial<Omit<OutgoingFrame, "deadline" | "frameState" | "onWritten">>;
 
 /** Creates the CREDIT frame of a streaming call. */
-export function createCreditFrame(callId: number, bytes: number): PlainFrame {
-  return new PlainFrame({ frameType: frameTypes.credit, callId, payload: encodeCredit(bytes) });
+export function createCreditFrame(callId: number, bytes: number): OutgoingFrame {
+  return createFrame({ frameType: frameTypes.credit, callId, payload: encodeCredit(bytes) });
 }

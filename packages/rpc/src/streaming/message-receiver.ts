@@ -1,12 +1,12 @@
 import { readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
-import { createCreditFrame, type PlainFrame } from "../frames/frame-encoder.js";
+import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.js";
 
 /** Connects a {@link MessageReceiver} to its call. */
 export interface ReceiverLink {
   readonly callId: number;
-  readonly frames: { send(frame: PlainFrame): void };
+  readonly frames: { send(frame: OutgoingFrame): void };
   /** Only a server counts unread messages against a memory budget. */
   readonly server?: {
     /** Reports a change of the buffered bytes. */

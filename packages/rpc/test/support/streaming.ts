@@ -1,8 +1,8 @@
 import {
+  createFrame,
   encodePrefix,
+  type FrameFields,
   getPrefixSize,
-  PlainFrame,
-  type PlainFrameFields,
 } from "../../src/frames/frame-encoder.js";
 import { bytesCodec, defineStream, type StreamMethod, textCodec } from "../../src/index.js";
 
@@ -59,8 +59,8 @@ export function createSource<T>(message: T, count: number = Number.POSITIVE_INFI
   return source;
 }
 
-export function encodeFrame(fields: PlainFrameFields, remainingMs = 0): Uint8Array {
-  const frame = new PlainFrame(fields);
+export function encodeFrame(fields: FrameFields, remainingMs = 0): Uint8Array {
+  const frame = createFrame(fields);
   const bytes = new Uint8Array(getPrefixSize(frame) + frame.payload.length);
   bytes.set(frame.payload, encodePrefix(frame, bytes, 0, -remainingMs));
   return bytes;
