@@ -20,7 +20,6 @@ import {
   getCloseDeadline,
   type RpcClient,
 } from "./connection/client.js";
-import type { Endpoint } from "./connection/endpoint.js";
 import { rejectStream } from "./connection/frame-stream.js";
 import { RpcServer } from "./connection/server.js";
 import { rpcStreamCodes } from "./frames/frame-format.js";
@@ -102,81 +101,56 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
     priorityMethods = [],
   } = dependencies;
   const config = resolveRpcOptions(options);
+  const counters = createCounters();
   const deadlines = new DeadlineQueue(clock, scheduler);
-  return new RpcEndpoint(
-    {
-      config,
-      clock,
-      scheduler,
-      logger,
-      counters: createCounters(),
-      deadlines,
-      priorityMethods,
-    },
-    router,
-  );
-}
-
-class RpcEndpoint implements Rpc {
-  readonly router: RpcRouter;
-  readonly #endpoint: Endpoint;
-  readonly #server: RpcServer;
-  readonly #clients = new Set<ConnectionClient>();
-  #closed: Promise<void> | null = null;
-
-  constructor(endpoint: Endpoint, router: RpcRouter) {
-    this.#endpoint = endpoint;
-    this.router = router;
-    setCodecLimits(router, endpoint.config);
-    this.#server = new RpcServer(endpoint, router);
-  }
-
-  acceptStream(stream: Stream, connection: Connection): boolean {
-    checkArgument("acceptStream()", "stream", stream, aStream);
-    checkArgument("acceptStream()", "connection", connection, aConnection);
-    return this.#server.accept(stream, connection);
-  }
-
-  serve(connection: Connection): void {
-    checkArgument("serve()", "connection", connection, aConnection);
-    connection.onStream = (stream) => {
-      if (!this.#server.accept(stream, connection)) rejectStream(stream, rpcStreamCodes.closed);
-    };
-  }
-
-  client(connection: Connection): RpcClient {
-    checkArgument("client()", "connection", connection, aConnection);
-    const client = new ConnectionClient(this.#endpoint, connection, () => {
-      this.#clients.delete(client);
-    });
-    this.#clients.add(client);
-    setCodecLimits(client, this.#endpoint.config);
-    // After close(), return a closed client instead of throwing, so that its calls reject normally.
-    if (this.#closed !== null) void client.closeBy(this.#endpoint.clock.now());
-    return client;
-  }
-
-  stats(): RpcStats {
-    return { ...this.#endpoint.counters };
-  }
-
-  async close(options: RpcCloseOptions = {}): Promise<void> {
-    checkOptions("close()", options, { ...closeRules, waitForPeers: boolean });
-    this.#closed ??= this.#close(
-      getCloseDeadline(this.#endpoint, options),
-      options.waitForPeers ?? false,
-    );
-    await this.#closed;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
+  setCodecLimits(router, config);
+  const endpoint = { config, clock, scheduler, logger, counters, deadlines, priorityMethods };
+  const server = new RpcServer(endpoint, router);
+  const clients = new Set<ConnectionClient>();
+  let closed: Promise<void> | null = null;
 
   /** Closes the clients last, because running handlers may still use them. */
-  async #close(deadline: number, waitForPeers: boolean): Promise<void> {
-    await this.#server.close(deadline, waitForPeers);
-    await Promise.all([...this.#clients].map((client) => client.closeBy(deadline)));
-    this.#endpoint.deadlines.release();
-  }
+  const closeBy = async (deadline: number, waitForPeers: boolean): Promise<void> => {
+    await server.close(deadline, waitForPeers);
+    await Promise.all([...clients].map((client) => client.closeBy(deadline)));
+    deadlines.release();
+  };
+
+  return {
+    router,
+    acceptStream(stream, connection) {
+      checkArgument("acceptStream()", "stream", stream, aStream);
+      checkArgument("acceptStream()", "connection", connection, aConnection);
+      return server.accept(stream, connection);
+    },
+    serve(connection) {
+      checkArgument("serve()", "connection", connection, aConnection);
+      connection.onStream = (stream) => {
+        if (!server.accept(stream, connection)) rejectStream(stream, rpcStreamCodes.closed);
+      };
+    },
+    client(connection) {
+      checkArgument("client()", "connection", connection, aConnection);
+      const client: ConnectionClient = new ConnectionClient(endpoint, connection, () =>
+        clients.delete(client),
+      );
+      clients.add(client);
+      setCodecLimits(client, config);
+      // A late client is closed instead of refused, so that its calls reject normally.
+      if (closed !== null) void client.closeBy(clock.now());
+      return client;
+    },
+    stats: () => ({ ...counters }),
+    async close(closeOptions = {}) {
+      checkOptions("close()", closeOptions, { ...closeRules, waitForPeers: boolean });
+      closed ??= closeBy(
+        getCloseDeadline(endpoint, closeOptions),
+        closeOptions.waitForPeers ?? false,
+      );
+      await closed;
+    },
+    [Symbol.asyncDispose]() {
+      return this.close();
+    },
+  };
 }

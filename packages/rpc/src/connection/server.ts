@@ -61,7 +61,12 @@ export class RpcServer implements ServerStreamOwner {
   /** Takes over a stream if it uses the RPC protocol, and returns whether it does. */
   accept(stream: Stream, connection: Connection): boolean {
     if (stream.protocol !== rpcProtocol) return false;
-    const load = this.#getLoad(connection);
+    const load = this.#loads.getOrInsert(connection, {
+      calls: 0,
+      bytes: 0,
+      memoryBytes: 0,
+      streams: 0,
+    });
     if (this.closing && !this.#isAwaitingPeers) rejectStream(stream, rpcStreamCodes.closed);
     else if (load.streams >= maxInboundStreams) {
       this.endpoint.logger.warn(
@@ -130,14 +135,5 @@ export class RpcServer implements ServerStreamOwner {
       },
     );
     return this.#drain.finished;
-  }
-
-  #getLoad(connection: Connection): ConnectionLoad {
-    let load = this.#loads.get(connection);
-    if (load === undefined) {
-      load = { calls: 0, bytes: 0, memoryBytes: 0, streams: 0 };
-      this.#loads.set(connection, load);
-    }
-    return load;
   }
 }
