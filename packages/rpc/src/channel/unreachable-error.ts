@@ -26,13 +26,11 @@ export function unreachableError(
     const rejection = getIdentityRejection(failure);
     return rejection === null ? [] : [{ address, ...rejection }];
   });
-  const isSlow = ({ failure }: UnreachableServer): boolean =>
-    failure === undefined || (wasAccepted && getIdentityRejection(failure) === null);
-  if (rejections.length > 0 && !servers.some(isSlow))
-    return identityRejectedError(servers, rejections);
+  const unreachable = servers.filter(({ failure }) => getIdentityRejection(failure) === null);
+  const mayBeSlow = unreachable.some(({ failure }) => failure === undefined || wasAccepted);
+  if (rejections.length > 0 && !mayBeSlow) return identityRejectedError(unreachable, rejections);
   // Name a server without an identity problem, since a retry may succeed there.
-  const candidate =
-    servers.find(({ failure }) => getIdentityRejection(failure) === null) ?? servers[0];
+  const candidate = unreachable[0] ?? servers[0];
   const others = servers.length > 1 ? " or any other server" : "";
   const failures = servers.flatMap(({ failure }) => failure ?? []);
   const causes = new Set([candidate?.failure, ...failures].map(describeFailure));
@@ -44,7 +42,7 @@ export function unreachableError(
 }
 
 function identityRejectedError(
-  servers: readonly UnreachableServer[],
+  unreachable: readonly UnreachableServer[],
   rejections: readonly RejectingServer[],
 ): RpcError {
   const clauses = new Set<string>();
@@ -57,10 +55,8 @@ function identityRejectedError(
         : `the identity of this client was rejected by ${list}: ${reason}`,
     );
   }
-  const unreachable = servers
-    .filter(({ failure }) => getIdentityRejection(failure) === null)
-    .map(({ address }) => address);
-  if (unreachable.length > 0) clauses.add(`${unreachable.join(", ")} cannot be reached`);
+  if (unreachable.length > 0)
+    clauses.add(`${unreachable.map(({ address }) => address).join(", ")} cannot be reached`);
   clauses.add(
     "check that the client's certificate, authorities and cluster name match the server's and are still valid",
   );

@@ -1,6 +1,6 @@
 import { isRpcError, RpcError } from "../errors.js";
 import { frameFlags } from "../frames/frame-format.js";
-import { maxMetadataBytes } from "../frames/metadata.js";
+import { largeMetadataMessage, maxMetadataBytes } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
 import type { RpcConfig } from "../options.js";
 import type { RpcStatus } from "../status.js";
@@ -61,10 +61,7 @@ export function findRejection(
     return createLimitRejection("maxHandlers", config.maxHandlers);
   if (!isSmall && !stream.hasMemory()) return createMemoryRejection(config);
   if (body.metadataBytes <= maxMetadataBytes) return null;
-  return {
-    status: "RESOURCE_EXHAUSTED",
-    message: `The metadata is too large (the limit is ${maxMetadataBytes} bytes). Send large values in the request.`,
-  };
+  return { status: "RESOURCE_EXHAUSTED", message: largeMetadataMessage };
 }
 
 export function createMemoryRejection(config: RpcConfig): Rejection {
