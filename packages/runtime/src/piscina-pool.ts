@@ -12,13 +12,6 @@ interface WorkerCall {
   readonly signal: AbortSignal;
 }
 
-/** A pool of worker threads. */
-export interface WorkerPool {
-  run(call: WorkerCall): Promise<unknown>;
-  /** Terminates all threads and resolves when they have exited. */
-  close(): Promise<void>;
-}
-
 /** A thrown value. For an Error, the other properties carry what structured cloning drops. */
 interface Thrown {
   readonly value: unknown;
@@ -39,7 +32,7 @@ type CallOutcome = { readonly value: unknown } | { readonly thrown: Thrown };
 export async function createPiscinaPool(
   workers: number,
   onFailure: (error: unknown) => void,
-): Promise<WorkerPool> {
+): Promise<PiscinaPool> {
   // Next.js fails on a missing package unless its import is marked for webpack to ignore.
   const { Piscina } = await import(/* webpackIgnore: true */ "piscina").catch((cause: unknown) => {
     const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Add piscina to the dependencies of your project.`;
@@ -59,38 +52,21 @@ export async function createPiscinaPool(
     idleTimeout: Number.POSITIVE_INFINITY,
   });
   pool.on("error", onFailure);
-  return { run: (call) => runOn(pool, call), close: () => pool.destroy() };
+  return pool;
 }
 
-async function runOn(pool: PiscinaPool, call: WorkerCall): Promise<unknown> {
-  const outcome = await callWorker(pool, call);
-  if ("thrown" in outcome) throw deserializeError(outcome.thrown);
-  return outcome.value;
-}
-
-function deserializeError({ value, fields, cause, errors }: Thrown): unknown {
-  if (fields === undefined) return value;
-  const { message, stack } = value as Required<Error>;
-  // Cloning would turn an `AggregateError` into a plain `Error`, so it is rebuilt here.
-  const error =
-    errors === undefined
-      ? (value as Error)
-      : Object.assign(new AggregateError(errors.map(deserializeError), message), { stack });
-  Object.assign(error, fields);
-  if (cause !== undefined) error.cause = deserializeError(cause);
-  return error;
-}
-
-async function callWorker(
+/** Returns the function's result, or throws a copy of its error. */
+export async function runOnPool(
   pool: PiscinaPool,
   { module, name, input, transfer, signal }: WorkerCall,
-): Promise<CallOutcome> {
+): Promise<unknown> {
   // Piscina rejects both when a thread exits and when its result cannot be cloned, and its errors
   // have no code. The thread sets this flag just before it sends the outcome, so a rejection with
   // the flag set is a failure to clone.
   const hasReturned = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  let outcome: CallOutcome;
   try {
-    return await pool.run(
+    outcome = await pool.run(
       { module, name, input, hasReturned },
       { signal, transferList: [...transfer] as never },
     );
@@ -110,4 +86,19 @@ async function callWorker(
       cause: error,
     });
   }
+  if ("thrown" in outcome) throw deserializeError(outcome.thrown);
+  return outcome.value;
+}
+
+function deserializeError({ value, fields, cause, errors }: Thrown): unknown {
+  if (fields === undefined) return value;
+  const { message, stack } = value as Required<Error>;
+  // Cloning would turn an `AggregateError` into a plain `Error`, so it is rebuilt here.
+  const error =
+    errors === undefined
+      ? (value as Error)
+      : Object.assign(new AggregateError(errors.map(deserializeError), message), { stack });
+  Object.assign(error, fields);
+  if (cause !== undefined) error.cause = deserializeError(cause);
+  return error;
 }

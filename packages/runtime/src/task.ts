@@ -81,13 +81,8 @@ export class FunctionTask<Value> implements Task<Value> {
   readonly #abort = new AbortController();
   #stopListening: () => void = () => undefined;
   #status: TaskStatus = "running";
-  /** Takes `never`, so that a group can hold tasks of any value type. */
-  #resolve: (value: never) => void = () => undefined;
-  #reject: (error: unknown) => void = () => undefined;
-  readonly #settled = new Promise<Value>((resolve, reject) => {
-    this.#resolve = resolve;
-    this.#reject = reject;
-  });
+  /** Not typed by `Value`, so that a group can hold tasks of any value type. */
+  readonly #result = Promise.withResolvers<unknown>();
 
   constructor(name: string, policy: ErrorPolicy, onClose: "join" | "cancel", owner: TaskOwner) {
     this.name = name;
@@ -95,7 +90,7 @@ export class FunctionTask<Value> implements Task<Value> {
     this.onClose = onClose;
     this.#owner = owner;
     // The error policy reports failures. An unjoined task must not cause an unhandled rejection.
-    this.#settled.catch(() => undefined);
+    this.#result.promise.catch(() => undefined);
   }
 
   get status(): TaskStatus {
@@ -129,7 +124,8 @@ export class FunctionTask<Value> implements Task<Value> {
 
   join(options: { readonly signal?: AbortSignal } = {}): Promise<Value> {
     const { signal } = options;
-    return signal === undefined ? this.#settled : orAborted(this.#settled, signal);
+    const result = this.#result.promise as Promise<Value>;
+    return signal === undefined ? result : orAborted(result, signal);
   }
 
   cancel(reason?: unknown): void {
@@ -140,13 +136,15 @@ export class FunctionTask<Value> implements Task<Value> {
   abandon(): void {
     const message = `Task "${this.name}" did not stop before the close deadline and may still be running. Make it observe its signal.`;
     this.#end("abandoned");
-    this.#reject(new RuntimeError("OCTOPII_RUNTIME_CLOSED", message, { outcome: "unknown" }));
+    this.#result.reject(
+      new RuntimeError("OCTOPII_RUNTIME_CLOSED", message, { outcome: "unknown" }),
+    );
   }
 
   #succeeded(value: Value): void {
     if (this.#status !== "running") return;
     this.#end("succeeded");
-    this.#resolve(value as never);
+    this.#result.resolve(value);
     this.#owner.settled(this);
   }
 
@@ -155,7 +153,7 @@ export class FunctionTask<Value> implements Task<Value> {
     const { aborted, reason } = this.#abort.signal;
     this.#end(aborted ? "cancelled" : "failed");
     // Prefer the function's own error to the abort reason as the cause.
-    this.#reject(aborted ? this.#cancelled("unknown", error ?? reason) : error);
+    this.#result.reject(aborted ? this.#cancelled("unknown", error ?? reason) : error);
     if (!aborted || !isCausedByAbort(error ?? reason, reason)) this.#owner.failed(this, error);
     else if (isTimeout(reason)) this.#owner.timedOut(this);
     this.#owner.settled(this);
@@ -163,7 +161,7 @@ export class FunctionTask<Value> implements Task<Value> {
 
   #cancelBeforeStart(reason: unknown): void {
     this.#end("cancelled");
-    this.#reject(this.#cancelled("failed", reason));
+    this.#result.reject(this.#cancelled("failed", reason));
     if (isTimeout(reason)) this.#owner.timedOut(this);
     this.#owner.settled(this);
   }
