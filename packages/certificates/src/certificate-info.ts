@@ -73,13 +73,20 @@ function parseCommonName(subject: string | undefined): string | null {
   return isName(name) ? name : null;
 }
 
-function describe(certificate: X509Certificate): CertificateInfo {
-  const uris = parseAlternativeNames(certificate.subjectAltName, "URI:");
-  const named = findSubject(certificate.subjectAltName);
+/**
+ * Parses the first certificate in `certificate`. Does not verify its signature or validity period.
+ *
+ * @param certificate - PEM text or DER bytes.
+ * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if it cannot be parsed.
+ */
+export function readCertificate(certificate: string | Uint8Array): CertificateInfo {
+  const parsed = parseCertificate(certificate);
+  const uris = parseAlternativeNames(parsed.subjectAltName, "URI:");
+  const named = findSubject(parsed.subjectAltName);
   // The URI and the basic constraints must agree on whether this is an authority.
-  const subject = named !== null && (named.kind === "authority") === certificate.ca ? named : null;
+  const subject = named !== null && (named.kind === "authority") === parsed.ca ? named : null;
   // Despite its name, `keyUsage` in Node.js lists the extended key usages.
-  const usages = (certificate.keyUsage as string[] | undefined) ?? [];
+  const usages = (parsed.keyUsage as string[] | undefined) ?? [];
   return {
     kind: subject?.kind ?? "other",
     cluster: subject?.cluster ?? null,
@@ -88,31 +95,21 @@ function describe(certificate: X509Certificate): CertificateInfo {
       subject?.kind === "client"
         ? subject.name
         : subject?.kind === "node"
-          ? (parseCommonName(certificate.subject) ?? `node-${subject.nodeId}`)
+          ? (parseCommonName(parsed.subject) ?? `node-${subject.nodeId}`)
           : null,
     role: subject?.kind === "client" ? subject.role : null,
-    serialNumber: certificate.serialNumber,
+    serialNumber: parsed.serialNumber,
     // An empty subject is undefined.
-    subject: (certificate.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",
-    issuer: certificate.issuer.replaceAll("\n", ", "),
-    notBeforeMs: parseValidity(certificate.validFrom),
-    notAfterMs: parseValidity(certificate.validTo),
-    fingerprint: certificate.fingerprint256,
-    dnsNames: parseAlternativeNames(certificate.subjectAltName, "DNS:"),
+    subject: (parsed.subject as string | undefined)?.replaceAll("\n", ", ") ?? "",
+    issuer: parsed.issuer.replaceAll("\n", ", "),
+    notBeforeMs: parseValidity(parsed.validFrom),
+    notAfterMs: parseValidity(parsed.validTo),
+    fingerprint: parsed.fingerprint256,
+    dnsNames: parseAlternativeNames(parsed.subjectAltName, "DNS:"),
     uris,
     serverUse: usages.includes(serverAuthOid),
     clientUse: usages.includes(clientAuthOid),
   };
-}
-
-/**
- * Parses the first certificate in `certificate`. Does not verify its signature or validity period.
- *
- * @param certificate - PEM text or DER bytes.
- * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if it cannot be parsed.
- */
-export function readCertificate(certificate: string | Uint8Array): CertificateInfo {
-  return describe(parseCertificate(certificate));
 }
 
 /** @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE`. */
