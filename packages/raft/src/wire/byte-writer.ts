@@ -21,15 +21,13 @@ export class ByteWriter {
   #buffer: Uint8Array;
   #view: DataView;
   #position = 0;
-  readonly #isRecord: boolean;
   readonly #chunks: Uint8Array[] = [];
 
   /**
-   * @param buffer - receives a record of known size, including its large data. Writers share the
-   *   default buffer, so finish a writer that uses it before creating the next.
+   * @param buffer - the initial buffer, until the first large data. Writers share the default one,
+   *   so finish a writer that uses it before creating the next.
    */
   constructor(buffer: Uint8Array = scratch) {
-    this.#isRecord = buffer !== scratch;
     this.#buffer = buffer;
     this.#view = buffer === scratch ? scratchView : toDataView(buffer);
   }
@@ -61,7 +59,7 @@ export class ByteWriter {
   }
 
   bytes(data: Uint8Array): void {
-    if (data.length >= minChunkBytes && !this.#isRecord) {
+    if (data.length >= minChunkBytes) {
       this.#endChunk();
       this.#chunks.push(data);
       return;
