@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { closeAll } from "@octopii/common";
 
 /** One conformance test. */
 export interface ConformanceCase {
@@ -83,15 +84,8 @@ export function createCases<Subject extends UnderTest<BaseFixture>>(
       name: `${name}: ${title}`,
       async run() {
         const subject = createSubject();
-        try {
-          await subject.reset();
-          await body(subject);
-        } catch (error) {
-          // A cleanup error must not hide the case's own failure.
-          await subject.dispose().catch(() => undefined);
-          throw error;
-        }
-        await subject.dispose();
+        // A cleanup error must not hide the case's own failure.
+        await closeAll([() => subject.reset().then(() => body(subject)), () => subject.dispose()]);
       },
     }));
 }

@@ -28,9 +28,7 @@ export const appendCases: CaseTable<LogUnderTest> = {
       append(sampleEntries(13, 40, 3), sampleHardState(3, 1, 12)),
     ];
     await subject.perform(operations);
-    await subject.expect(operations);
-    await subject.crash();
-    await subject.expect(operations);
+    await subject.expectDurable(operations);
   },
 
   async "keeps each acknowledged write when crashing after every append"(
@@ -101,9 +99,7 @@ export const appendCases: CaseTable<LogUnderTest> = {
     ];
     for (const [at, operation] of operations.entries()) {
       await subject.perform([operation]);
-      await subject.expect(operations.slice(0, at + 1));
-      await subject.crash();
-      await subject.expect(operations.slice(0, at + 1));
+      await subject.expectDurable(operations.slice(0, at + 1));
     }
   },
 

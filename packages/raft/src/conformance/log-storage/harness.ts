@@ -81,6 +81,13 @@ export class LogUnderTest extends UnderTest<LogStorageFixture> {
     }
   }
 
+  /** Asserts that the log is the result of `operations`, both before and after a crash. */
+  async expectDurable(operations: readonly StorageOperation[]): Promise<void> {
+    await this.expect(operations);
+    await this.crash();
+    await this.expect(operations);
+  }
+
   /**
    * Starts all operations at once.
    * @returns the live set of acknowledged operations, their resolution order, and a promise for all

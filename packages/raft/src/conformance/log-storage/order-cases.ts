@@ -35,9 +35,7 @@ export const orderCases: CaseTable<LogUnderTest> = {
         [...operations.keys()],
         "calls must resolve in the order in which they were made",
       );
-      await subject.expect(operations);
-      await subject.crash();
-      await subject.expect(operations);
+      await subject.expectDurable(operations);
     }
   },
 
