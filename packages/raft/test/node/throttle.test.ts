@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Throttle } from "../../src/node/snapshots/snapshot-context.js";
+import { throttle } from "../../src/node/snapshots/snapshot-context.js";
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> {
   yield chunk;
@@ -13,12 +13,12 @@ async function collectPieces(
   ms: number,
 ): Promise<{ at: number; bytes: number }[]> {
   const time = createManualTime();
-  const throttle = new Throttle(time.clock, time.scheduler, bytesPerSecond);
+  const { signal } = new AbortController();
   const seen: { at: number; bytes: number }[] = [];
   const source = once(Uint8Array.from({ length: chunkBytes }, (_, i) => i));
   const reading = (async () => {
     let expected = 0;
-    for await (const piece of throttle.limit(source, new AbortController().signal)) {
+    for await (const piece of throttle(source, bytesPerSecond, time, signal)) {
       for (const byte of piece) expect(byte).toBe(expected++ % 256);
       seen.push({ at: time.clock.now(), bytes: piece.length });
     }
@@ -31,7 +31,7 @@ async function collectPieces(
   return seen;
 }
 
-describe("Throttle", () => {
+describe("throttle", () => {
   // Otherwise a chunk that takes longer than the stall timeout would be aborted and resent
   // indefinitely.
   it("emits pieces steadily, however large the chunk and low the rate", async () => {

@@ -37,11 +37,12 @@ function source(): Source {
 }
 
 const chunk = Uint8Array.of(1);
+const timeouts = { snapshotStallMs: 100, snapshotSyncMs: 1_000 };
 
 function setUp() {
   const time = createManualTime();
   const parent = new AbortController();
-  const watchdog = new Watchdog(time.scheduler, { stallMs: 100, syncMs: 1_000 }, parent.signal);
+  const watchdog = new Watchdog(time.scheduler, timeouts, parent.signal);
   const from = source();
   const iterator = watchdog.watch(from);
   const advance = async (ms: number): Promise<void> => {
@@ -127,7 +128,7 @@ describe("Watchdog", () => {
     expect(await ended).toBe("closed");
     expect(from.returned).toBe(1);
     watchdog.end();
-    const late = new Watchdog(time.scheduler, { stallMs: 100, syncMs: 1_000 }, parent.signal);
+    const late = new Watchdog(time.scheduler, timeouts, parent.signal);
     expect(await catchError(late.watch(source()).next())).toBe("closed");
     expect(time.pending).toBe(0);
   });

@@ -1,4 +1,4 @@
-import { orAborted, settlesWithin, sleep } from "@octopii/common";
+import { linkSignals, orAborted, settlesWithin, sleep, TimeShare } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import type {
   PeerNetwork,
@@ -7,7 +7,7 @@ import type {
   StateMachine,
 } from "../../interfaces.js";
 import type { GroupId, SnapshotMetadata } from "../../types.js";
-import { untilAborted, yieldPeriodically } from "../async-iterables.js";
+import { maxHoldMs, untilAborted } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 
@@ -22,7 +22,7 @@ export interface SnapshotDependencies {
   readonly network: PeerNetwork;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly logger: Logger | undefined;
+  readonly logger?: Logger;
 }
 
 /** State shared by taking, sending and receiving snapshots: their limits and their shutdown. */
@@ -52,21 +52,9 @@ export class SnapshotContext {
     return work;
   }
 
-  throttle(): Throttle {
-    return new Throttle(
-      this.dependencies.clock,
-      this.dependencies.scheduler,
-      this.config.snapshotBytesPerSecond,
-    );
-  }
-
-  watchdog(): Watchdog {
-    const { snapshotStallMs, snapshotSyncMs } = this.config;
-    return new Watchdog(
-      this.dependencies.scheduler,
-      { stallMs: snapshotStallMs, syncMs: snapshotSyncMs },
-      this.stopping,
-    );
+  /** @param cancellation - aborts the watchdog's signal, as closing the node does. */
+  watchdog(cancellation?: AbortSignal): Watchdog {
+    return new Watchdog(this.dependencies.scheduler, this.config, this.stopping, cancellation);
   }
 
   /**
@@ -106,86 +94,58 @@ export class SnapshotContext {
 }
 
 /**
- * A token bucket. It reads at most one chunk ahead and splits chunks so that data flows every
- * {@link burstMs} at any rate. Throttling therefore never looks like a stall.
+ * Yields the bytes of `source` at the configured rate, and throws when `signal` is aborted.
+ *
+ * It is a token bucket. It reads at most one chunk ahead and splits chunks so that data flows every
+ * {@link burstMs} at any rate. Throttling therefore never looks like a stall. Like
+ * `yieldPeriodically`, it lets the event loop turn.
+ * @param bytesPerSecond - 0 for no limit.
  */
-export class Throttle {
-  readonly #clock: Clock;
-  readonly #scheduler: Scheduler;
-  readonly #bytesPerSecond: number;
-  readonly #pieceBytes: number;
-  /** The time at which the rate covers all bytes emitted so far. */
-  #paidAt = 0;
-
-  /** @param bytesPerSecond - 0 for no limit. */
-  constructor(clock: Clock, scheduler: Scheduler, bytesPerSecond: number) {
-    this.#clock = clock;
-    this.#scheduler = scheduler;
-    this.#bytesPerSecond = bytesPerSecond;
-    this.#pieceBytes =
-      bytesPerSecond === 0
-        ? Number.POSITIVE_INFINITY
-        : Math.max(1, Math.floor((bytesPerSecond * burstMs) / 1_000));
-  }
-
-  /** Yields the bytes of `source` at the configured rate. Throws when `signal` is aborted. */
-  async *limit(
-    source: AsyncIterable<Uint8Array>,
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array, void, void> {
-    for await (const chunk of yieldPeriodically(source, {
-      clock: this.#clock,
-      scheduler: this.#scheduler,
-    })) {
-      // A state machine that is skipping data yields empty chunks to show its progress.
-      if (chunk.length === 0) yield chunk;
-      for (let at = 0; at < chunk.length; at += this.#pieceBytes) {
-        const piece =
-          chunk.length <= this.#pieceBytes ? chunk : chunk.subarray(at, at + this.#pieceBytes);
-        await this.#pass(piece.length, signal);
-        yield piece;
-      }
+export async function* throttle(
+  source: AsyncIterable<Uint8Array>,
+  bytesPerSecond: number,
+  time: Pick<SnapshotDependencies, "clock" | "scheduler">,
+  signal: AbortSignal,
+  maxPieceBytes: number = Infinity,
+): AsyncGenerator<Uint8Array, void, void> {
+  const bytesPerMs = bytesPerSecond === 0 ? Infinity : bytesPerSecond / 1_000;
+  const pieceBytes = Math.min(maxPieceBytes, Math.max(1, Math.floor(bytesPerMs * burstMs)));
+  const share = new TimeShare(time, maxHoldMs);
+  // The time at which the rate covers all bytes emitted so far.
+  let paidAt = 0;
+  for await (const chunk of source) {
+    // A state machine that is skipping data yields empty chunks to show its progress, so those
+    // are passed on too.
+    for (let at = 0; at === 0 || at < chunk.length; at += pieceBytes) {
+      const piece = chunk.length <= pieceBytes ? chunk : chunk.subarray(at, at + pieceBytes);
+      const now = time.clock.now();
+      paidAt = Math.max(paidAt, now - burstMs) + piece.length / bytesPerMs;
+      if (paidAt > now) await sleep(time.scheduler, paidAt - now, signal);
+      signal.throwIfAborted();
+      yield piece;
+      await share.step();
     }
   }
-
-  async #pass(bytes: number, signal: AbortSignal): Promise<void> {
-    signal.throwIfAborted();
-    if (this.#bytesPerSecond === 0) return;
-    const now = this.#clock.now();
-    this.#paidAt = Math.max(this.#paidAt, now - burstMs) + (bytes / this.#bytesPerSecond) * 1_000;
-    if (this.#paidAt <= now) return;
-    await sleep(this.#scheduler, this.#paidAt - now, signal);
-    signal.throwIfAborted();
-  }
 }
 
-/** The timeouts of a {@link Watchdog}. */
-interface WatchdogTimeouts {
-  /** For a chunk to be produced or consumed. */
-  readonly stallMs: number;
-  /**
-   * From the last chunk until the snapshot is durable. Storage may fsync only then, without visible
-   * progress.
-   */
-  readonly syncMs: number;
-}
+type WatchdogTimeouts = Pick<RaftNodeConfig, "snapshotStallMs" | "snapshotSyncMs">;
 
-/** Aborts its signal when a stream makes no progress for too long, or when `parent` is aborted. */
+/** Aborts its signal when a stream makes no progress for too long, or when a parent is aborted. */
 export class Watchdog {
   readonly #scheduler: Scheduler;
   readonly #timeouts: WatchdogTimeouts;
-  readonly #parent: AbortSignal;
   readonly #controller = new AbortController();
-  readonly #parentAborted: () => void;
+  readonly #unlink: () => void;
   #timer: Timer | null = null;
 
-  constructor(scheduler: Scheduler, timeouts: WatchdogTimeouts, parent: AbortSignal) {
+  constructor(
+    scheduler: Scheduler,
+    timeouts: WatchdogTimeouts,
+    ...parents: (AbortSignal | undefined)[]
+  ) {
     this.#scheduler = scheduler;
     this.#timeouts = timeouts;
-    this.#parent = parent;
-    this.#parentAborted = () => this.#controller.abort(parent.reason);
-    if (parent.aborted) this.#parentAborted();
-    else parent.addEventListener("abort", this.#parentAborted, { once: true });
+    this.#unlink = linkSignals(this.#controller, ...parents);
     this.#resetStallTimer();
   }
 
@@ -202,7 +162,8 @@ export class Watchdog {
       this.#resetStallTimer();
       yield chunk;
     }
-    const { syncMs } = this.#timeouts;
+    // Storage may fsync only after the last chunk, without visible progress.
+    const syncMs = this.#timeouts.snapshotSyncMs;
     this.#rearm(
       syncMs,
       `The snapshot was not synced to stable storage within ${syncMs} ms of its last chunk.`,
@@ -222,7 +183,7 @@ export class Watchdog {
 
   /** Awaits `work` for up to `snapshotSyncMs`, because like an fsync it reports no progress. */
   async capture<Value>(work: PromiseLike<Value>): Promise<Value> {
-    const { syncMs } = this.#timeouts;
+    const syncMs = this.#timeouts.snapshotSyncMs;
     this.#rearm(syncMs, `snapshot() did not settle within snapshotSyncMs, ${syncMs} ms.`);
     const value = await work;
     this.#resetStallTimer();
@@ -232,13 +193,12 @@ export class Watchdog {
   /** Stops the timer and aborts anything still waiting on the transfer. */
   end(): void {
     this.#timer?.cancel();
-    this.#timer = null;
-    this.#parent.removeEventListener("abort", this.#parentAborted);
+    this.#unlink();
     this.#controller.abort(new Error("The transfer has ended."));
   }
 
   #resetStallTimer(): void {
-    const { stallMs } = this.#timeouts;
+    const stallMs = this.#timeouts.snapshotStallMs;
     this.#rearm(stallMs, `No progress for ${stallMs} ms.`);
   }
 

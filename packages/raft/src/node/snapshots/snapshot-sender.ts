@@ -1,13 +1,13 @@
-import { getBackoffMs, orAborted, sleep } from "@octopii/common";
+import { getBackoffMs, orAborted, PendingWork, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { SnapshotReport } from "../../core/input-output.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { Index, SnapshotMetadata } from "../../types.js";
-import { untilAborted, yieldPeriodically } from "../async-iterables.js";
+import { yieldPeriodically } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import { skipPrefix } from "./prefix.js";
 import type { RetainedLog } from "./retained-log.js";
-import type { SnapshotContext } from "./snapshot-context.js";
+import { type SnapshotContext, throttle } from "./snapshot-context.js";
 
 /** Callbacks of the {@link SnapshotSender}. */
 export interface SnapshotSendEvents {
@@ -40,20 +40,12 @@ interface RetryState {
 
 /** The bounds of the exponential backoff after a failed delivery. */
 const retryAfterMs = { min: 100, max: 10_000 };
-const maxChunkBytes = 64 * 1024;
 
 /**
  * The watchdog sees progress only when the network takes the next chunk. On a slow link, a large
  * chunk would therefore look like a stall.
  */
-async function* splitChunks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of source) {
-    if (chunk.length <= maxChunkBytes) yield chunk;
-    else
-      for (let at = 0; at < chunk.length; at += maxChunkBytes)
-        yield chunk.subarray(at, at + maxChunkBytes);
-  }
-}
+const maxChunkBytes = 64 * 1024;
 
 /** Sends snapshots to followers, one at a time per follower. */
 export class SnapshotSender {
@@ -61,7 +53,7 @@ export class SnapshotSender {
   readonly #retained: RetainedLog;
   readonly #events: SnapshotSendEvents;
   /** Reads of local snapshots that storage has not closed yet. */
-  readonly #reading = new Set<Promise<void>>();
+  readonly #reading = new PendingWork();
   /** The abort controller of each follower's transfer. */
   readonly #sending = new Map<NodeId, AbortController>();
   readonly #retries = new Map<NodeId, RetryState>();
@@ -122,7 +114,7 @@ export class SnapshotSender {
    * files.
    */
   async readsEnded(): Promise<void> {
-    await this.#context.waitWithTimeout(Promise.all(this.#reading));
+    await this.#context.waitWithTimeout(this.#reading.waitUntilIdle());
   }
 
   /**
@@ -154,14 +146,15 @@ export class SnapshotSender {
       return true;
     } catch (error) {
       if (cancellation.aborted) return false;
-      this.#retained.interrupted(to, this.#context.config.snapshotResumeMs);
-      retry.pinnedUntil ??=
-        this.#context.dependencies.clock.now() + this.#context.config.snapshotResumeMs;
+      const { clock, logger, scheduler } = this.#context.dependencies;
+      const { snapshotResumeMs } = this.#context.config;
+      this.#retained.interrupted(to, snapshotResumeMs);
+      retry.pinnedUntil ??= clock.now() + snapshotResumeMs;
       const failures = ++retry.failures;
       const retryMs = getBackoffMs(failures - 1, retryAfterMs.min, retryAfterMs.max);
       const details = { peer: to, index: retry.snapshot.index, failures, retryMs, error };
-      this.#context.dependencies.logger?.warn(details, "Failed to send a snapshot; retrying");
-      await sleep(this.#context.dependencies.scheduler, retryMs, cancellation);
+      logger?.warn(details, "Failed to send a snapshot; retrying");
+      await sleep(scheduler, retryMs, cancellation);
       return false;
     }
   }
@@ -199,13 +192,10 @@ export class SnapshotSender {
       return false;
     this.#retained.hold(to, index);
     const source = this.#readOwn(index);
-    const watchdog = this.#context.watchdog();
+    const watchdog = this.#context.watchdog(cancellation);
     try {
       const rest = await skipPrefix(source, prefix, (chunks) =>
-        untilAborted(
-          watchdog.watch(yieldPeriodically(chunks, this.#context.dependencies)),
-          cancellation,
-        ),
+        watchdog.watch(yieldPeriodically(chunks, this.#context.dependencies)),
       );
       if (rest === null) return false;
       watchdog.end();
@@ -239,19 +229,17 @@ export class SnapshotSender {
     source: AsyncIterable<Uint8Array>,
     cancellation: AbortSignal,
   ): Promise<void> {
-    const watchdog = this.#context.watchdog();
+    const { config, dependencies } = this.#context;
+    const watchdog = this.#context.watchdog(cancellation);
+    const { signal } = watchdog;
     try {
-      const chunks = untilAborted(
-        watchdog.watch(this.#context.throttle().limit(splitChunks(source), watchdog.signal)),
-        cancellation,
+      const chunks = watchdog.watch(
+        throttle(source, config.snapshotBytesPerSecond, dependencies, signal, maxChunkBytes),
       );
-      const sent = this.#context.dependencies.network.sendSnapshot(
-        message.to,
-        message,
-        chunks,
-        watchdog.signal,
+      await orAborted(
+        dependencies.network.sendSnapshot(message.to, message, chunks, signal),
+        signal,
       );
-      await orAborted(orAborted(sent, watchdog.signal), cancellation);
     } finally {
       watchdog.end();
     }
@@ -262,10 +250,10 @@ export class SnapshotSender {
    * followers would wait indefinitely.
    */
   async *#readOwn(index: Index): AsyncGenerator<Uint8Array, void, void> {
-    const { promise: reading, resolve: over } = Promise.withResolvers<void>();
-    this.#reading.add(reading);
+    const { storage, group } = this.#context.dependencies;
+    this.#reading.begin();
     try {
-      yield* this.#context.dependencies.storage.read(this.#context.dependencies.group, index);
+      yield* storage.read(group, index);
     } catch (error) {
       // No transfer of this snapshot can be resumed.
       for (const [peer, { snapshot }] of this.#retries)
@@ -273,8 +261,7 @@ export class SnapshotSender {
       this.#events.unreadable(index);
       throw error;
     } finally {
-      this.#reading.delete(reading);
-      over();
+      this.#reading.end();
     }
   }
 }
