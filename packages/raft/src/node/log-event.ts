@@ -18,37 +18,31 @@ export type EventLog = (
 /** Returns a sink that logs the events relevant to operators and omits routine ones. */
 export function createEventLog(logger: Logger): EventLog {
   let lastLoggedTerm = 0;
+  let hasWarnedOfMessage = false;
   const warnOfIgnoredVotes = createIgnoredVoteLog(logger);
-  const warnOfInvalidMessage = createInvalidMessageLog(logger);
-  return (event) => {
-    if (event.type === "invalidMessage") return warnOfInvalidMessage(event.from);
-    if (event.type === "drop" && event.reason === "malformed" && !isWellFormed(event.message))
-      warnOfInvalidMessage(event.message.from);
-    warnOfIgnoredVotes(event);
-    // The leader resends the entry after every heartbeat, so log it once per term.
-    if (event.type === "drop" && event.reason === "unknownFormat") {
-      if (lastLoggedTerm === event.message.term) return;
-      lastLoggedTerm = event.message.term;
-    }
-    if (event.type === "voteMoveBlocked")
-      logger.warn({ peer: event.peer }, blockedMoveWarnings[event.waitsFor]);
-    else logEvent(logger, event);
-  };
-}
-
-/**
- * A network that changes the types of fields makes every call time out, with no other sign of the
- * cause. It does so for each message, so the node warns only once.
- */
-function createInvalidMessageLog(logger: Logger): (from: unknown) => void {
-  let hasWarned = false;
-  return (from) => {
-    if (hasWarned) return;
-    hasWarned = true;
+  // A network that changes the types of fields makes every call time out, with no other sign of the
+  // cause. It does so for each message, so the node warns only once.
+  const warnOfInvalidMessage = (from: unknown): void => {
+    if (hasWarnedOfMessage) return;
+    hasWarnedOfMessage = true;
     logger.warn(
       { from },
       "Invalid message dropped: a custom network must pass the sender's ID as a number, and serialize with encodeMessages(), not JSON",
     );
+  };
+  return (event) => {
+    if (event.type === "invalidMessage") return warnOfInvalidMessage(event.from);
+    warnOfIgnoredVotes(event);
+    if (event.type !== "drop") return logEvent(logger, event);
+    const { message, reason } = event;
+    const { type, from, term } = message;
+    if (reason === "malformed" && !isWellFormed(message)) warnOfInvalidMessage(from);
+    if (reason !== "unknownFormat")
+      return logger.debug({ message: type, from, reason }, "Message dropped");
+    // The leader resends the entry after every heartbeat, so log it once per term.
+    if (lastLoggedTerm === term) return;
+    lastLoggedTerm = term;
+    logger.error({ from }, "Received a membership change in a newer format; upgrade this node");
   };
 }
 
@@ -134,21 +128,9 @@ function logEvent(logger: Logger, event: TraceEvent): void {
       );
     case "compact":
       return logger.info({ index: event.index }, "Log compacted");
-    case "drop":
-      return logDrop(logger, event);
+    case "voteMoveBlocked":
+      return logger.warn({ peer: event.peer }, blockedMoveWarnings[event.waitsFor]);
     default:
       return;
   }
-}
-
-function logDrop(logger: Logger, event: Extract<TraceEvent, { type: "drop" }>): void {
-  if (event.reason === "unknownFormat")
-    return logger.error(
-      { from: event.message.from },
-      "Received a membership change in a newer format; upgrade this node",
-    );
-  return logger.debug(
-    { message: event.message.type, from: event.message.from, reason: event.reason },
-    "Message dropped",
-  );
 }

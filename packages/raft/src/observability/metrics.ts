@@ -211,25 +211,18 @@ class Recorder {
   }
 
   observe(event: RaftNodeEvent): void {
+    const to = this.#to;
     switch (event.type) {
       case "applied":
         return this.#applied(event.entries);
       case "restored":
-        return this.#to.appliedIndex.set(event.snapshot.index);
+        return to.appliedIndex.set(event.snapshot.index);
       case "snapshotFailed":
-        return this.#to.snapshots.failed.add(1);
+        return to.snapshots.failed.add(1);
       case "stopped":
-        return this.#to.stopped.set(1);
+        return to.stopped.set(1);
       case "invalidMessage":
-        return this.#to.drops.malformed.add(1);
-      default:
-        return this.#traced(event);
-    }
-  }
-
-  #traced(event: RaftNodeEvent): void {
-    const to = this.#to;
-    switch (event.type) {
+        return to.drops.malformed.add(1);
       case "restore":
         return this.#restored(event);
       case "role":
