@@ -6,9 +6,8 @@ import {
   type Entry,
   type Index,
   listMembers,
-  RaftError,
 } from "@octopii/raft";
-import { replayMembership } from "@octopii/raft/internal";
+import { changeRejected, replayMembership } from "@octopii/raft/internal";
 import { RaftServerError } from "../errors.js";
 import { AddressBook } from "../membership/address-book.js";
 import type { BootstrapConfig, MemberDiscovery } from "./bootstrapper.js";
@@ -67,10 +66,7 @@ export class SingleNodeRules {
     );
     if (added === undefined) return null;
     const message = `Cannot add node ${added.nodeId}: node ${id} is configured as the only member, so it would create a second cluster if it lost its disk. ${this.#describeRemedy([`node ${added.nodeId}`])}`;
-    return new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
-      outcome: "failed",
-      details: { rejection: "singleNode" },
-    });
+    return changeRejected("singleNode", message);
   }
 
   /**

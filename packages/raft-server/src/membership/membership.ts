@@ -1,6 +1,7 @@
 import { checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { listMembers, RaftError, type RaftNode } from "@octopii/raft";
+import { listMembers, type RaftNode } from "@octopii/raft";
+import { changeRejected } from "@octopii/raft/internal";
 import type { AddressBook } from "./address-book.js";
 import { anAddress } from "./address-rule.js";
 
@@ -38,7 +39,8 @@ export function createMembership(node: Node, book: AddressBook): Membership {
     );
     // A follower's view may be outdated. It skips this check, and Raft rejects with `NOT_LEADER`.
     if (role === "leader" && holder !== undefined)
-      throw addressConflict(
+      throw changeRejected(
+        "addressConflict",
         `Address ${address} belongs to node ${holder.id}. Use another address, or remove or replace node ${holder.id}.`,
       );
     const own = { id, address };
@@ -56,7 +58,8 @@ export function createMembership(node: Node, book: AddressBook): Membership {
     const withContext = { ...options, context: book.encodeChangeContext(address) };
     if (current === null) return withContext;
     if (role !== "leader" || current === address) return options;
-    throw addressConflict(
+    throw changeRejected(
+      "addressConflict",
       `Node ${id} is already a member at ${current}. Change its address first with updateAddress() or "octopii members move", then make it a voter.`,
     );
   }
@@ -84,9 +87,3 @@ export function createMembership(node: Node, book: AddressBook): Membership {
       }),
   };
 }
-
-const addressConflict = (message: string): RaftError =>
-  new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
-    outcome: "failed",
-    details: { rejection: "addressConflict" },
-  });

@@ -1,21 +1,33 @@
 import { describeCause } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { ConfigurationChange, MemberChange } from "../configuration/index.js";
-import { RaftError } from "../errors.js";
+import { RaftError, type RaftErrorCode } from "../errors.js";
 import type { ProposalRejection } from "../messages.js";
 
 /** Errors with which a node rejects calls. */
 
+/** Creates the error of a call that has had no effect. */
+export function failure(
+  code: RaftErrorCode,
+  message: string,
+  details: RaftError["details"] = {},
+): RaftError {
+  return new RaftError(code, message, { outcome: "failed", details });
+}
+
+/** Creates a `CHANGE_REJECTED` error, with `rejection` in its details. */
+export function changeRejected(rejection: string, message: string): RaftError {
+  return failure("OCTOPII_RAFT_CHANGE_REJECTED", message, { rejection });
+}
+
 export function busy(what: string, option = "maxQueuedProposals"): RaftError {
   const message = `Too many ${what} are pending. Make fewer calls at once, or raise ${option}.`;
-  return new RaftError("OCTOPII_RAFT_BUSY", message, {
-    outcome: "failed",
-  });
+  return failure("OCTOPII_RAFT_BUSY", message);
 }
 
 export function entryTooLarge(bytes: number, limit: number): RaftError {
   const message = `The command has ${bytes} bytes, but maxEntryBytes is ${limit}. Split it, or raise the limit on every node.`;
-  return new RaftError("OCTOPII_RAFT_ENTRY_TOO_LARGE", message, { outcome: "failed" });
+  return failure("OCTOPII_RAFT_ENTRY_TOO_LARGE", message);
 }
 
 /** Checks the shape of a membership change. The core validates its values. */
@@ -60,19 +72,13 @@ export function findTimeoutError({
 export function notLeader(leaderId: NodeId): RaftError {
   const who = leaderId === 0 ? "no leader is known" : `the leader is node ${leaderId}`;
   const message = `This node is not the leader: ${who}. Retry on the leader.`;
-  return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
-    outcome: "failed",
-    details: { leaderId },
-  });
+  return failure("OCTOPII_RAFT_NOT_LEADER", message, { leaderId });
 }
 
 export function notMember(): RaftError {
   const message =
     "This node was removed from the group; use a current member, or add this node again.";
-  return new RaftError("OCTOPII_RAFT_NOT_MEMBER", message, {
-    outcome: "failed",
-    details: { leaderId: 0 },
-  });
+  return failure("OCTOPII_RAFT_NOT_MEMBER", message, { leaderId: 0 });
 }
 
 /** The code and message of each rejection by the core. */
@@ -95,15 +101,12 @@ const proposalRejections = {
 export function proposalRejected(rejection: ProposalRejection, leaderId: NodeId): RaftError {
   if (rejection === "notLeader") return notLeader(leaderId);
   const [code, message] = proposalRejections[rejection];
-  return new RaftError(code, message, { outcome: "failed", details: { leaderId } });
+  return failure(code, message, { leaderId });
 }
 
 export function unconfirmedRead(leaderId: NodeId): RaftError {
   const message = "No leader could confirm the read; retry once a leader is elected.";
-  return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
-    outcome: "failed",
-    details: { leaderId },
-  });
+  return failure("OCTOPII_RAFT_NOT_LEADER", message, { leaderId });
 }
 
 /** @param why - a clause without a full stop. */
@@ -190,7 +193,7 @@ export function resultMissed(): RaftError {
 export function leadershipLost(): RaftError {
   const message =
     "Leadership was lost before the proposal was committed, and another leader's entry replaced it.";
-  return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "failed" });
+  return failure("OCTOPII_RAFT_LEADERSHIP_LOST", message);
 }
 
 /**

@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { PeerProgress, RaftStatus } from "../../core/input-output.js";
-import { RaftError } from "../../errors.js";
+import type { RaftError } from "../../errors.js";
 import type { Index } from "../../types.js";
-import { timeoutError } from "../call-errors.js";
+import { changeRejected, failure, timeoutError } from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 
 interface Learner {
@@ -72,8 +72,14 @@ export class CatchUp {
     now: number,
     idleTimeoutMs: number | null,
   ): void {
-    const round = { round: 1, roundStartedAt: now, roundTarget: lastIndex };
-    const seen = {
+    this.#learners.push({
+      id,
+      waiter,
+      round: 1,
+      roundStartedAt: now,
+      roundTarget: lastIndex,
+      idleTimeoutMs,
+      deadline: waiter.deadline,
       appliedIndex: 0,
       applySteps: 0,
       best: { appliedIndex: 0, applySteps: 0, regressions: 0 },
@@ -81,14 +87,6 @@ export class CatchUp {
       pendingSnapshot: 0,
       failedSnapshots: 0,
       usedSnapshots: 0,
-    };
-    this.#learners.push({
-      id,
-      waiter,
-      ...round,
-      idleTimeoutMs,
-      deadline: waiter.deadline,
-      ...seen,
     });
   }
 
@@ -117,39 +115,28 @@ export class CatchUp {
     if (role !== "leader") {
       const message =
         "Leadership was lost while the learner was catching up. It remains a learner; retry on the new leader.";
-      return waiter.reject(
-        new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
-          outcome: "failed",
-          details: { leaderId },
-        }),
-      );
+      return waiter.reject(failure("OCTOPII_RAFT_NOT_LEADER", message, { leaderId }));
     }
     const own = progress.find((peer) => peer.id === id);
-    if (own === undefined) return waiter.reject(catchUpFailed(`Node ${id} is no longer a member.`));
+    const reject = (message: string): void =>
+      waiter.reject(changeRejected("catchUpFailed", message));
+    if (own === undefined) return reject(`Node ${id} is no longer a member.`);
     this.#observe(learner, own, now);
-    if (learner.failedSnapshots >= this.#maxRounds) {
-      const what = `Failed to deliver a snapshot to node ${id} in ${learner.failedSnapshots} attempts. It remains a learner.`;
-      return waiter.reject(
-        catchUpFailed(`${what} See the logged warnings for the cause, fix it and retry.`),
+    if (learner.failedSnapshots >= this.#maxRounds)
+      return reject(
+        `Failed to deliver a snapshot to node ${id} in ${learner.failedSnapshots} attempts. It remains a learner. See the logged warnings for the cause, fix it and retry.`,
       );
-    }
-    if (learner.usedSnapshots > this.#maxRounds) {
-      const what = `Node ${id} was sent ${learner.usedSnapshots} snapshots but could not catch up from any of them. It remains a learner.`;
-      return waiter.reject(
-        catchUpFailed(`${what} Raise trailingEntries and snapshotBytes, or retry under less load.`),
+    if (learner.usedSnapshots > this.#maxRounds)
+      return reject(
+        `Node ${id} was sent ${learner.usedSnapshots} snapshots but could not catch up from any of them. It remains a learner. Raise trailingEntries and snapshotBytes, or retry under less load.`,
       );
-    }
     learner.applyTarget ??= appliedIndex;
     if (!hasEndedRound(learner, own, learner.applyTarget)) return;
     if (now - learner.roundStartedAt <= this.#maxRoundMs) return waiter.resolve();
-    if (learner.round >= this.#maxRounds) {
-      const what = `Node ${id} did not catch up with the leader in ${learner.round} rounds. It remains a learner.`;
-      return waiter.reject(
-        catchUpFailed(
-          `${what} Retry under less load, or check its disk, network and state machine.`,
-        ),
+    if (learner.round >= this.#maxRounds)
+      return reject(
+        `Node ${id} did not catch up with the leader in ${learner.round} rounds. It remains a learner. Retry under less load, or check its disk, network and state machine.`,
       );
-    }
     learner.round++;
     learner.roundStartedAt = now;
     learner.roundTarget = lastIndex;
@@ -215,11 +202,4 @@ function hasEndedRound(
   return (
     !isLearner || (heartbeats !== learner.heartbeatsBefore && learner.appliedIndex >= applyTarget)
   );
-}
-
-function catchUpFailed(message: string): RaftError {
-  return new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
-    outcome: "failed",
-    details: { rejection: "catchUpFailed" },
-  });
 }

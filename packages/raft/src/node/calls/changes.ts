@@ -7,9 +7,11 @@ import {
 } from "../../configuration/index.js";
 import { isNodeId } from "../../configuration/validate.js";
 import type { ChangeRejection, ChangeRequest, ChangeResult } from "../../core/input-output.js";
-import { RaftError } from "../../errors.js";
+import type { RaftError } from "../../errors.js";
 import type { Entry, Index, Term } from "../../types.js";
 import {
+  changeRejected,
+  failure,
   leadershipLost,
   notANodeId,
   resultMissed,
@@ -123,12 +125,7 @@ export class Changes {
       ? "OCTOPII_RAFT_NOT_LEADER"
       : "OCTOPII_RAFT_CHANGE_REJECTED";
     const message = `Membership change rejected. ${reason}.`;
-    change.waiter.reject(
-      new RaftError(code, message, {
-        outcome: "failed",
-        details: { rejection, leaderId },
-      }),
-    );
+    change.waiter.reject(failure(code, message, { rejection, leaderId }));
   }
 
   /**
@@ -181,12 +178,10 @@ export class Changes {
   /** The committed change at `index` was ignored because it conflicts with an earlier change. */
   ignored(index: Index, reason: string): void {
     const message = `Membership change rejected. ${reason}.`;
-    const createError = (): RaftError =>
-      new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
-        outcome: "failed",
-        details: { rejection: "changeIgnored" },
-      });
-    this.#reject((change) => change.index === index, createError);
+    this.#reject(
+      (change) => change.index === index,
+      () => changeRejected("changeIgnored", message),
+    );
   }
 
   expire(now: number): void {
