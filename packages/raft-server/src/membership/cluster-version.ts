@@ -1,5 +1,5 @@
 import { writeU64 } from "@octopii/common";
-import type { Entry, Index } from "@octopii/raft";
+import type { ConfigurationChange, Entry, Index } from "@octopii/raft";
 import { decodeConfigurationChange, readInitialVersion } from "@octopii/raft/internal";
 
 /**
@@ -50,12 +50,10 @@ export class ClusterVersion {
   }
 
   /** Records the version in a committed entry, if it has one. */
-  apply({ kind, data, index }: Entry): void {
+  apply(entry: Entry): void {
+    const { kind, data, index } = entry;
     if (kind === "bootstrap") return this.raise(readInitialVersion(data), index);
-    if (kind !== "configuration") return;
-    const change = decodeConfigurationChange(data);
-    if (!change.accepted) return;
-    for (const { context } of change.value.changes) {
+    for (const { context } of listSteps(entry)) {
       const match = /^\nversion (\d+)$/.exec(new TextDecoder().decode(context));
       if (match !== null) this.raise(Number(match[1]), index);
     }
@@ -67,4 +65,13 @@ export class ClusterVersion {
     for (const [at, index] of this.#recordIndexes.entries()) writeU64(bytes, 8 * at, index);
     return bytes;
   }
+}
+
+/** One step of a membership change. */
+export type Step = ConfigurationChange["changes"][number];
+
+/** Returns the steps of a membership change, or none for an invalid change or another entry. */
+export function listSteps({ kind, data }: Entry): readonly Step[] {
+  const change = kind === "configuration" ? decodeConfigurationChange(data) : null;
+  return change?.accepted ? change.value.changes : [];
 }
