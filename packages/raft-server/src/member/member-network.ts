@@ -4,7 +4,6 @@ import type { ClusterView } from "../membership/guard-network.js";
 import { guardNetwork, SenderGuard } from "../membership/guard-network.js";
 import { memberListProtocol, sendMemberList } from "../membership/member-list.js";
 import { Peers } from "../network/peers/peers.js";
-import { TransportPeerNetwork } from "../network/transport-peer-network.js";
 import { getLogLimits, maxSharedFrameBytes } from "../storage/log-limits.js";
 import type { MemberContext, MemberLayer, Replica } from "./member.js";
 import type { MemberParts } from "./member-parts.js";
@@ -26,22 +25,7 @@ export class MemberNetwork {
 
   constructor({ config, dependencies }: MemberContext, layer: MemberLayer<Replica>) {
     this.#layer = layer;
-    const { transport, clock, scheduler, random, logger, wrapNetwork } = dependencies;
-    const peers = new Peers(
-      config,
-      { acceptStream: (stream, connection) => this.#acceptStream(stream, connection) },
-      {
-        transport,
-        clock,
-        scheduler,
-        polls: layer.polls ?? scheduler,
-        random: random.fork("reconnect"),
-        logger,
-        // Wait before warning, because members start and close at slightly different times.
-        warnAfterMs: 3_000,
-      },
-      { minMs: Math.min(100, config.reconnectMaxMs), maxMs: config.reconnectMaxMs },
-    );
+    const { scheduler, random, wrapNetwork } = dependencies;
     const { maxEntryBytes, maxAppendBytes, maxInflightBytes } = config.raft;
     const limits = {
       // Other members may have higher limits than this one, or may have had them when they logged
@@ -50,10 +34,23 @@ export class MemberNetwork {
       maxBatchBytes: Math.min(maxEntryBytes + maxAppendBytes + headerBytes, maxSharedFrameBytes),
       maxQueuedBytes: 2 * maxInflightBytes,
     };
-    const network = new TransportPeerNetwork((id) => peers.connectionTo(id), limits, logger, clock);
-    peers.network = network;
-    peers.admit = (connection) => layer.admit(connection, "outbound");
-    this.peers = peers;
+    this.peers = new Peers(
+      config,
+      {
+        admit: (connection) => layer.admit(connection, "outbound"),
+        acceptStream: (stream, connection) => this.#acceptStream(stream, connection),
+      },
+      {
+        ...dependencies,
+        polls: layer.polls ?? scheduler,
+        random: random.fork("reconnect"),
+        // Wait before warning, because members start and close at slightly different times.
+        warnAfterMs: 3_000,
+        backoff: { minMs: Math.min(100, config.reconnectMaxMs), maxMs: config.reconnectMaxMs },
+      },
+      limits,
+    );
+    const { network } = this.peers;
     this.guarded = guardNetwork(wrapNetwork?.(network) ?? network, () => this.#guard);
   }
 

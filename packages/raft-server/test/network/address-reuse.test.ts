@@ -29,10 +29,10 @@ async function collectWarnings(
     random: createRandom(1),
     logger,
   };
-  const peers = new Peers({ cluster: "test", id: 1 }, { acceptStream: () => false }, dependencies, {
-    minMs: 100,
-    maxMs: 2_000,
-  });
+  const owner = { admit: () => true, acceptStream: () => false };
+  const backoff = { minMs: 100, maxMs: 2_000 };
+  const limits = { maxFrameBytes: 1_024, maxBatchBytes: 1_024, maxQueuedBytes: 1_024 };
+  const peers = new Peers({ cluster: "test", id: 1 }, owner, { ...dependencies, backoff }, limits);
   peers.start(createEmptyKnownPeers());
   peers.setMembers(members);
   await drainMicrotasks();

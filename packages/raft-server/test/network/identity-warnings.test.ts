@@ -43,18 +43,19 @@ class Harness {
     const { clock, scheduler } = this.time;
     const dependencies = { transport, clock, scheduler, random: createRandom(1), logger };
     const observer = {
+      admit: () => true,
+      findOtherAddress: () => undefined,
       dialed: noop,
       disconnected: noop,
       isAddressOf: () => false,
     };
     this.#link = new PeerLink(
       2,
-      "10.0.0.2:7001",
       { id: 1, incarnation: 7, knownPeers: createEmptyKnownPeers() },
-      dependencies,
-      { minMs: 100, maxMs: 2_000 },
+      { ...dependencies, backoff: { minMs: 100, maxMs: 2_000 } },
       observer,
     );
+    this.#link.moveTo("10.0.0.2:7001");
   }
 
   /** Makes the link dial once per outcome, advancing the clock past each backoff. */

@@ -55,18 +55,19 @@ function createHarness(seed = 1) {
     logger,
   };
   const observer = {
+    admit: () => true,
+    findOtherAddress: () => undefined,
     dialed: noop,
     disconnected: noop,
     isAddressOf: () => false,
   };
   const link = new PeerLink(
     2,
-    "10.0.0.2:7001",
     { id: 1, incarnation: 7, knownPeers: createEmptyKnownPeers() },
-    dependencies,
-    { minMs: 100, maxMs: 2_000 },
+    { ...dependencies, backoff: { minMs: 100, maxMs: 2_000 } },
     observer,
   );
+  link.moveTo("10.0.0.2:7001");
   return { time, dials, link };
 }
 

@@ -35,6 +35,8 @@ function createHarness(ownId: 1 | 2, response: Uint8Array | null) {
   };
   const failures: number[] = [];
   const observer = {
+    admit: () => true,
+    findOtherAddress: () => undefined,
     dialed: noop,
     disconnected: () => failures.push(time.clock.now()),
     isAddressOf: () => false,
@@ -47,12 +49,11 @@ function createHarness(ownId: 1 | 2, response: Uint8Array | null) {
   };
   const link = new PeerLink(
     peerId,
-    "10.0.0.2:7001",
     { id: ownId, incarnation: 7, knownPeers: createEmptyKnownPeers() },
-    dependencies,
-    { minMs: 100, maxMs: 2_000 },
+    { ...dependencies, backoff: { minMs: 100, maxMs: 2_000 } },
     observer,
   );
+  link.moveTo("10.0.0.2:7001");
   return { time, link, dialed, failures, inbound: () => new ScriptedConnection(peer, null) };
 }
 

@@ -1,13 +1,15 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { Reachability } from "../../src/network/peers/reachability.js";
+import { createEmptyKnownPeers } from "../support/scripted-connection.js";
 import { createWarningLogger } from "../support/snapshot-harness.js";
 
 describe("Reachability", () => {
   function countWarnings(step: (reachability: Reachability, i: number) => void): number {
     const time = createManualTime();
     const warnings: string[] = [];
-    const reachability = new Reachability(2, time.clock, createWarningLogger(warnings));
+    const dependencies = { clock: time.clock, logger: createWarningLogger(warnings) };
+    const reachability = new Reachability(2, createEmptyKnownPeers(), dependencies);
     for (let i = 0; i < 1_200; i++) {
       step(reachability, i);
       time.advance(100);

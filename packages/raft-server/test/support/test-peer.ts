@@ -10,7 +10,6 @@ import type {
 } from "@octopii/interfaces";
 import type { Message } from "@octopii/raft";
 import { type MemberAddress, Peers } from "../../src/network/peers/peers.js";
-import { TransportPeerNetwork } from "../../src/network/transport-peer-network.js";
 import { createEmptyKnownPeers } from "./scripted-connection.js";
 
 const noop = (): void => undefined;
@@ -48,7 +47,6 @@ export class TestPeer {
   readonly unreachable: NodeId[] = [];
   readonly #transport: Transport;
   readonly #peers: Peers;
-  readonly #network: TransportPeerNetwork;
   #count = 0;
 
   constructor(id: NodeId, dependencies: TestPeerDependencies) {
@@ -63,25 +61,14 @@ export class TestPeer {
         return connection;
       },
     };
-    const linkDependencies = { ...dependencies, transport, logger: noopLogger };
-    this.#peers = new Peers(
-      { cluster: "test", id },
-      { acceptStream: () => false },
-      linkDependencies,
-      {
-        minMs: 20,
-        maxMs: 500,
-      },
-    );
+    const backoff = { minMs: 20, maxMs: 500 };
+    const linkDependencies = { ...dependencies, transport, backoff, logger: noopLogger };
     const size = 1024 * 1024;
     const limits = { maxFrameBytes: size, maxBatchBytes: size, maxQueuedBytes: size };
-    this.#network = new TransportPeerNetwork(
-      (peer) => this.#peers.connectionTo(peer),
-      limits,
-      linkDependencies.logger,
-      linkDependencies.clock,
-    );
-    this.#network.attach(0, {
+    const owner = { admit: () => true, acceptStream: () => false };
+
+    this.#peers = new Peers({ cluster: "test", id }, owner, linkDependencies, limits);
+    this.#peers.network.attach(0, {
       receive: (from, messages) => {
         for (const message of messages)
           if (message.type === "ReadIndex") push(this.received, from, message.requestId);
@@ -89,7 +76,6 @@ export class TestPeer {
       receiveSnapshot: () => Promise.reject(new Error("unexpected snapshot")),
       unreachable: (peer) => this.unreachable.push(peer),
     });
-    this.#peers.network = this.#network;
     this.#peers.start(createEmptyKnownPeers());
   }
 
@@ -123,7 +109,7 @@ export class TestPeer {
       requestId: this.#count,
       lease: false,
     };
-    this.#network.send(to, [message]);
+    this.#peers.network.send(to, [message]);
   }
 
   connectionTo(id: NodeId): Connection | null {

@@ -1,24 +1,15 @@
 import { getBackoffMs } from "@octopii/common";
-import type { Random, Scheduler, Timer } from "@octopii/interfaces";
-
-/** The bounds of the exponential backoff. */
-export interface BackoffOptions {
-  readonly minMs: number;
-  readonly maxMs: number;
-}
+import type { Timer } from "@octopii/interfaces";
+import type { LinkDependencies } from "./link-types.js";
 
 /** Exponential backoff with jitter between dials to one peer. */
 export class Backoff {
-  readonly #options: BackoffOptions;
-  readonly #scheduler: Scheduler;
-  readonly #random: Random;
+  readonly #dependencies: LinkDependencies;
   #retries = 0;
   #timer: Timer | null = null;
 
-  constructor(options: BackoffOptions, scheduler: Scheduler, random: Random) {
-    this.#options = options;
-    this.#scheduler = scheduler;
-    this.#random = random;
+  constructor(dependencies: LinkDependencies) {
+    this.#dependencies = dependencies;
   }
 
   get isPaused(): boolean {
@@ -30,17 +21,19 @@ export class Backoff {
    * the connection was so short-lived that it counts as a failed dial.
    */
   lost(aliveMs: number): void {
-    if (aliveMs > this.#options.maxMs) this.#retries = 0;
-    else if (aliveMs < this.#options.minMs) this.pause();
+    const { minMs, maxMs } = this.#dependencies.backoff;
+    if (aliveMs > maxMs) this.#retries = 0;
+    else if (aliveMs < minMs) this.pause();
   }
 
   pause(): void {
-    const limitMs = getBackoffMs(this.#retries++, this.#options.minMs, this.#options.maxMs);
+    const { backoff, random, scheduler } = this.#dependencies;
+    const limitMs = getBackoffMs(this.#retries++, backoff.minMs, backoff.maxMs);
     // Wait 50% to 100% of the delay, so that peers that disconnected together do not redial
     // together.
-    const delayMs = limitMs / 2 + (this.#random.uint32() % (limitMs / 2 + 1));
+    const delayMs = limitMs / 2 + (random.uint32() % (limitMs / 2 + 1));
     this.#timer?.cancel();
-    this.#timer = this.#scheduler.setTimer(delayMs, () => {
+    this.#timer = scheduler.setTimer(delayMs, () => {
       this.#timer = null;
     });
   }
