@@ -36,3 +36,13 @@ export const RaftServerError: CodedErrorClass<RaftServerError> = defineError("Ra
 /** Tests for a {@link RaftServerError}, optionally with a given code. */
 export const isRaftServerError: CodedErrorGuard<RaftServerError> =
   defineErrorGuard("RaftServerError");
+
+/** Creates a `DATA_DIRECTORY_MISMATCH` error. */
+export function mismatchError(message: string, cause?: unknown): RaftServerError {
+  return new RaftServerError("OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", message, { cause });
+}
+
+/** Creates a `LOG_MISSING` error. */
+export function logMissingError(message: string, cause?: unknown): RaftServerError {
+  return new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message, { cause });
+}

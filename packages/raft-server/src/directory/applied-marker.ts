@@ -1,56 +1,52 @@
 import { hashFnv1a, ifMissing, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { FileSystem, Logger, Scheduler } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
+import { withFile } from "../storage/files.js";
 
 /** `index u64, checksum u32`, little-endian. */
 const markerBytes = 12;
 const recordIntervalMs = 1_000;
 
 /**
- * The file `applied`, which holds a recent applied index. Applied entries are committed and
- * durable, so a log that ends before that index has lost data. The log reports corruption itself,
- * but an end that was cut off or zeroed, or an older copy of its files, looks like a crash.
+ * Reads the file `applied` of a data directory, which holds a recent applied index. Applied entries
+ * are committed and durable, so a log that ends before that index has lost data. The log reports
+ * corruption itself, but an end that was cut off or zeroed, or an older copy of its files, looks
+ * like a crash.
  *
  * The file is never fsynced: an outdated, torn or missing marker only detects less. Its checksum
  * covers a `scope`, so that the marker of another log or cluster is ignored.
+ * @returns The recorded index, or 0 if there is no valid one.
  */
-export class AppliedMarker {
-  readonly #fileSystem: FileSystem;
-  readonly #path: string;
+export async function readAppliedMarker(
+  fileSystem: FileSystem,
+  directory: string,
+  scope: string,
+): Promise<number> {
+  const file = await fileSystem
+    .open(`${directory}/applied`, { mode: "read" })
+    .catch(ifMissing(null));
+  if (file === null) return 0;
+  const bytes = new Uint8Array(markerBytes);
+  await withFile(file, () => file.read(bytes, 0));
+  const index = readU64(bytes, 0);
+  return readU32(bytes, 8) === hashFnv1a(`${scope} ${index}`) ? index : 0;
+}
 
-  /** @param directory - The data directory. */
-  constructor(fileSystem: FileSystem, directory: string) {
-    this.#fileSystem = fileSystem;
-    this.#path = `${directory}/applied`;
-  }
-
-  /** Returns the recorded index, or 0 if there is no valid one. */
-  async read(scope: string): Promise<number> {
-    const file = await this.#fileSystem.open(this.#path, { mode: "read" }).catch(ifMissing(null));
-    if (file === null) return 0;
-    const bytes = new Uint8Array(markerBytes);
-    try {
-      await file.read(bytes, 0);
-    } finally {
-      await file.close();
-    }
-    const index = readU64(bytes, 0);
-    return readU32(bytes, 8) === hashFnv1a(`${scope} ${index}`) ? index : 0;
-  }
-
-  async write(scope: string, index: number): Promise<void> {
-    const bytes = new Uint8Array(markerBytes);
-    writeU64(bytes, 0, index);
-    writeU32(bytes, 8, hashFnv1a(`${scope} ${index}`));
-    const file =
-      (await this.#fileSystem.open(this.#path, { mode: "readWrite" }).catch(ifMissing(null))) ??
-      (await this.#fileSystem.open(this.#path, { mode: "create" }));
-    try {
-      await file.write([bytes], 0);
-    } finally {
-      await file.close();
-    }
-  }
+/** See {@link readAppliedMarker}. */
+export async function writeAppliedMarker(
+  fileSystem: FileSystem,
+  directory: string,
+  scope: string,
+  index: number,
+): Promise<void> {
+  const path = `${directory}/applied`;
+  const bytes = new Uint8Array(markerBytes);
+  writeU64(bytes, 0, index);
+  writeU32(bytes, 8, hashFnv1a(`${scope} ${index}`));
+  const file =
+    (await fileSystem.open(path, { mode: "readWrite" }).catch(ifMissing(null))) ??
+    (await fileSystem.open(path, { mode: "create" }));
+  await withFile(file, () => file.write([bytes], 0));
 }
 
 /** Records the applied index once a second, until Raft stops or the returned function is called. */

@@ -1,8 +1,9 @@
-import { getErrorCode, getErrorMessage, ifMissing } from "@octopii/common";
+import { getErrorCode, getErrorMessage } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
-import { RaftServerError } from "../errors.js";
+import { mismatchError, type RaftServerError } from "../errors.js";
 import { decodeEntry } from "../storage/entry-record.js";
+import { listDirectory, withFile } from "../storage/files.js";
 import { memberGroup } from "../storage/member-group.js";
 import { parseSnapshotName, type SnapshotError } from "../storage/snapshot-format.js";
 import { readSnapshotChunks } from "../storage/snapshot-reader.js";
@@ -33,7 +34,7 @@ export function createOldDirectoryError(directory: string, cause: unknown): Raft
     cause instanceof OldFormatError
       ? `Cannot open ${directory}: ${problem}.`
       : `Cannot convert ${directory} from format 1, and no data has been changed. Start it with the build that wrote it (commit 7c840acd or earlier), which can repair or export it. The cause: ${problem}.`;
-  return new RaftServerError("OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", message, { cause });
+  return mismatchError(message, cause);
 }
 
 /**
@@ -70,16 +71,12 @@ async function checkSnapshot(
   folder: string,
   check: OldDataCheck | undefined,
 ): Promise<number> {
-  const names = await fileSystem.readDirectory(folder).catch(ifMissing<string[]>([]));
+  const names = await listDirectory(fileSystem, folder);
   const name = names.findLast((one) => one.endsWith(".snapshot") && parseSnapshotName(one));
   if (name === undefined) return 0;
   const path = `${folder}/${name}`;
   const file = await fileSystem.open(path, { mode: "read" });
-  try {
-    await check?.checkSnapshot(readSnapshotChunks(file, path));
-  } finally {
-    await file.close();
-  }
+  await withFile(file, async () => check?.checkSnapshot(readSnapshotChunks(file, path)));
   return parseSnapshotName(name)?.index ?? 0;
 }
 
@@ -103,11 +100,11 @@ async function checkEntries(log: LogContents, from: number, check: OldDataCheck)
  * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` for either of the two.
  */
 export async function refuseBareLog(fileSystem: FileSystem, directory: string): Promise<void> {
-  const list = (path: string) => fileSystem.readDirectory(path).catch(ifMissing<string[]>([]));
-  const names = await list(directory);
+  const names = await listDirectory(fileSystem, directory);
   if (
     names.some((name) => /^\d{16}\.wal$/.test(name)) ||
-    (names.includes("log") && (await list(`${directory}/log`)).includes("snapshots"))
+    (names.includes("log") &&
+      (await listDirectory(fileSystem, `${directory}/log`)).includes("snapshots"))
   )
     throw createOldDirectoryError(directory, new OldFormatError("f45181ee"));
 }

@@ -1,7 +1,7 @@
 import { hashFnv1a } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
-import { RaftServerError } from "../errors.js";
-import { readTextFile, replaceTextFile } from "../storage/text-file.js";
+import { mismatchError } from "../errors.js";
+import { readTextFile, replaceTextFile } from "../storage/files.js";
 import { createOldDirectoryError, OldFormatError } from "./check-old-directory.js";
 
 /** The file that records the owner of a data directory. */
@@ -122,11 +122,6 @@ export async function hasUnfinishedRestore(
   directory: string,
 ): Promise<boolean> {
   return (await readTextFile(fileSystem, `${directory}/${identityFile}`)) === unfinishedRestoreText;
-}
-
-/** Creates a `DATA_DIRECTORY_MISMATCH` error. */
-export function mismatchError(message: string): RaftServerError {
-  return new RaftServerError("OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", message);
 }
 
 function parse(text: string): Record<string, unknown> | null {

@@ -9,11 +9,11 @@ import {
 import type { WriteAheadLog } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
+import { mismatchError } from "../errors.js";
 import { getLogLimits, type LogLimits } from "../storage/log-limits.js";
 import { hasHardState } from "../storage/wal-log-storage.js";
 import { adaptCustomLog } from "./adapt-custom-log.js";
 import type { DataDirectory } from "./data-directory.js";
-import { mismatchError } from "./identity-file.js";
 import { customLogFolder } from "./quarantine.js";
 import type { OpenLog, StorageContext } from "./storage-context.js";
 

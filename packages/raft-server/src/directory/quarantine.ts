@@ -1,5 +1,5 @@
-import { ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
+import { listDirectory } from "../storage/files.js";
 import { identityFile } from "./identity-file.js";
 import { moveFile } from "./move-file.js";
 
@@ -179,6 +179,6 @@ export class Quarantine {
   }
 
   #list(path: string): Promise<string[]> {
-    return this.#fileSystem.readDirectory(path).catch(ifMissing<string[]>([]));
+    return listDirectory(this.#fileSystem, path);
   }
 }

@@ -115,10 +115,13 @@ export function resolveStorageDependencies(
   };
 }
 
-/** Creates the member's snapshot storage. Performs no I/O. */
-export function createSnapshotStorage({
-  config,
-  dependencies: { fileSystem, logger },
-}: StorageContext): FileSnapshotStorage {
-  return new FileSnapshotStorage(`${config.directory}/snapshots`, fileSystem, logger);
+/**
+ * Creates the member's snapshot storage. Performs no I/O.
+ * @param directory - The data directory, or a folder of its quarantine.
+ */
+export function createSnapshotStorage(
+  { config, dependencies: { fileSystem, logger } }: StorageContext,
+  directory: string = config.directory,
+): FileSnapshotStorage {
+  return new FileSnapshotStorage(`${directory}/snapshots`, fileSystem, logger);
 }

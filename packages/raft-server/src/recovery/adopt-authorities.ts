@@ -3,12 +3,11 @@ import type { FileSystem } from "@octopii/interfaces";
 import {
   type DirectoryIdentity,
   identityFile,
-  mismatchError,
   readIdentity,
   writeIdentity,
 } from "../directory/identity-file.js";
 import type { StorageOptions } from "../directory/storage-context.js";
-import { isRaftServerError, RaftServerError } from "../errors.js";
+import { isRaftServerError, mismatchError, RaftServerError } from "../errors.js";
 
 /**
  * Atomically replaces the authorities that a stopped member's directory has recorded. The directory

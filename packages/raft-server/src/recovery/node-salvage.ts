@@ -9,8 +9,7 @@ import {
   type DirectoryOwner,
   type StorageContext,
 } from "../directory/storage-context.js";
-import { RaftServerError } from "../errors.js";
-import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
+import { logMissingError } from "../errors.js";
 import { memberGroup } from "../storage/member-group.js";
 import { inspectKept } from "./inspect-kept.js";
 import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.js";
@@ -65,7 +64,7 @@ export class NodeSalvage {
     }
     if (best === null) {
       const empty = `The log is empty, as are those in ${folders.join(", ")}. Use another survivor, or restore a backup.`;
-      throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", problems.join(" ") || empty);
+      throw logMissingError(problems.join(" ") || empty);
     }
     if (owner?.inspectKept) await this.#repair(best.salvage.source, { dryRun: true, owner });
     const otherLosses = [...best.salvage.otherLosses, ...problems];
@@ -80,10 +79,10 @@ export class NodeSalvage {
   async restore(source: string): Promise<void> {
     const { snapshot } = await this.#repair(source, { dryRun: false });
     if (snapshot === null || source === this.#context.config.directory) return;
+    const chunks = createSnapshotStorage(this.#context, source).read(memberGroup, snapshot.index);
     const writer = await createSnapshotStorage(this.#context).create(memberGroup, snapshot);
     try {
-      for await (const chunk of this.#openSnapshots(source).read(memberGroup, snapshot.index))
-        await writer.write(chunk);
+      for await (const chunk of chunks) await writer.write(chunk);
       await writer.commit();
     } finally {
       await writer.abort();
@@ -97,7 +96,7 @@ export class NodeSalvage {
     // `repairWalrus()` passes the readable records to this function, and builds the new log from
     // the ones that it returns.
     const select = async (log: LogContents) => {
-      const snapshots = this.#openSnapshots(source);
+      const snapshots = createSnapshotStorage(this.#context, source);
       group = await salvageGroup(log, snapshots, this.#term);
       this.#term = group.currentTerm;
       found = await group.inspect();
@@ -109,11 +108,6 @@ export class NodeSalvage {
     const { lastWrittenIndex } = found;
     const otherLosses = [...report.otherLosses, ...found.otherLosses];
     return { found, snapshot: group.snapshot, salvage: { source, lastWrittenIndex, otherLosses } };
-  }
-
-  #openSnapshots(source: string): FileSnapshotStorage {
-    const { fileSystem, logger } = this.#context.dependencies;
-    return new FileSnapshotStorage(`${source}/snapshots`, fileSystem, logger);
   }
 
   /**

@@ -8,7 +8,6 @@ import {
   checkDependencies,
   checkOptions,
   getErrorCode,
-  ifMissing,
   integer,
 } from "@octopii/common";
 import { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "@octopii/raft";
@@ -16,7 +15,6 @@ import { resolvePath } from "@octopii/system";
 import { isWalrusError } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { DataDirectory } from "../directory/data-directory.js";
-import { mismatchError } from "../directory/identity-file.js";
 import { type OpenedLog, openLog } from "../directory/open-log.js";
 import {
   createSnapshotStorage,
@@ -26,7 +24,8 @@ import {
   type StorageDependencies,
   type StorageOptions,
 } from "../directory/storage-context.js";
-import { RaftServerError } from "../errors.js";
+import { logMissingError, mismatchError } from "../errors.js";
+import { listDirectory } from "../storage/files.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
 import { inspectKept } from "./inspect-kept.js";
 import { NodeSalvage, type SalvageInfo } from "./node-salvage.js";
@@ -102,8 +101,9 @@ export async function recoverRaftServer(
   const directory = new DataDirectory(context, owner);
   const damage = await directory.check();
   if (damage !== null) {
-    const message = `${damage} Start and stop the node once, so that it quarantines its files, then run the recovery again.`;
-    throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
+    throw logMissingError(
+      `${damage} Start and stop the node once, so that it quarantines its files, then run the recovery again.`,
+    );
   }
   // Only a start has the state machine, which decides whether the data can be converted.
   if (directory.hasFormat1)
@@ -111,8 +111,9 @@ export async function recoverRaftServer(
       `${config.directory} has format 1. Start and stop the node once, so that it converts its files, then run the recovery again.`,
     );
   if (directory.expectedLogId === null) {
-    const message = `${config.directory} contains no log to recover from. Use another surviving node, check that the volume is mounted, or restore a backup.`;
-    throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
+    throw logMissingError(
+      `${config.directory} contains no log to recover from. Use another surviving node, check that the volume is mounted, or restore a backup.`,
+    );
   }
   const { stateBackups, moveStateTo } = await planStateBackups(context, directory);
   const { clusterId } = directory.state;
@@ -134,8 +135,9 @@ export async function recoverRaftServer(
       await recoverFromLog(context, directory, intact, { dryRun, moveStateTo, owner }),
     );
   if (provided.openLog !== undefined) {
-    const message = `The log in ${config.directory} is damaged or was quarantined, and salvaging entries needs Walrus, which the dependency openLog replaces. If a quarantined log is intact, replace the folders custom-log and snapshots with those in quarantine/N, and recover again. Otherwise use another surviving node, or restore a backup.`;
-    throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
+    throw logMissingError(
+      `The log in ${config.directory} is damaged or was quarantined, and salvaging entries needs Walrus, which the dependency openLog replaces. If a quarantined log is intact, replace the folders custom-log and snapshots with those in quarantine/N, and recover again. Otherwise use another surviving node, or restore a backup.`,
+    );
   }
   const files = new NodeSalvage(context, directory);
   const { found, salvage } = await files.findBest(owner);
@@ -152,9 +154,7 @@ async function planStateBackups(
   { config, dependencies }: StorageContext,
   directory: DataDirectory,
 ): Promise<{ stateBackups: string[]; moveStateTo: string | null }> {
-  const names = await dependencies.fileSystem
-    .readDirectory(config.directory)
-    .catch(ifMissing<string[]>([]));
+  const names = await listDirectory(dependencies.fileSystem, config.directory);
   const stateBackups = names
     .filter((name) => name.startsWith("state-backup-"))
     .map((name) => `${config.directory}/${name}`);

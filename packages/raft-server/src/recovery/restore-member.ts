@@ -1,4 +1,4 @@
-import { ChunkReader, getErrorCode } from "@octopii/common";
+import { ChunkReader, closeAll, getErrorCode } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
 import { recoveringIndex } from "@octopii/raft/internal";
@@ -12,6 +12,7 @@ import {
   type StorageContext,
 } from "../directory/storage-context.js";
 import { AddressBook } from "../membership/address-book.js";
+import { writeText } from "../storage/files.js";
 import { memberGroup } from "../storage/member-group.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
 
@@ -46,12 +47,7 @@ export async function markUnfinishedRestore(
     throw error;
   });
   if (file === null) return;
-  try {
-    await file.write([new TextEncoder().encode(unfinishedRestoreText)], 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await writeText(file, unfinishedRestoreText);
   await fileSystem.syncDirectory(directory);
 }
 
@@ -71,7 +67,7 @@ export async function restoreMember(
   const metadata = { index, term, configuration: { ...emptyConfiguration, voters } };
   const directory = new DataDirectory(context, owner);
   const log = await openLog(context, directory);
-  try {
+  const fill = async (): Promise<void> => {
     await onLocked();
     await writeSnapshot(context, chunks, metadata, clusterVersion);
     // The node votes only after the members have agreed on a cluster ID.
@@ -88,13 +84,9 @@ export async function restoreMember(
       clusterVersion === 1
         ? { backup: checksum }
         : { backup: `${checksum} ${clusterVersion}`, clusterVersion };
-    await directory.recordRestore(log.wal.status().logId, { ...state, bootstrapIds: voters });
-  } catch (error) {
-    // Report the original error, not a failure to close.
-    await log.close().catch(() => undefined);
-    throw error;
-  }
-  await log.close();
+    await directory.update({ log: log.wal.status().logId, ...state, bootstrapIds: voters });
+  };
+  await closeAll([fill, () => log.close()]);
 }
 
 /** Copies the snapshot without the old members' addresses and removals. */

@@ -1,5 +1,5 @@
 import type { Entry, Index, ResumePoint, SnapshotStorage } from "@octopii/raft";
-import { mismatchError } from "../directory/identity-file.js";
+import { mismatchError } from "../errors.js";
 import { memberGroup } from "../storage/member-group.js";
 import type { LoadObserver } from "../storage/wal-log-storage.js";
 

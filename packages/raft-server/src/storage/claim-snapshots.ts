@@ -1,7 +1,7 @@
 import { createArgumentError } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import type { GroupId } from "@octopii/raft";
-import { readTextFile, replaceTextFile } from "./text-file.js";
+import { readTextFile, replaceTextFile } from "./files.js";
 
 const formatVersion = 1;
 

@@ -9,10 +9,11 @@ import type {
 } from "@octopii/raft";
 import { nodeFileSystem, resolvePath } from "@octopii/system";
 import { claimSnapshots } from "./claim-snapshots.js";
+import { withFile } from "./files.js";
 import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
-import { SnapshotError } from "./snapshot-format.js";
+import { encodeHeader, SnapshotError } from "./snapshot-format.js";
 import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
-import { createSnapshotWriter } from "./snapshot-writer.js";
+import { FileSnapshotWriter } from "./snapshot-writer.js";
 
 /**
  * Stores each snapshot in its own file (see snapshot-format.ts), in one directory for all groups.
@@ -27,7 +28,6 @@ import { createSnapshotWriter } from "./snapshot-writer.js";
  */
 export class FileSnapshotStorage implements SnapshotStorage {
   readonly #fileSystem: FileSystem;
-  readonly #logger: Logger;
   readonly #path: string;
   readonly #directory: SnapshotDirectory;
 
@@ -38,7 +38,6 @@ export class FileSnapshotStorage implements SnapshotStorage {
     logger: Logger = noopLogger,
   ) {
     this.#fileSystem = fileSystem;
-    this.#logger = logger;
     this.#path = resolvePath(directory, fileSystem);
     this.#directory = new SnapshotDirectory(fileSystem, this.#path, logger);
   }
@@ -81,8 +80,9 @@ export class FileSnapshotStorage implements SnapshotStorage {
   }
 
   /** @throws {RangeError} if the configuration is invalid; or the file system's error. */
-  create(group: GroupId, metadata: SnapshotMetadata): Promise<SnapshotWriter> {
-    return createSnapshotWriter(this.#directory, group, metadata, this.#logger);
+  async create(group: GroupId, metadata: SnapshotMetadata): Promise<SnapshotWriter> {
+    const header = encodeHeader(group, metadata);
+    return FileSnapshotWriter.start(await this.#directory.create(group, metadata), header);
   }
 
   /**
@@ -93,7 +93,6 @@ export class FileSnapshotStorage implements SnapshotStorage {
    */
   async *read(group: GroupId, index: Index): AsyncGenerator<Uint8Array, void, void> {
     const entry = await this.#directory.find(group, index);
-    if (entry === null) throw missingError(group, index);
     try {
       const file = await this.#open(entry);
       try {
@@ -113,7 +112,6 @@ export class FileSnapshotStorage implements SnapshotStorage {
   /** @throws {SnapshotError} `SNAPSHOT_MISSING`; or the file system's error. */
   async getFileBytes(group: GroupId, index: Index): Promise<number> {
     const entry = await this.#directory.find(group, index);
-    if (entry === null) throw missingError(group, index);
     try {
       return (await this.#fileSystem.stat(entry.path)).size;
     } finally {
@@ -133,12 +131,9 @@ export class FileSnapshotStorage implements SnapshotStorage {
 
   async #check(entry: SnapshotEntry): Promise<SnapshotMetadata> {
     try {
-      const file = await this.#open(entry);
-      try {
-        return await checkSnapshot(file, entry.path, entry);
-      } finally {
-        await file.close();
-      }
+      return await withFile(await this.#open(entry), (file) =>
+        checkSnapshot(file, entry.path, entry),
+      );
     } finally {
       await this.#directory.release(entry);
     }
@@ -147,7 +142,7 @@ export class FileSnapshotStorage implements SnapshotStorage {
   /** @throws {SnapshotError} `SNAPSHOT_MISSING` if another process has deleted the file. */
   #open({ path, group, index }: SnapshotEntry): Promise<File> {
     return this.#fileSystem.open(path, { mode: "read" }).catch((error: unknown) => {
-      if ((error as { code?: unknown }).code !== "ENOENT") throw error;
+      if (getErrorCode(error) !== "ENOENT") throw error;
       const message = `Snapshot ${path} is missing. Restore the file from a backup, or replace this node.`;
       throw new SnapshotError("OCTOPII_RAFT_SNAPSHOT_MISSING", message, {
         cause: error,
@@ -155,9 +150,4 @@ export class FileSnapshotStorage implements SnapshotStorage {
       });
     });
   }
-}
-
-function missingError(group: GroupId, index: Index): SnapshotError {
-  const message = `Group ${group} has no snapshot at index ${index}. It was replaced by a newer one or never completed.`;
-  return new SnapshotError("OCTOPII_RAFT_SNAPSHOT_MISSING", message, { details: { group, index } });
 }

@@ -1,7 +1,13 @@
 import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
 import type { GroupId, Index, SnapshotMetadata } from "@octopii/raft";
-import { formatSnapshotName, parseSnapshotName, type SnapshotName } from "./snapshot-format.js";
+import { listDirectory } from "./files.js";
+import {
+  formatSnapshotName,
+  parseSnapshotName,
+  SnapshotError,
+  type SnapshotName,
+} from "./snapshot-format.js";
 
 /** Error codes from fsyncing a directory without permission or file system support. */
 const ignorableSyncErrors: ReadonlySet<unknown> = new Set([
@@ -24,7 +30,13 @@ export interface SnapshotEntry extends SnapshotName {
 /** A file that is being written. */
 export interface TemporaryFile {
   readonly file: File;
-  readonly path: string;
+  /**
+   * Durably renames the fsynced and closed file to its final name, and drops older snapshots at the
+   * same index.
+   */
+  publish(): Promise<void>;
+  /** Closes and removes a file that was never published. Never rejects. */
+  discard(): Promise<void>;
 }
 
 /**
@@ -72,22 +84,27 @@ export class SnapshotDirectory {
   /** Returns a group's complete snapshots, sorted by index and then by sequence. */
   async listEntries(group: GroupId): Promise<readonly SnapshotEntry[]> {
     await this.#load();
+    return this.#list(group);
+  }
+
+  #list(group: GroupId): SnapshotEntry[] {
     return this.#entries
       .filter((entry) => entry.group === group)
-      .sort((a, b) => (a.index === b.index ? a.sequence - b.sequence : a.index - b.index));
+      .sort((a, b) => a.index - b.index || a.sequence - b.sequence);
   }
 
   /**
-   * Holds and returns the newest snapshot at `index`, or null. The caller must {@link release} it.
+   * Holds and returns the newest snapshot at `index`. The caller must {@link release} it.
+   * @throws {SnapshotError} `SNAPSHOT_MISSING`
    */
-  async find(group: GroupId, index: Index): Promise<SnapshotEntry | null> {
+  async find(group: GroupId, index: Index): Promise<SnapshotEntry> {
     await this.#load();
-    const found = this.#entries.filter((entry) => entry.group === group && entry.index === index);
-    const newest = found.reduce<SnapshotEntry | null>(
-      (best, one) => (best === null || one.sequence > best.sequence ? one : best),
-      null,
-    );
-    return newest !== null && this.hold(newest) ? newest : null;
+    const newest = this.#list(group).findLast((entry) => entry.index === index);
+    if (newest !== undefined && this.hold(newest)) return newest;
+    const message = `Group ${group} has no snapshot at index ${index}. It was replaced by a newer one or never completed.`;
+    throw new SnapshotError("OCTOPII_RAFT_SNAPSHOT_MISSING", message, {
+      details: { group, index },
+    });
   }
 
   /**
@@ -135,8 +152,21 @@ export class SnapshotDirectory {
     await this.prepare();
     const path = this.#getPath(this.#nextName(group, metadata, true));
     const open = (): Promise<File> => this.#fileSystem.open(path, { mode: "create" });
-    const file = await open().catch(ifMissing(null));
-    return { path, file: file ?? (await this.#recreate().then(open)) };
+    const file: File = (await open().catch(ifMissing(null))) ?? (await this.#recreate().then(open));
+    return {
+      file,
+      publish: () => {
+        const published = this.#publishing.then(() => this.#publish(path, group, metadata));
+        this.#publishing = published.catch(() => undefined);
+        return published;
+      },
+      discard: async () => {
+        await file.close().catch((error: unknown) => {
+          this.#logger.warn({ path, error }, "Failed to close the file of an aborted snapshot");
+        });
+        await this.#deleteFile(path, group);
+      },
+    };
   }
 
   /** Replaces a deleted directory. Throws if its parent is gone too, as after an unmount. */
@@ -145,16 +175,6 @@ export class SnapshotDirectory {
     this.#logger.warn({ path: this.#path }, "Snapshot directory is missing; creating it again");
     this.#preparing = null;
     await this.prepare();
-  }
-
-  /**
-   * Durably renames an fsynced temporary file to its final name, and drops older snapshots at the
-   * same index.
-   */
-  publish(temporary: string, group: GroupId, metadata: SnapshotMetadata): Promise<void> {
-    const published = this.#publishing.then(() => this.#publish(temporary, group, metadata));
-    this.#publishing = published.catch(() => undefined);
-    return published;
   }
 
   async #publish(temporary: string, group: GroupId, metadata: SnapshotMetadata): Promise<void> {
@@ -167,16 +187,9 @@ export class SnapshotDirectory {
       await this.#deleteFile(path, group);
       throw error;
     }
-    const replaced = this.#entries.filter(
-      (entry) => entry.group === group && entry.index === name.index,
-    );
+    const replaced = this.#list(group).filter((entry) => entry.index === name.index);
     this.#entries.push({ ...name, path, readers: 0, isDropped: false });
     for (const entry of replaced) await this.drop(entry);
-  }
-
-  /** Removes a file that was never published. */
-  discard(path: string, group: GroupId): Promise<void> {
-    return this.#deleteFile(path, group);
   }
 
   #load(): Promise<void> {
@@ -188,7 +201,7 @@ export class SnapshotDirectory {
   }
 
   async #read(): Promise<void> {
-    const texts = await this.#fileSystem.readDirectory(this.#path).catch(ifMissing<string[]>([]));
+    const texts = await listDirectory(this.#fileSystem, this.#path);
     for (const text of texts) {
       const name = parseSnapshotName(text);
       if (name === null) continue;

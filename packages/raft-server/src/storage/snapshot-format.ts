@@ -72,7 +72,7 @@ export interface SnapshotHeader {
 }
 
 /** The totals stored in the footer. */
-export interface SnapshotExtent {
+interface SnapshotExtent {
   readonly chunks: number;
   readonly bytes: number;
 }
@@ -84,17 +84,33 @@ function computeChecksum(...parts: readonly Uint8Array[]): Uint8Array {
   return hash.digest();
 }
 
-/** Returns the checksum of a chunk that follows the checksum `previous`. */
-export function computeChunkChecksum(previous: Uint8Array, data: Uint8Array): Uint8Array {
-  const summary = new Uint8Array(chunkLengthBytes + 4);
-  writeU32(summary, 0, data.length);
-  writeU32(summary, chunkLengthBytes, crc32(data));
-  return computeChecksum(previous, summary);
+/** The chain of checksums in one file, and its totals so far. */
+export class ChecksumChain {
+  #checksum: Uint8Array;
+  readonly #extent = { chunks: 0, bytes: 0 };
+
+  constructor(headerChecksum: Uint8Array) {
+    this.#checksum = headerChecksum;
+  }
+
+  /** Returns the checksum of the next chunk. */
+  add(data: Uint8Array): Uint8Array {
+    const summary = new Uint8Array(chunkLengthBytes + 4);
+    writeU32(summary, 0, data.length);
+    writeU32(summary, chunkLengthBytes, crc32(data));
+    this.#checksum = computeChecksum(this.#checksum, summary);
+    this.#extent.chunks += 1;
+    this.#extent.bytes += data.length;
+    return this.#checksum;
+  }
+
+  /** The footer that follows the chunks so far. */
+  get footer(): Uint8Array {
+    return encodeFooter(this.#extent, this.#checksum);
+  }
 }
 
-export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
-}
+export const bytesEqual = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
 /**
  * Encodes the header with its checksum.
@@ -136,7 +152,7 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
     const header = bytes.slice(0, end);
     writeU32(header, versionOffset, snapshotFormatVersion);
     if (!bytesEqual(bytes.subarray(end, end + checksumBytes), computeChecksum(header)))
-      throw unknownVersionError(path, version, snapshotFormatVersion);
+      throw unknownVersionError(path, version);
   }
   if (configurationLength > maxConfigurationBytes)
     throw corruptionError(path, configurationLengthOffset, "the header length is out of range");
@@ -161,7 +177,7 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
 }
 
 /** @param checksum - The checksum that precedes the footer. */
-export function encodeFooter({ chunks, bytes }: SnapshotExtent, checksum: Uint8Array): Uint8Array {
+function encodeFooter({ chunks, bytes }: SnapshotExtent, checksum: Uint8Array): Uint8Array {
   const footer = new Uint8Array(footerBytes);
   writeU64(footer, chunkLengthBytes, chunks);
   writeU64(footer, chunkLengthBytes + 8, bytes);
@@ -172,15 +188,11 @@ export function encodeFooter({ chunks, bytes }: SnapshotExtent, checksum: Uint8A
 
 /** Returns null if the footer is invalid or does not chain from the preceding checksum. */
 export function decodeFooter(footer: Uint8Array, checksum: Uint8Array): SnapshotExtent | null {
-  if (footer.length !== footerBytes) return null;
-  const end = footerBytes - checksumBytes;
-  if (!bytesEqual(footer.subarray(end), computeChecksum(checksum, footer.subarray(0, end))))
-    return null;
-  if (readU32(footer, 0) !== 0) return null;
-  return {
+  const extent = {
     chunks: readU64(footer, chunkLengthBytes),
     bytes: readU64(footer, chunkLengthBytes + 8),
   };
+  return bytesEqual(footer, encodeFooter(extent, checksum)) ? extent : null;
 }
 
 /**
@@ -215,13 +227,10 @@ export function corruptionError(path: string, offset: number, problem: string): 
   });
 }
 
-function unknownVersionError(path: string, found: number, known: number): SnapshotError {
-  const message = `Snapshot ${path} has format ${found}, but this release reads format ${known}. Run the release that wrote it, or a newer one.`;
+function unknownVersionError(path: string, version: number): SnapshotError {
+  const message = `Snapshot ${path} has format ${version}, but this release reads format ${snapshotFormatVersion}. Run the release that wrote it, or a newer one.`;
   return new SnapshotError("OCTOPII_RAFT_SNAPSHOT_VERSION_UNKNOWN", message, {
-    details: {
-      path,
-      version: found,
-    },
+    details: { path, version },
   });
 }
 
@@ -256,15 +265,10 @@ export function formatSnapshotName({
 export function parseSnapshotName(text: string): SnapshotName | null {
   const match = pattern.exec(text);
   if (match === null) return null;
-  const [group, index, term, sequence] = match.slice(1, 5).map(Number) as [
-    number,
-    number,
-    number,
-    number,
-  ];
+  const numbers = match.slice(1, 5).map(Number) as [GroupId, Index, Term, number];
+  const [group, index, term, sequence] = numbers;
   const name = { group, index, term, sequence, isTemporary: match[5] !== undefined };
-  const isSafe = [group, index, term, sequence].every((number) => Number.isSafeInteger(number));
-  return isSafe && formatSnapshotName(name) === text ? name : null;
+  return numbers.every(Number.isSafeInteger) && formatSnapshotName(name) === text ? name : null;
 }
 
 /**
@@ -277,22 +281,19 @@ export async function* encodeSnapshotFile(
   rest: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, void> {
   const header = encodeHeader(0, metadata);
-  const extent = { chunks: 0, bytes: 0 };
-  let checksum = header.subarray(-checksumBytes);
+  const chain = new ChecksumChain(header.subarray(-checksumBytes));
   const encodeChunk = (data: Uint8Array): Uint8Array => {
     const length = new Uint8Array(chunkLengthBytes);
     writeU32(length, 0, data.length);
-    checksum = computeChunkChecksum(checksum, data);
-    extent.chunks += 1;
-    extent.bytes += data.length;
-    return concatBytes([length, data, checksum]);
+    return concatBytes([length, data, chain.add(data)]);
   };
-  const start = concatBytes([header, encodeChunk(first)]);
+  let start: Uint8Array | null = concatBytes([header, encodeChunk(first)]);
   // A stored snapshot is protected from deletion only once its first chunk is requested. A newer
   // snapshot could delete it while the consumer handles the header, so `rest` is read first.
   for await (const data of rest) {
-    if (extent.chunks === 1) yield start;
+    if (start !== null) yield start;
+    start = null;
     yield encodeChunk(data);
   }
-  yield encodeFooter(extent, checksum);
+  yield chain.footer;
 }

@@ -2,10 +2,10 @@ import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
 import {
   bytesEqual,
+  ChecksumChain,
   checksumBytes,
   chunkLengthBytes,
   chunkOverheadBytes,
-  computeChunkChecksum,
   corruptionError,
   decodeFooter,
   decodeHeader,
@@ -58,9 +58,7 @@ export async function* readSnapshotChunks(
 ): AsyncGenerator<Uint8Array, number, void> {
   const header = await readSnapshotHeader(file, path, name);
   let position = header.byteLength;
-  let checksum = header.checksum;
-  let chunks = 0;
-  let bytes = 0;
+  const chain = new ChecksumChain(header.checksum);
   for (;;) {
     const block = new Uint8Array(maxChunkBytes + chunkOverheadBytes);
     const found = block.subarray(0, await file.read(block, position));
@@ -68,8 +66,8 @@ export async function* readSnapshotChunks(
       throw corruptionError(path, position + found.length, "the file is truncated");
     const length = new DataView(block.buffer).getUint32(0, true);
     if (length === 0) {
-      const extent = decodeFooter(allowsSuffix ? found.subarray(0, footerBytes) : found, checksum);
-      if (extent?.chunks === chunks && extent.bytes === bytes) return position + footerBytes;
+      const footer = allowsSuffix ? found.subarray(0, footerBytes) : found;
+      if (bytesEqual(footer, chain.footer)) return position + footerBytes;
       throw corruptionError(path, position, "the footer does not match the preceding chunks");
     }
     const end = chunkLengthBytes + length;
@@ -77,14 +75,11 @@ export async function* readSnapshotChunks(
       throw corruptionError(path, position, `a chunk has an invalid length of ${length} bytes`);
     if (found.length < end + checksumBytes)
       throw corruptionError(path, position + found.length, "the file is truncated");
-    const expected = computeChunkChecksum(checksum, found.subarray(chunkLengthBytes, end));
-    if (!bytesEqual(found.subarray(end, end + checksumBytes), expected))
+    const data = found.subarray(chunkLengthBytes, end);
+    if (!bytesEqual(found.subarray(end, end + checksumBytes), chain.add(data)))
       throw corruptionError(path, position, "a chunk checksum does not match");
-    checksum = expected;
-    chunks += 1;
-    bytes += length;
     position += end + checksumBytes;
-    yield found.subarray(chunkLengthBytes, end);
+    yield data;
   }
 }
 

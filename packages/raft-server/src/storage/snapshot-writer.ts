@@ -1,13 +1,11 @@
-import type { File, Logger } from "@octopii/interfaces";
-import type { GroupId, SnapshotMetadata, SnapshotWriter } from "@octopii/raft";
-import type { SnapshotDirectory, TemporaryFile } from "./snapshot-directory.js";
+import type { File } from "@octopii/interfaces";
+import type { SnapshotWriter } from "@octopii/raft";
+import type { TemporaryFile } from "./snapshot-directory.js";
 import {
+  ChecksumChain,
   checksumBytes,
   chunkLengthBytes,
   chunkOverheadBytes,
-  computeChunkChecksum,
-  encodeFooter,
-  encodeHeader,
   maxChunkBytes,
 } from "./snapshot-format.js";
 
@@ -24,46 +22,13 @@ export const maxUnsyncedBytes: number = 8 * 1024 * 1024;
 const maxQueuedBytes = 4 * 1024 * 1024;
 
 /**
- * Starts writing a snapshot to a temporary file.
- * @throws {RangeError} if the configuration is invalid; or the file system's error.
+ * Writes a snapshot to a temporary file. Runs calls in sequence. After a failure, every call except
+ * `abort` rejects with the same error.
  */
-export async function createSnapshotWriter(
-  directory: SnapshotDirectory,
-  group: GroupId,
-  metadata: SnapshotMetadata,
-  logger: Logger,
-): Promise<SnapshotWriter> {
-  const header = encodeHeader(group, metadata);
-  const writer = new FileSnapshotWriter(directory, await directory.create(group, metadata), {
-    group,
-    metadata,
-    header,
-    logger,
-  });
-  try {
-    await writer.begin();
-    return writer;
-  } catch (error) {
-    await writer.abort();
-    throw error;
-  }
-}
-
-interface WriterOptions {
-  readonly group: GroupId;
-  readonly metadata: SnapshotMetadata;
-  readonly header: Uint8Array;
-  readonly logger: Logger;
-}
-
-/**
- * Runs calls in sequence. After a failure, every call except `abort` rejects with the same error.
- */
-class FileSnapshotWriter implements SnapshotWriter {
-  readonly #directory: SnapshotDirectory;
+export class FileSnapshotWriter implements SnapshotWriter {
   readonly #file: File;
-  readonly #path: string;
-  readonly #options: WriterOptions;
+  readonly #temporary: TemporaryFile;
+  readonly #chain: ChecksumChain;
   /**
    * The chunk being filled, with space for its length and checksum. It grows on demand, because
    * many states are small.
@@ -77,9 +42,6 @@ class FileSnapshotWriter implements SnapshotWriter {
   #flushing: Promise<void> | null = null;
   #position = 0;
   #unsynced = 0;
-  #checksum: Uint8Array;
-  #chunks = 0;
-  #bytes = 0;
   #state: "open" | "committed" | "aborted" = "open";
   /**
    * The most recent operation. Each one chains on it, so a failure propagates to all later ones.
@@ -87,16 +49,22 @@ class FileSnapshotWriter implements SnapshotWriter {
   #last: Promise<void> = Promise.resolve();
   #aborting: Promise<void> | null = null;
 
-  constructor(directory: SnapshotDirectory, { file, path }: TemporaryFile, options: WriterOptions) {
-    this.#directory = directory;
-    this.#file = file;
-    this.#path = path;
-    this.#options = options;
-    this.#checksum = options.header.subarray(-checksumBytes);
+  private constructor(temporary: TemporaryFile, header: Uint8Array) {
+    this.#file = temporary.file;
+    this.#temporary = temporary;
+    this.#chain = new ChecksumChain(header.subarray(-checksumBytes));
   }
 
-  begin(): Promise<void> {
-    return this.#next(() => this.#append([this.#options.header]));
+  /** Writes the header. Discards the file if that fails. */
+  static async start(temporary: TemporaryFile, header: Uint8Array): Promise<SnapshotWriter> {
+    const writer = new FileSnapshotWriter(temporary, header);
+    try {
+      await writer.#append([header]);
+      return writer;
+    } catch (error) {
+      await writer.abort();
+      throw error;
+    }
   }
 
   write(chunk: Uint8Array): Promise<void> {
@@ -116,12 +84,10 @@ class FileSnapshotWriter implements SnapshotWriter {
     return this.#next(async () => {
       if (this.#filled > 0) await this.#appendChunk();
       await this.#flushing;
-      await this.#append([
-        encodeFooter({ chunks: this.#chunks, bytes: this.#bytes }, this.#checksum),
-      ]);
+      await this.#append([this.#chain.footer]);
       await this.#file.sync();
       await this.#file.close();
-      await this.#directory.publish(this.#path, this.#options.group, this.#options.metadata);
+      await this.#temporary.publish();
       this.#state = "committed";
     });
   }
@@ -140,13 +106,7 @@ class FileSnapshotWriter implements SnapshotWriter {
     this.#state = "aborted";
     this.#queued = [];
     await this.#flushing?.catch(() => undefined);
-    await this.#file.close().catch((error: unknown) => {
-      this.#options.logger.warn(
-        { path: this.#path, error },
-        "Failed to close the file of an aborted snapshot",
-      );
-    });
-    await this.#directory.discard(this.#path, this.#options.group);
+    await this.#temporary.discard();
   }
 
   #next(operation: () => Promise<void>): Promise<void> {
@@ -168,14 +128,8 @@ class FileSnapshotWriter implements SnapshotWriter {
   async #appendChunk(): Promise<void> {
     const end = chunkLengthBytes + this.#filled;
     new DataView(this.#block.buffer).setUint32(0, this.#filled, true);
-    this.#checksum = computeChunkChecksum(
-      this.#checksum,
-      this.#block.subarray(chunkLengthBytes, end),
-    );
-    this.#block.set(this.#checksum, end);
+    this.#block.set(this.#chain.add(this.#block.subarray(chunkLengthBytes, end)), end);
     this.#queued.push(this.#block.subarray(0, end + checksumBytes));
-    this.#chunks += 1;
-    this.#bytes += this.#filled;
     this.#filled = 0;
     this.#block = this.#spareBlocks.pop() ?? new Uint8Array(0);
     if (this.#flushing === null) {

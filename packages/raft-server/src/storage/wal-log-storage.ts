@@ -142,7 +142,7 @@ export class WalLogStorage implements LogStorage {
       }
       from += records.length;
     }
-    const hardState = await this.#loadHardState(group);
+    const hardState = await this.#newest(hardStateTopic(group), decodeHardState);
     const stored = { hardState, ...range, terms };
     await this.#observer.onLoaded?.(stored);
     return stored;
@@ -221,11 +221,6 @@ export class WalLogStorage implements LogStorage {
     return this.#wal.appendBatch(operations) as Promise<void>;
   }
 
-  async #loadHardState(group: GroupId): Promise<HardState | null> {
-    const record = await this.#newest(hardStateTopic(group));
-    return record === null ? null : decodeHardState(record);
-  }
-
   /**
    * Returns the term of the entry before `first`. If a repair removed the base or the first
    * entries, that term is unknown and the next entry's term is used. A snapshot of that term ending
@@ -233,18 +228,17 @@ export class WalLogStorage implements LogStorage {
    */
   async #termBefore(group: GroupId, first: Index): Promise<Term> {
     if (first === 1) return 0;
-    const record = await this.#newest(baseTopic(group));
-    const base = record === null ? null : decodeBase(record);
+    const base = await this.#newest(baseTopic(group), decodeBase);
     if (base?.index === first - 1) return base.term;
     const [next] = await this.read(group, first, first, 1);
     return next?.term ?? 0;
   }
 
-  async #newest(topic: string): Promise<Uint8Array | null> {
+  async #newest<Value>(topic: string, decode: (bytes: Uint8Array) => Value): Promise<Value | null> {
     const { first, next } = this.#wal.bounds(topic);
     if (next === first) return null;
     const [record] = await this.#wal.read(topic, next - 1, { maxEntries: 1 });
-    return record?.payload ?? null;
+    return record === undefined ? null : decode(record.payload);
   }
 
   /** Truncates all hard states but the latest, so that old ones do not keep a WAL segment alive. */
