@@ -15,6 +15,7 @@ export {
   maxConfigurationMembers,
   readInitialVersion,
 } from "../configuration/index.js";
+export type { RaftError } from "../errors.js";
 export { changeRejected } from "../node/call-errors.js";
 export { findNewestSnapshot } from "../node/load-node-start.js";
 export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";
