@@ -41,6 +41,11 @@ export function inputError(message: string, options?: CodedErrorOptions): CliErr
   return new CliError("OCTOPII_CLI_INVALID_INPUT", message, options);
 }
 
+/** Creates an `OCTOPII_CLI_INVALID_INPUT` error whose message refers the user to `--help`. */
+export function usageError(problem: string): CliError {
+  return inputError(`${problem.replace(/\.$/, "")}; add --help for usage.`);
+}
+
 /** Creates an `OCTOPII_CLI_FAILED` error, for which the command exits with 1. */
 export function failedError(message: string, options?: CodedErrorOptions): CliError {
   return new CliError("OCTOPII_CLI_FAILED", message, options);
@@ -124,4 +129,14 @@ function isSystemError(error: Error): boolean {
 /** Replaces line breaks with spaces. */
 export function oneLine(text: string): string {
   return text.replace(/\s*[\r\n]+\s*/g, " ").trim();
+}
+
+/** Converts the `RangeError` for an invalid cluster or client name into a usage error. */
+export async function withUsageErrors<T>(create: () => Promise<T>): Promise<T> {
+  try {
+    return await create();
+  } catch (error) {
+    if (error instanceof RangeError) throw usageError(error.message);
+    throw error;
+  }
 }

@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 
-export type { Io } from "./command/command.js";
 export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
 export type { NodeReport } from "./dev/node-watch.js";
 export { CliError, isCliError } from "./errors.js";
 export { run } from "./program.js";
+export type { Io } from "./terminal/output.js";

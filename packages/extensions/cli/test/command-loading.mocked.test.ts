@@ -1,8 +1,8 @@
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { expect, it, vi } from "vitest";
-import type { Io } from "../src/command/command.js";
 import { run } from "../src/program.js";
+import type { Io } from "../src/terminal/output.js";
 
 const { loaded, recordImport } = vi.hoisted(() => {
   const loaded: string[] = [];

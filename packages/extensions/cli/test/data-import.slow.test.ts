@@ -121,7 +121,7 @@ it("keeps a row that appears after the validation", async () => {
     file,
     [header(), thing("raced", 2), end].map((one) => JSON.stringify(one)).join("\n"),
   );
-  await expect(importRows(file, {}, call as never)).rejects.toThrow(/'raced'.*Pass --replace/);
+  await expect(importRows(call as never, file, {})).rejects.toThrow(/'raced'.*Pass --replace/);
   expect(await read("things", "raced")).toBe(1);
 });
 

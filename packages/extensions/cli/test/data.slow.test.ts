@@ -299,7 +299,7 @@ describe("octopii data import", () => {
       return client.importRows(batch, options);
     };
     const file = write(counts(6).map((row) => ({ ...row, value: "x".repeat(100_000) })));
-    await importRows(file, {}, createCall({ importRows: send }));
+    await importRows(createCall({ importRows: send }), file, {});
     expect(sizes).toEqual([5, 2, 3, 1]);
     expect(await client.measure("counts")).toMatchObject({ rows: 6 });
   });
@@ -316,7 +316,7 @@ describe("octopii data import", () => {
         if (isApplied) await client.importRows(batch, options);
         throw new StoreError("OCTOPII_TIMEOUT", "Timed out.", { outcome: "unknown" });
       };
-      await expect(importRows(file, {}, createCall({ importRows: send }))).rejects.toThrow(
+      await expect(importRows(createCall({ importRows: send }), file, {})).rejects.toThrow(
         "Lines 1 to 501 are imported. Lines 502 to 1001 may be imported.",
       );
       await client.edit([0, 500].map((key) => ({ table: "counts", key, value: 7 })));

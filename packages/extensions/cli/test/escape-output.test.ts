@@ -1,10 +1,9 @@
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
-import type { Io } from "../src/command/command.js";
 import { ProgressLine } from "../src/lane/progress.js";
 import { run } from "../src/program.js";
-import { escapeOutput } from "../src/terminal/output.js";
+import { escapeOutput, type Io } from "../src/terminal/output.js";
 import { colourful } from "../src/terminal/text.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { readBuffered } from "./support/in-process.js";

@@ -8,7 +8,7 @@ it("stops looking for the leader of an unavailable cluster at the timeout", asyn
     Promise.reject(new CoreError("OCTOPII_UNAVAILABLE", "No member is reachable."));
   const client = { status } as unknown as Client;
   const config = { addresses: ["127.0.0.1:7001"] } as unknown as ClientConfig;
-  await expect(fetchLeaderStatus(client, config, 300)).rejects.toThrow(
+  await expect(fetchLeaderStatus({ client, config, timeoutMs: 300 })).rejects.toThrow(
     /did not respond within 0\.3 s/,
   );
 });
@@ -32,11 +32,11 @@ describe("fetchLeaderStatus when members disagree", () => {
       );
     };
     const addresses = Object.keys(responses);
-    return fetchLeaderStatus(
-      { status } as unknown as Client,
-      { addresses } as unknown as ClientConfig,
-      30_000,
-    );
+    return fetchLeaderStatus({
+      client: { status } as unknown as Client,
+      config: { addresses } as unknown as ClientConfig,
+      timeoutMs: 30_000,
+    });
   };
 
   it("prefers the leader to a removed member that responds first", async () => {

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { PassThrough, Writable } from "node:stream";
 import { openWalrus } from "@octopii/walrus";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Io } from "../src/command/command.js";
 import { run } from "../src/program.js";
+import type { Io } from "../src/terminal/output.js";
 import { octopii } from "./support/in-process.js";
 
 let directory: string;

@@ -12,11 +12,12 @@ import { rmSync } from "@octopii/system";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { withCluster } from "../client/cluster-command.js";
 import { integerParser } from "../command/argument-parsers.js";
-import { type Io, usageError } from "../command/command.js";
+import type { Invocation } from "../command/command.js";
 import { withTemporaryDirectory } from "../data/replace-file.js";
-import { showTime } from "../data/row-table.js";
+import { usageError } from "../errors.js";
 import { type ProgressLine, withProgress } from "../lane/progress.js";
-import { printNote } from "../terminal/output.js";
+import { type Io, printNote } from "../terminal/output.js";
+import { showTime } from "../terminal/text.js";
 import { createReplayMachine, type ReplayPurpose } from "./create-replay-machine.js";
 
 /** The options of {@link addMomentOptions}. */
@@ -42,6 +43,10 @@ export interface PastSource {
   readonly location: string;
   readonly options: ReadOptions;
 }
+
+/** Returns the options with which `octopii data` selects a past state. */
+export const getPastOptions = ({ command }: Invocation): MomentOptions & { backup?: string } =>
+  command.optsWithGlobals();
 
 const parseRevision = integerParser(0);
 
@@ -137,16 +142,16 @@ export async function withBackupFile<Result>(
 }
 
 /**
- * Calls `run` with the continuous backup that `data` names, or else with a copy from the cluster.
+ * Calls `run` with the continuous backup that `--backup` names, or else with a copy from the cluster.
  * @param isReadOften - Keeps the objects of a continuous backup, so that each is downloaded once.
  */
 export async function withPastSource<Result>(
-  data: Command,
-  io: Io,
+  invocation: Invocation,
   run: (source: PastSource) => Promise<Result>,
   isReadOften = false,
 ): Promise<Result> {
-  const { backup, history } = data.opts<MomentOptions & { backup?: string }>();
+  const { io } = invocation;
+  const { backup, history } = getPastOptions(invocation);
   const isContinuous = backup !== undefined && isDestination(backup);
   if (history !== undefined && !isContinuous)
     throw usageError("--history needs a continuous backup in --backup");
@@ -159,7 +164,7 @@ export async function withPastSource<Result>(
       const cache = isReadOften ? createFileCache(directory) : undefined;
       return run({ location: backup, options: { ...(history && { history }), cache } });
     }
-    await withCluster(data, io, ({ client }) => downloadHistory(client, directory, { signal }));
+    await withCluster(invocation, ({ client }) => downloadHistory(client, directory, { signal }));
     return run({ location: directory, options: { isFromNode: true } });
   });
 }
@@ -183,17 +188,17 @@ function createFileCache(directory: string): ReplayOptions["cache"] {
   };
 }
 
-/** Calls `run` with a backup file of the past state that the options of `data` select. */
+/** Calls `run` with a backup file of the past state that the command's options select. */
 export function withPastFile<Result>(
-  data: Command,
-  io: Io,
+  invocation: Invocation,
   run: (path: string) => Promise<Result>,
   purpose: ReplayPurpose = "readRows",
 ): Promise<Result> {
-  const moment = { ...data.opts<MomentOptions & { backup?: string }>(), purpose };
+  const { io } = invocation;
+  const moment = { ...getPastOptions(invocation), purpose };
   if (moment.backup !== undefined && !hasMoment(moment))
     return withBackupFile(moment.backup, moment, io, run);
-  return withPastSource(data, io, ({ location, options }) =>
+  return withPastSource(invocation, ({ location, options }) =>
     withBackupFile(location, { ...moment, ...options }, io, run),
   );
 }

@@ -8,9 +8,8 @@ import {
 } from "@octopii/core";
 import type { Engine } from "@octopii/store";
 import { createStoreMachine } from "@octopii/store/admin";
-import type { Io } from "../command/command.js";
 import { type CliError, inputError } from "../errors.js";
-import { printNote } from "../terminal/output.js";
+import { type Io, printNote } from "../terminal/output.js";
 
 /** Other processes, such as a node, may be using most of a large machine's memory. */
 const maxSnapshotBytesInMemory = 256 * 1024 * 1024;

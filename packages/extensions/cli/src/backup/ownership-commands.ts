@@ -3,8 +3,8 @@ import type { Command } from "commander";
 import { type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { runChange } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
-import type { Io } from "../command/command.js";
-import { printResult } from "../terminal/output.js";
+import { toAction, toActionWith } from "../command/command.js";
+import { type Output, printResult } from "../terminal/output.js";
 import { toBackupSource } from "./backup-source.js";
 
 const claimHelp = `
@@ -40,31 +40,29 @@ Exit codes: 0 success; 1 failure; 2 invalid input.`;
 const claimTimeoutMs = 600_000;
 
 /** Adds `claim`, `off` and `delete` to the command `backup`, whose options they use. */
-export function addOwnershipCommands(backup: Command, io: Io): void {
+export function addOwnershipCommands(backup: Command): void {
   backup
     .command("claim")
     .description("Make a running cluster the owner of its backup destination")
     .addHelpText("after", claimHelp)
-    .action(() => withCluster(backup, io, claim));
+    .action(toActionWith(withCluster, claim));
   backup
     .command("off")
     .description("Confirm that a running cluster needs no continuous backup")
     .addHelpText("after", offHelp)
-    .action(() => withCluster(backup, io, turnOff));
+    .action(toActionWith(withCluster, turnOff));
   backup
     .command("delete")
     .description("Delete an earlier history, without a cluster")
     .argument("<destination>", "its directory or bucket")
     .argument("<history>", 'a history from "octopii backup list"', integerParser(1))
     .addHelpText("after", deleteHelp)
-    .action(async (destination: string, history: number) => {
-      await deleteBackupHistory(toBackupSource(destination), history);
-      printResult(
-        { io, json: backup.opts().json },
-        { deleted: history },
-        `Deleted history ${history}.`,
-      );
-    });
+    .action(toAction(deleteHistory));
+}
+
+async function deleteHistory(output: Output, destination: string, history: number): Promise<void> {
+  await deleteBackupHistory(toBackupSource(destination), history);
+  printResult(output, { deleted: history }, `Deleted history ${history}.`);
 }
 
 async function claim(call: ClusterCall): Promise<void> {

@@ -1,10 +1,11 @@
 import { type BackupSource, listBackups } from "@octopii/backup";
 import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import type { Command } from "commander";
-import type { CommandContext, Io } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
 import { showKey } from "../data/json.js";
 import { failedError } from "../errors.js";
+import type { Output } from "../terminal/output.js";
 
 const help = `
 Use this command only when a majority of the voters have permanently lost their
@@ -29,10 +30,9 @@ interface RecoverOptions {
   readonly config?: string;
   readonly yes?: true;
   readonly ignoreBackup?: true;
-  readonly json?: true;
 }
 
-export function addRecoverCommand(program: Command, { io }: CommandContext): void {
+export function addRecoverCommand(program: Command): void {
   program
     .command("recover")
     .description("Rebuild a cluster from one node after losing the quorum")
@@ -41,10 +41,13 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
     .option("--ignore-backup", "do not compare the node with its continuous backup")
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
-    .action((options: RecoverOptions) => recover(options, io));
+    .action(toAction(recover));
 }
 
-async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: Io): Promise<void> {
+async function recover(
+  { io, json }: Output,
+  { config, yes, ignoreBackup }: RecoverOptions,
+): Promise<void> {
   const node = readStoppedNodeConfig(config);
   const { cluster, discovery } = node;
   const backup = node.backup as BackupSource | undefined;

@@ -1,9 +1,9 @@
 import { restoreBackup } from "@octopii/core";
 import { beginRestore } from "@octopii/core/internal";
 import type { Command } from "commander";
-import type { CommandContext } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
-import { printResult } from "../terminal/output.js";
+import { type Output, printResult } from "../terminal/output.js";
 import { describeBackup, warnOfLostFiles } from "./backup-command.js";
 import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.js";
 
@@ -24,28 +24,35 @@ Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
 const revocationWarning =
   'Warning: certificates that were revoked after this backup are valid again. Before you let clients reach the new cluster, list the restored revocations with "octopii certs revoked", and repeat the missing ones with "octopii certs revoke". If you do not know which are missing, move to a new CA.\n';
 
-export function addRestoreCommand(program: Command, { io }: CommandContext): void {
+export function addRestoreCommand(program: Command): void {
   addMomentOptions(program.command("restore"))
     .description("Create a member of a new cluster from a backup")
     .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
     .addOption(createNodeConfigOption("the new node (default: the OCTOPII_* variables)"))
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
-    .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
-      const node = readStoppedNodeConfig(options.config);
-      await beginRestore(node);
-      const moment = { ...options, purpose: "restore" } as const;
-      const info = await withBackupFile(file, moment, io, async (path, replayed) => ({
-        ...replayed,
-        ...(await restoreBackup(path, node)),
-      }));
-      const next =
-        node.members?.length === 1
-          ? `Start it as the only node of cluster ${node.cluster}, before you list any other node in members`
-          : "Restore the other initial members with the same backup and moment, then start all of them";
-      const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
-      printResult({ io, json: options.json }, info, text);
-      warnOfLostFiles(info, io);
-      io.stderr.write(revocationWarning);
-    });
+    .action(toAction(restore));
+}
+
+async function restore(
+  output: Output,
+  file: string,
+  options: MomentOptions & { config?: string },
+): Promise<void> {
+  const { io } = output;
+  const node = readStoppedNodeConfig(options.config);
+  await beginRestore(node);
+  const moment = { ...options, purpose: "restore" } as const;
+  const info = await withBackupFile(file, moment, io, async (path, replayed) => ({
+    ...replayed,
+    ...(await restoreBackup(path, node)),
+  }));
+  const next =
+    node.members?.length === 1
+      ? `Start it as the only node of cluster ${node.cluster}, before you list any other node in members`
+      : "Restore the other initial members with the same backup and moment, then start all of them";
+  const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
+  printResult(output, info, text);
+  warnOfLostFiles(info, io);
+  io.stderr.write(revocationWarning);
 }

@@ -21,15 +21,14 @@ import {
   parsePath,
   parseSeconds,
 } from "../command/argument-parsers.js";
-import { type CommandContext, type Io, usageError, withUsageErrors } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { createSecretOption, findSecretSource } from "../config/secret-config.js";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
-import { inputError } from "../errors.js";
+import { inputError, usageError, withUsageErrors } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
 import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
-import { type Output, printResult } from "../terminal/output.js";
-import { addAdoptCommand } from "./adopt-command.js";
+import { type Io, type Output, printResult } from "../terminal/output.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
 import { type HolderFlags, openHolderConfig } from "./open-holder-config.js";
 import { addRevokeCommands } from "./revoke-command.js";
@@ -66,11 +65,9 @@ interface IssueOptions {
   readonly authority?: string;
   readonly secretFile?: string;
   readonly days?: number;
-  readonly json?: true;
 }
 
-export function addCertsCommand(program: Command, context: CommandContext): void {
-  const { io } = context;
+export function addCertsCommand(program: Command): void {
   const certs = program
     .command("certs")
     .description("Create, rotate, revoke and inspect certificates")
@@ -85,12 +82,12 @@ export function addCertsCommand(program: Command, context: CommandContext): void
         `days of validity (default: ${defaultDays})`,
         integerParser(1, maxDays),
       );
-  addSecretCommands(certs, io);
-  addAdoptCommand(certs, io);
+  addSecretCommands(certs);
+
   addSubcommand("init", 3650)
     .description("Create a cluster's certificate authority: authority.pem and authority.key")
     .requiredOption("--cluster <name>", "name of the cluster")
-    .action((_options, command: Command) => init(command.optsWithGlobals(), io));
+    .action(toAction(init));
   addSubcommand("issue", 365)
     .description("Issue node-ID.pem and .key, or NAME.pem and .key, and copy authority.pem")
     .addOption(createSecretOption().conflicts("authority"))
@@ -109,18 +106,16 @@ export function addCertsCommand(program: Command, context: CommandContext): void
         .conflicts("node"),
     )
     .option("--out <dir>", "output directory", ".")
-    .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
-  defineRotate(addSubcommand("rotate", "as many as before"), io);
-  addRevokeCommands(certs, io);
+    .action(toAction(issue));
+  defineRotate(addSubcommand("rotate", "as many as before"));
+  addRevokeCommands(certs);
   certs
     .command("show <files...>")
     .description("Print the identity and validity period of certificates")
-    .action((files: string[]) => {
-      context.exitCode = printCertificates(files, { io, json: certs.opts().json });
-    });
+    .action(toAction(printCertificates));
 }
 
-function defineRotate(subcommand: Command, io: Io): void {
+function defineRotate(subcommand: Command): void {
   subcommand
     .description("Replace a certificate in place; a running node loads it within seconds")
     .addOption(createSecretOption().conflicts("authority"))
@@ -138,10 +133,13 @@ function defineRotate(subcommand: Command, io: Io): void {
     )
     .option("--timeout <seconds>", "how long to wait for them (default: 10)", parseSeconds)
     .option("--offline", "do not check with the cluster that it is not revoked")
-    .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
+    .action(toAction(rotate));
 }
 
-async function init(options: IssueOptions & { readonly cluster: string }, io: Io): Promise<void> {
+async function init(
+  output: Output,
+  options: IssueOptions & { readonly cluster: string },
+): Promise<void> {
   const { cluster } = options;
   const paths = getKeyPairPaths(options.authority ?? defaultAuthority, "authority");
   rejectExisting(paths);
@@ -150,10 +148,11 @@ async function init(options: IssueOptions & { readonly cluster: string }, io: Io
   );
   // If root runs this command, root keeps the authority's key, because no node needs to read it.
   writeNew(paths, authority, "caller");
-  printPaths(options, io, paths);
+  printPaths(output, paths);
 }
 
 async function issue(
+  output: Output,
   options: IssueOptions & {
     readonly node?: number;
     readonly nodes?: number;
@@ -161,12 +160,11 @@ async function issue(
     readonly role?: ClientRole;
     readonly out: string;
   },
-  io: Io,
 ): Promise<void> {
   const { node = null, nodes, client, role = null, out } = options;
   if ((node ?? nodes ?? client) === undefined)
     throw usageError("either --node <id> or --client <name> is required");
-  const { authority, authorities } = await loadSigner(options, io);
+  const { authority, authorities } = await loadSigner(options, output.io);
   const cluster = readCertificate(authority.certificate).cluster ?? "";
   const nodeIds = nodes === undefined ? [node] : Array.from({ length: nodes }, (_, i) => i + 1);
   const all: { issued: IssuedCertificate; paths: KeyPairPaths }[] = [];
@@ -180,7 +178,7 @@ async function issue(
   }
   for (const { issued, paths } of all) {
     writeNew(paths, issued);
-    printPaths(options, io, paths);
+    printPaths(output, paths);
   }
   // With authority.pem, the directory can be used as the option `certificates`. An existing file is
   // kept, because it may list several authorities.
@@ -189,8 +187,8 @@ async function issue(
 }
 
 async function rotate(
+  output: Output,
   options: IssueOptions & RevocationFlags & HolderFlags & { readonly offline?: true },
-  io: Io,
 ): Promise<void> {
   const file = openHolderConfig(options);
   const { authorities, ...paths } = findCertificateFiles(file);
@@ -199,7 +197,7 @@ async function rotate(
   file.check();
   const oldText = readText(paths.certificate);
   const old = readCertificate(oldText);
-  const { authority } = await loadSigner(options, io);
+  const { authority } = await loadSigner(options, output.io);
   assertTrusted(authority, authorities);
   const { cluster, name, nodeId, role, serialNumber } = old;
   if (cluster === null || name === null) {
@@ -221,7 +219,7 @@ async function rotate(
   const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, { days });
   writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
   writeFileAtomic(paths.certificate, issued.certificate, 0o644);
-  printPaths(options, io, paths, describe(paths.certificate, readCertificate(issued.certificate)));
+  printPaths(output, paths, describe(paths.certificate, readCertificate(issued.certificate)));
 }
 
 /** Issues a node certificate, or a client certificate if `nodeId` is null. */
@@ -255,17 +253,16 @@ function assertTrusted({ certificate }: IssuedCertificate, authorities: string):
 }
 
 function printPaths(
-  { json }: IssueOptions,
-  io: Io,
+  output: Output,
   paths: KeyPairPaths,
   text = `${paths.certificate}\n${paths.privateKey}`,
 ): void {
-  printResult({ io, json }, paths, text);
-  warnOfInheritedAccess(paths.privateKey, io);
+  printResult(output, paths, text);
+  warnOfInheritedAccess(paths.privateKey, output.io);
 }
 
 /** @returns The exit code. */
-function printCertificates(files: readonly string[], output: Output): number {
+function printCertificates(output: Output, files: readonly string[]): number {
   const found = files.flatMap((file) =>
     readAll(file).map((info) => ({ file, state: checkValidity(info).state, ...info })),
   );

@@ -1,12 +1,11 @@
 import { type IssuedCertificate, issueClientCertificate } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
 import { runRead } from "../client/requests.js";
-import { usageError } from "../command/command.js";
 import { connect, findAddresses } from "../config/client-config.js";
 import type { ConfigFile } from "../config/config-file.js";
 import { selectTransport } from "../config/select-transport.js";
 import { readTransportConfig } from "../config/transport-config.js";
-import { CliError, failedError } from "../errors.js";
+import { CliError, failedError, usageError } from "../errors.js";
 
 /** The flags of `certs rotate` that select the cluster. */
 export interface RevocationFlags {

@@ -1,11 +1,10 @@
 import { resolve } from "node:path";
-import { usageError } from "../command/command.js";
 import { fileFields, hasCertificate } from "../config/certificate-config.js";
 import { anyConfigFields, storeFields } from "../config/client-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { readNodeVariables } from "../config/node-config.js";
 import { hasSecret } from "../config/secret-config.js";
-import { inputError } from "../errors.js";
+import { inputError, usageError } from "../errors.js";
 
 /** The flags of `certs rotate` that select the certificate. */
 export interface HolderFlags {

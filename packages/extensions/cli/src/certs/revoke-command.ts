@@ -3,12 +3,12 @@ import { createInterface } from "node:readline";
 import { readCertificate } from "@octopii/certificates";
 import { addSerialChecksum } from "@octopii/common";
 import type { Command } from "commander";
-import { addClusterOptions, withCluster } from "../client/cluster-command.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { runChange, runRead } from "../client/requests.js";
 import { parsePath } from "../command/argument-parsers.js";
-import { type Io, usageError } from "../command/command.js";
+import { type Invocation, toAction, toActionWith } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
-import { inputError } from "../errors.js";
+import { inputError, usageError } from "../errors.js";
 import { readIfExists } from "../files/files.js";
 import { printResult } from "../terminal/output.js";
 import { warnOfSecret } from "./warn-of-secret.js";
@@ -37,38 +37,45 @@ interface RevokeOptions {
 }
 
 /** Adds `revoke` and `revoked` to `octopii certs`. */
-export function addRevokeCommands(certs: Command, io: Io): void {
-  const revoke = addClusterOptions(certs.command("revoke"))
+export function addRevokeCommands(certs: Command): void {
+  addClusterOptions(certs.command("revoke"))
     .description("Revoke a certificate on all nodes, and close its connections")
     .argument("[file]", "the certificate, as a PEM file")
     .option("--serial <hex>", "the serial number, if the file is not available")
     .option("--listed-in <file>", "with --serial, a log that has that number", parsePath)
-    .addHelpText("after", help);
-  revoke.action(async (file: string | undefined, options: RevokeOptions) => {
-    const { serialNumber, cluster, holder } = await identify(file, options);
-    return withCluster(revoke, io, async ({ client, config, timeoutMs, json }) => {
-      if (cluster !== null && cluster !== config.cluster)
-        throw usageError(`${file} is for cluster ${cluster}, not ${config.cluster}`);
-      await runChange((limits) => client.revokeCertificate(serialNumber, limits), {
-        what: `certificate ${serialNumber} was revoked`,
-        check: "octopii certs revoked",
-        timeoutMs,
-      });
-      warnOfSecret({ config, io });
-      const text =
-        holder === null
-          ? `Serial number ${serialNumber} was revoked.`
-          : `Certificate ${serialNumber} of ${holder} was revoked.`;
-      printResult({ io, json }, { revoked: serialNumber }, text);
+    .addHelpText("after", help)
+    .action(toAction(revoke));
+  addClusterOptions(certs.command("revoked"))
+    .description("List the serial numbers of the revoked certificates")
+    .action(toActionWith(withCluster, listRevoked));
+}
+
+async function revoke(
+  invocation: Invocation,
+  file: string | undefined,
+  options: RevokeOptions,
+): Promise<void> {
+  const { serialNumber, cluster, holder } = await identify(file, options);
+  await withCluster(invocation, async ({ client, config, timeoutMs, io }) => {
+    if (cluster !== null && cluster !== config.cluster)
+      throw usageError(`${file} is for cluster ${cluster}, not ${config.cluster}`);
+    await runChange((limits) => client.revokeCertificate(serialNumber, limits), {
+      what: `certificate ${serialNumber} was revoked`,
+      check: "octopii certs revoked",
+      timeoutMs,
     });
+    warnOfSecret({ config, io });
+    const text =
+      holder === null
+        ? `Serial number ${serialNumber} was revoked.`
+        : `Certificate ${serialNumber} of ${holder} was revoked.`;
+    printResult(invocation, { revoked: serialNumber }, text);
   });
-  const list = addClusterOptions(certs.command("revoked"));
-  list.description("List the serial numbers of the revoked certificates").action(() =>
-    withCluster(list, io, async ({ client, timeoutMs, json }) => {
-      const all = await runRead((limits) => client.listRevokedCertificates(limits), { timeoutMs });
-      io.stdout.write(json ? `${JSON.stringify(all)}\n` : all.map((one) => `${one}\n`).join(""));
-    }),
-  );
+}
+
+async function listRevoked(call: ClusterCall): Promise<void> {
+  const all = await runRead((limits) => call.client.listRevokedCertificates(limits), call);
+  printResult(call, all, all.join("\n") || undefined);
 }
 
 /** The certificate to revoke. `cluster` and `holder` are null if only its number is known. */

@@ -2,13 +2,19 @@ import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { createSecret, loadSecret } from "@octopii/certificates";
 import { containsSecret, getErrorCode } from "@octopii/common";
+import { adoptSecret } from "@octopii/core";
 import { type Command, Option } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
-import { type Io, usageError, withUsageErrors } from "../command/command.js";
-import { createSecretOption, findSecretSource } from "../config/secret-config.js";
-import { inputError } from "../errors.js";
+import { toAction } from "../command/command.js";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
+import {
+  createSecretOption,
+  findSecretSource,
+  type SecretSource,
+} from "../config/secret-config.js";
+import { inputError, usageError, withUsageErrors } from "../errors.js";
 import { makePrivateDirectory, readIfExists } from "../files/files.js";
-import { printResult } from "../terminal/output.js";
+import { type Output, printResult } from "../terminal/output.js";
 import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
 
 const help = `
@@ -24,6 +30,14 @@ secret that trusts the new one, the new one that trusts the old, and the new one
 
 Exit codes: 0 success; 2 invalid input.`;
 
+const adoptHelp = `
+Use this command if the cluster's secret or certificate authority is lost. Stop
+all nodes, and configure each with the new one. Run the command once on each
+node, and start them. No write is lost.
+
+Do not run it before every start: the node would then accept the directory of
+another cluster with the same name.`;
+
 interface SecretFlags {
   readonly cluster?: string;
   readonly from?: string;
@@ -32,10 +46,8 @@ interface SecretFlags {
   readonly out?: string;
 }
 
-/** Adds `secret` and `authorities` to `octopii certs`. */
-export function addSecretCommands(certs: Command, io: Io): void {
-  const print = (field: string, text: string): void =>
-    printResult({ io, json: certs.opts().json }, { [field]: text }, text);
+/** Adds `secret`, `authorities` and `adopt` to `octopii certs`. */
+export function addSecretCommands(certs: Command): void {
   certs
     .command("secret")
     .description("Create the one secret from which a cluster runs")
@@ -45,24 +57,45 @@ export function addSecretCommands(certs: Command, io: Io): void {
     .option("--env", "write OCTOPII_SECRET=..., for an env_file of Docker Compose")
     .option("--out <file>", "write a new private file (default: stdout)", parsePath)
     .addHelpText("after", help)
-    .action(async (flags: SecretFlags) => {
-      const secret = await buildSecret(flags);
-      const line = flags.env ? `OCTOPII_SECRET=${secret}` : secret;
-      if (flags.out === undefined) return print("secret", line);
-      writeSecret(flags.out, line);
-      print("secretFile", flags.out);
-      warnOfInheritedAccess(flags.out, io);
-    });
+    .action(toAction(printSecret));
   certs
     .command("authorities")
     .description("Print the public authority.pem of a secret")
     .addOption(createSecretOption())
-    .action(async ({ secretFile }: { readonly secretFile?: string }) => {
-      const source = findSecretSource(secretFile, io.env);
-      if (source === undefined) throw usageError("pass --secret-file, or set OCTOPII_SECRET");
-      const { authorities } = await loadSecret(source);
-      print("authorities", authorities.trim());
-    });
+    .action(toAction(printAuthorities));
+  certs
+    .command("adopt")
+    .description("Make a stopped node's data directory accept a new secret or authority")
+    .addOption(createNodeConfigOption("the stopped node (default: the OCTOPII_* variables)"))
+    .addHelpText("after", adoptHelp)
+    .action(toAction(adopt));
+}
+
+async function printSecret(output: Output, flags: SecretFlags): Promise<void> {
+  const { env, out } = flags;
+  const secret = `${env ? "OCTOPII_SECRET=" : ""}${await buildSecret(flags)}`;
+  if (out === undefined) return printResult(output, { secret }, secret);
+  writeSecret(out, secret);
+  printResult(output, { secretFile: out }, out);
+  warnOfInheritedAccess(out, output.io);
+}
+
+async function printAuthorities(output: Output, { secretFile }: SecretSource): Promise<void> {
+  const source = findSecretSource(secretFile, output.io.env);
+  if (source === undefined) throw usageError("pass --secret-file, or set OCTOPII_SECRET");
+  const authorities = (await loadSecret(source)).authorities.trim();
+  printResult(output, { authorities }, authorities);
+}
+
+async function adopt(output: Output, { config }: { readonly config?: string }): Promise<void> {
+  const node = readStoppedNodeConfig(config);
+  await adoptSecret(node);
+  const { cluster, directory } = node;
+  printResult(
+    output,
+    { cluster, directory },
+    `${directory} now accepts the configured secret or authority. Repeat this on the other nodes, then start all of them.`,
+  );
 }
 
 async function buildSecret({ cluster, from, trust }: SecretFlags): Promise<string> {

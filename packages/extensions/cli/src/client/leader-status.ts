@@ -1,36 +1,31 @@
 import { type Client, CoreError, type NodeStatus } from "@octopii/core";
-import type { ClientConfig } from "../config/client-config.js";
+import type { ClusterCall } from "./cluster-command.js";
 import { runRead } from "./requests.js";
 
 /**
  * Returns the leader's status. If there is no leader, returns the status of the member with the
  * highest applied index.
- * @param limitMs - The overall timeout. Default: 10 seconds.
  */
 export function fetchLeaderStatus(
-  client: Client,
-  { addresses }: ClientConfig,
-  limitMs?: number,
+  call: Pick<ClusterCall, "client" | "config" | "timeoutMs">,
 ): Promise<NodeStatus> {
-  return runRead(
-    async ({ timeoutMs }) => {
-      const responses: NodeStatus[] = [];
-      const queryNode = async (address: string): Promise<NodeStatus> => {
-        const status = await client.status(address, { timeoutMs });
-        responses.push(status);
-        return fetchKnownLeader(client, status, timeoutMs);
-      };
-      try {
-        return await Promise.any(addresses.map(queryNode));
-      } catch (error) {
-        const [newest] = responses.sort((a, b) => b.appliedIndex - a.appliedIndex);
-        if (newest !== undefined) return newest;
-        // Report the first failure, because the others usually have the same cause.
-        throw error instanceof AggregateError ? error.errors[0] : error;
-      }
-    },
-    { timeoutMs: limitMs },
-  );
+  const { client, config } = call;
+  return runRead(async ({ timeoutMs }) => {
+    const responses: NodeStatus[] = [];
+    const queryNode = async (address: string): Promise<NodeStatus> => {
+      const status = await client.status(address, { timeoutMs });
+      responses.push(status);
+      return fetchKnownLeader(client, status, timeoutMs);
+    };
+    try {
+      return await Promise.any(config.addresses.map(queryNode));
+    } catch (error) {
+      const [newest] = responses.sort((a, b) => b.appliedIndex - a.appliedIndex);
+      if (newest !== undefined) return newest;
+      // Report the first failure, because the others usually have the same cause.
+      throw error instanceof AggregateError ? error.errors[0] : error;
+    }
+  }, call);
 }
 
 /**

@@ -21,7 +21,7 @@ export async function listMembers(call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs = defaultTimeoutMs } = call;
   const deadline = performance.now() + timeoutMs;
   // Unlike a poll, this call throws the cause if no node responds.
-  const first = await fetchLeaderStatus(client, config, timeoutMs);
+  const first = await fetchLeaderStatus(call);
   const poll = () => pollNodes(client, config.addresses, Math.min(responseTimeoutMs, timeoutMs));
   let rows = await poll();
   while (findConfirmedLeader(rows) === undefined && performance.now() < deadline) {

@@ -12,7 +12,7 @@ import { addClusterOptions, type ClusterCall, withCluster } from "../client/clus
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.js";
 import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
-import { type CommandContext, setDefaultAction } from "../command/command.js";
+import { setDefaultAction, toActionWith } from "../command/command.js";
 import { printResult } from "../terminal/output.js";
 import { listMembers } from "./list-members.js";
 
@@ -69,13 +69,13 @@ const pollIntervalMs = 100;
  */
 const awaitMember =
   (id: number, isChanged: (member: MemberStatus) => boolean): MembershipChange["resume"] =>
-  async ({ client, config }, { timeoutMs }) => {
+  async (call, { timeoutMs }) => {
     // Wait at most the default timeout. A longer `--timeout` gives a learner time to catch up, but
     // the leader stopped waiting for that when the connection broke.
     const deadline = performance.now() + Math.min(timeoutMs, defaultTimeoutMs) - pollIntervalMs;
     let barrierIndex: number | undefined;
     do {
-      const status = await fetchLeaderStatus(client, config, deadline - performance.now());
+      const status = await fetchLeaderStatus({ ...call, timeoutMs: deadline - performance.now() });
       const member = status.members.find((one) => one.id === id);
       if (status.id === status.leaderId && member !== undefined && isChanged(member)) {
         // Also wait until the leader's current last entry commits. The operator may stop a demoted
@@ -128,7 +128,7 @@ const replace = (oldId: number, id: number, address: string): MembershipChange =
       if (!isCoreError(error, "OCTOPII_CORE_CHANGE_REJECTED")) throw error;
       // The retry is also rejected if the first attempt succeeded, so check the membership. If the
       // status is unavailable, report the rejection.
-      const status = await fetchLeaderStatus(client, config, options.timeoutMs).catch(() => null);
+      const status = await fetchLeaderStatus({ client, config, ...options }).catch(() => null);
       if (status === null || !isVoter(status, id)) throw error;
       // The first attempt was applied. Removing the old node again changes nothing, but waits until
       // a quorum has confirmed the change.
@@ -152,14 +152,14 @@ const move = (id: number, address: string): MembershipChange => ({
   resume: awaitMember(id, (member) => member.address === address),
 });
 
-export function addMembersCommand(program: Command, { io }: CommandContext): void {
+export function addMembersCommand(program: Command): void {
   const members = addClusterOptions(program.command("members"))
     .description("List and change the members of a cluster")
     .addHelpText("after", help);
   members
     .command("list")
     .description("List the members, as the leader sees them (default)")
-    .action(() => withCluster(members, io, listMembers));
+    .action(toActionWith(withCluster, listMembers));
   const addChange = <Args extends unknown[]>(
     usage: string,
     description: string,
@@ -168,10 +168,8 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
     const command = members.command(usage).description(description);
     for (const argument of command.registeredArguments)
       argument.argParser<unknown>(argument.name() === "address" ? parseNodeAddress : parseNodeId);
-    command.action(() =>
-      withCluster(members, io, (call) =>
-        applyChange(createChange(...(command.processedArgs as Args)), call),
-      ),
+    command.action(
+      toActionWith(withCluster, (call, ...args: Args) => applyChange(createChange(...args), call)),
     );
   };
   addChange("add <id> <address>", "Add a learner, which receives the log but has no vote", add);
@@ -180,15 +178,15 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
   addChange("replace <old-id> <id> <address>", "Replace a member with a new node", replace);
   addChange("remove <id>", "Remove a member", remove);
   addChange("move <id> <address>", "Change the address of a member", move);
-  setDefaultAction(members, () => withCluster(members, io, listMembers));
+  setDefaultAction(members, toActionWith(withCluster, listMembers));
 }
 
 async function applyChange(
   { what, findProblem, apply, resume, waitsForCatchUp, removesMember }: MembershipChange,
   call: ClusterCall,
 ): Promise<void> {
-  const { client, config, timeoutMs } = call;
-  const problem = findProblem(await fetchLeaderStatus(client, config, timeoutMs));
+  const { client, timeoutMs } = call;
+  const problem = findProblem(await fetchLeaderStatus(call));
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
   await runChange((limits) => apply(client, limits), {
     what,

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { runChange } from "../client/requests.js";
-import type { CommandContext } from "../command/command.js";
+import { toActionWith } from "../command/command.js";
 import { printResult } from "../terminal/output.js";
 
 const help = `
@@ -16,11 +16,11 @@ Example:
 Exit codes: 0 success; 1 request rejected, no quorum, or unknown outcome; 2
 invalid input.`;
 
-export function addResetTimeCommand(program: Command, { io }: CommandContext): void {
-  const command = addClusterOptions(program.command("reset-time"))
+export function addResetTimeCommand(program: Command): void {
+  addClusterOptions(program.command("reset-time"))
     .description("Set the store's time back to the clocks of the voters")
-    .addHelpText("after", help);
-  command.action(() => withCluster(command, io, resetTime));
+    .addHelpText("after", help)
+    .action(toActionWith(withCluster, resetTime));
 }
 
 async function resetTime(call: ClusterCall): Promise<void> {

@@ -3,7 +3,7 @@ import { addClusterOptions, type ClusterCall, withCluster } from "../client/clus
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { runChange } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
-import type { CommandContext } from "../command/command.js";
+import { toActionWith } from "../command/command.js";
 import { printResult } from "../terminal/output.js";
 
 const help = `
@@ -24,22 +24,23 @@ invalid input.`;
 /** Skipping rebuilds the state from the last snapshot, which can take a while. */
 const skipTimeoutMs = 60_000;
 
-export function addSkipCommand(program: Command, { io }: CommandContext): void {
-  const command = addClusterOptions(program.command("skip"), skipTimeoutMs)
+export function addSkipCommand(program: Command): void {
+  addClusterOptions(program.command("skip"), skipTimeoutMs)
     .description("Skip a log entry at which all state machines have halted")
     .argument("<index>", 'index of the entry, as shown by "octopii status"', integerParser(1))
-    .addHelpText("after", help);
-  command.action((index: number) => withCluster(command, io, (call) => skip(index, call)));
+    .addHelpText("after", help)
+    .action(toActionWith(withCluster, skip));
 }
 
-async function skip(index: number, call: ClusterCall): Promise<void> {
-  const { client, config, timeoutMs = skipTimeoutMs } = call;
+async function skip(call: ClusterCall, index: number): Promise<void> {
+  const { client, timeoutMs = skipTimeoutMs } = call;
   await runChange((limits) => client.skipEntry(index, limits), {
     what: `entry ${index} was skipped`,
     check: "octopii status",
     timeoutMs,
   });
-  const needsRestart = (await fetchLeaderStatus(client, config)).halted?.needsRestart === true;
+  const needsRestart =
+    (await fetchLeaderStatus({ ...call, timeoutMs: undefined })).halted?.needsRestart === true;
   const remedy = needsRestart
     ? " Restart all nodes, one at a time, because their state machine cannot roll back."
     : "";

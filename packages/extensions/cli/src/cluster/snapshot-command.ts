@@ -2,8 +2,8 @@ import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { parseNodeId } from "../command/argument-parsers.js";
-import { type CommandContext, usageError } from "../command/command.js";
-import { describeError } from "../errors.js";
+import { toActionWith } from "../command/command.js";
+import { describeError, usageError } from "../errors.js";
 import { printResult } from "../terminal/output.js";
 
 const help = `
@@ -27,21 +27,19 @@ interface SnapshotResult {
   readonly error: string | null;
 }
 
-export function addSnapshotCommand(program: Command, context: CommandContext): void {
+export function addSnapshotCommand(program: Command): void {
   const collectIds = (text: string, ids: number[] = []): number[] => [...ids, parseNodeId(text)];
-  const command = addClusterOptions(program.command("snapshot"), snapshotTimeoutMs)
+  addClusterOptions(program.command("snapshot"), snapshotTimeoutMs)
     .description("Take snapshots now and compact the logs")
     .argument("[ids...]", "nodes that take a snapshot (default: all)", collectIds)
-    .addHelpText("after", help);
-  command.action(async (ids: number[]) => {
-    context.exitCode = await withCluster(command, context.io, (call) => takeSnapshots(ids, call));
-  });
+    .addHelpText("after", help)
+    .action(toActionWith(withCluster, takeSnapshots));
 }
 
 /** @returns The exit code. */
-async function takeSnapshots(ids: readonly number[], call: ClusterCall): Promise<number> {
-  const { client, config, timeoutMs, json, io } = call;
-  const { members } = await fetchLeaderStatus(client, config, timeoutMs);
+async function takeSnapshots(call: ClusterCall, ids: readonly number[]): Promise<number> {
+  const { client, timeoutMs, json, io } = call;
+  const { members } = await fetchLeaderStatus(call);
   const unknown = ids.find((id) => !members.some((member) => member.id === id));
   if (unknown !== undefined) throw usageError(`Node ${unknown} is not a member of this cluster`);
   const selected = ids.length === 0 ? members : members.filter(({ id }) => ids.includes(id));

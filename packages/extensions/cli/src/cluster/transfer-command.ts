@@ -4,7 +4,7 @@ import { addClusterOptions, type ClusterCall, withCluster } from "../client/clus
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { runChange } from "../client/requests.js";
 import { parseNodeId } from "../command/argument-parsers.js";
-import type { CommandContext } from "../command/command.js";
+import { toActionWith } from "../command/command.js";
 import { printResult } from "../terminal/output.js";
 import { requireMember } from "./members-command.js";
 
@@ -18,17 +18,17 @@ Example:
 Exit codes: 0 the target is the leader; 1 leadership did not move, moved to
 another node, or the outcome is unknown; 2 invalid input.`;
 
-export function addTransferCommand(program: Command, { io }: CommandContext): void {
-  const command = addClusterOptions(program.command("transfer"))
+export function addTransferCommand(program: Command): void {
+  addClusterOptions(program.command("transfer"))
     .description("Transfer leadership to another node")
     .argument("<id>", "the new leader, which must be a voter", parseNodeId)
-    .addHelpText("after", help);
-  command.action((id: number) => withCluster(command, io, (call) => transfer(id, call)));
+    .addHelpText("after", help)
+    .action(toActionWith(withCluster, transfer));
 }
 
-async function transfer(id: number, call: ClusterCall): Promise<void> {
-  const { client, config, timeoutMs } = call;
-  const status = await fetchLeaderStatus(client, config, timeoutMs);
+async function transfer(call: ClusterCall, id: number): Promise<void> {
+  const { client, timeoutMs } = call;
+  const status = await fetchLeaderStatus(call);
   const problem = requireMember(id)(status) ?? findTargetProblem(status, id);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
   if (status.leaderId !== id)

@@ -20,7 +20,7 @@ import {
 import { type Command, Option } from "commander";
 import type { CoordinationClient } from "../client/coordination-client.js";
 import { parseNodeAddresses, parsePath } from "../command/argument-parsers.js";
-import { usageError } from "../command/command.js";
+import { usageError } from "../errors.js";
 import { fileFields, hasCertificate, readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
 import { findProjectNode } from "./find-project-node.js";

@@ -1,8 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { isDirectoryLocked } from "@octopii/system";
-import { usageError } from "../command/command.js";
-import { failedError } from "../errors.js";
+import { failedError, usageError } from "../errors.js";
 
 const root = ".octopii";
 

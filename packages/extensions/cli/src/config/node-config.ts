@@ -11,8 +11,8 @@ import {
 import { nodeOptionNames } from "@octopii/core/internal";
 import type { InvalidOption } from "@octopii/interfaces";
 import { Option } from "commander";
-import { usageError } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
+import { usageError } from "../errors.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
 import { fileFields, readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError, formatValue } from "./config-file.js";

@@ -2,7 +2,7 @@ import { type ClusterSecret, loadSecret } from "@octopii/certificates";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { Option } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
-import type { Io } from "../command/command.js";
+import type { Io } from "../terminal/output.js";
 import { fileFields } from "./certificate-config.js";
 import type { ConfigFile } from "./config-file.js";
 

@@ -5,7 +5,7 @@ import { aDuplexTransport, aTransportChoice, getErrorMessage } from "@octopii/co
 import type { TransportName } from "@octopii/core";
 import type { DuplexTransport } from "@octopii/interfaces";
 import { Option } from "commander";
-import { usageError } from "../command/command.js";
+import { usageError } from "../errors.js";
 import { forceExitAfterCommand } from "../terminal/output.js";
 import { type ConfigFile, formatValue } from "./config-file.js";
 

@@ -10,10 +10,10 @@ import { isStoreError } from "@octopii/store";
 import type { Command } from "commander";
 import { type StoreCall, withClient } from "../client/cluster-command.js";
 import { integerParser, parseSeconds } from "../command/argument-parsers.js";
-import { type CommandContext, usageError } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { withInterruption } from "../command/interruption.js";
 import { addClientOptions, connectLocks } from "../config/client-config.js";
-import { failedError, inputError } from "../errors.js";
+import { failedError, inputError, usageError } from "../errors.js";
 import { runGuarded } from "./run-guarded.js";
 
 const help = `
@@ -41,8 +41,8 @@ interface LockOptions {
   readonly killAfter: number;
 }
 
-export function addLockCommand(program: Command, context: CommandContext): void {
-  const command = addClientOptions(program.command("lock"))
+export function addLockCommand(program: Command): void {
+  addClientOptions(program.command("lock"))
     .description("Run a command while holding a cluster-wide lock")
     .usage("[options] <name> -- <command...>")
     .argument("<name>", "name of the lock")
@@ -54,13 +54,15 @@ export function addLockCommand(program: Command, context: CommandContext): void 
     )
     .option("--ttl <seconds>", "how long the lock lasts without a keep-alive", parseSeconds, 10)
     .option("--kill-after <seconds>", "time from SIGTERM to SIGKILL", integerParser(0, 86_400), 2)
-    .addHelpText("after", help);
-  command.action(async (name: string, words: string[], options: LockOptions) => {
-    if (words[0] === "") throw usageError("the command after -- is empty");
-    context.exitCode = await withClient(connectLocks, command, context.io, (call) =>
-      runLocked(name, words, options, call),
+    .addHelpText("after", help)
+    .action(
+      toAction((invocation, name: string, words: string[], options: LockOptions) => {
+        if (words[0] === "") throw usageError("the command after -- is empty");
+        return withClient(connectLocks, invocation, (call) =>
+          runLocked(name, words, options, call),
+        );
+      }),
     );
-  });
 }
 
 async function runLocked(

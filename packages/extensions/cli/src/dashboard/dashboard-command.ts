@@ -4,14 +4,12 @@ import type { Client } from "@octopii/core";
 import { createDashboardHandler, type MemberReport } from "@octopii/http";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { closeAfter } from "../client/cluster-command.js";
 import { isTimeoutOrUnavailable } from "../client/requests.js";
 import { parseHttpAddress } from "../command/argument-parsers.js";
-import type { CommandContext, Io } from "../command/command.js";
+import { type Invocation, toAction } from "../command/command.js";
 import { runUntilInterrupted } from "../command/interruption.js";
 import {
   addClientOptions,
-  type ClientConfig,
   connect,
   connectAdminClient,
   loadClientConfig,
@@ -36,7 +34,7 @@ Examples:
 /** The timeout of one status request. A member is shown as down after two failed attempts. */
 const statusTimeoutMs = 1_000;
 
-export function addDashboardCommand(program: Command, { io }: CommandContext): void {
+export function addDashboardCommand(program: Command): void {
   addClientOptions(program.command("dashboard"))
     .description("Browse a cluster and its data in a web browser")
     .option(
@@ -45,26 +43,22 @@ export function addDashboardCommand(program: Command, { io }: CommandContext): v
       parseHttpAddress,
     )
     .addHelpText("after", help)
-    .action(async ({ http }: { http?: string }, command: Command) =>
-      serve(await loadClientConfig(command), http, io),
-    );
+    .action(toAction(serve));
 }
 
-async function serve(config: ClientConfig, address: string | undefined, io: Io): Promise<void> {
-  const client = await connect(config);
-  const admin = await connectAdminClient(config);
+async function serve({ command, io }: Invocation, { http }: { http?: string }): Promise<void> {
+  const config = await loadClientConfig(command);
+  await using resources = new AsyncDisposableStack();
+  const client = resources.use(await connect(config));
+  const admin = resources.adopt(await connectAdminClient(config), (one) => one.close());
   const cluster = createDashboardHandler(createPoll(client, config.addresses));
-  try {
-    await runUntilInterrupted((signal) =>
-      closeAfter(serveDataDashboard(admin, cluster, address), async ({ url }) => {
-        io.stdout.write(`The dashboard is at ${url}\n`);
-        io.stderr.write(`${await describeAccess(admin, signal)} Ctrl-C stops the dashboard.\n`);
-        if (!signal.aborted) await once(signal, "abort");
-      }),
-    );
-  } finally {
-    await Promise.all([client.close(), admin.close()]);
-  }
+  await runUntilInterrupted(async (signal) => {
+    const server = await serveDataDashboard(admin, cluster, http);
+    resources.defer(() => server.close());
+    io.stdout.write(`The dashboard is at ${server.url}\n`);
+    io.stderr.write(`${await describeAccess(admin, signal)} Ctrl-C stops the dashboard.\n`);
+    if (!signal.aborted) await once(signal, "abort");
+  });
 }
 
 /**

@@ -1,7 +1,8 @@
 import { getErrorCode } from "@octopii/common";
 import type { AdminClient, DataReader, Row, StoreDescription } from "@octopii/store/admin";
-import type { ClusterCall } from "../client/cluster-command.js";
+import { type ClusterCall, withAdmin, withCluster } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
+import type { Invocation } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
 import { inputError } from "../errors.js";
 
@@ -21,12 +22,21 @@ export function describeStore(call: ReadCall): Promise<StoreDescription> {
 export const isOtherMachine = (error: unknown): boolean =>
   getErrorCode(error) === "OCTOPII_STATE_MACHINE_MISMATCH";
 
-/** Like {@link describeStore}, but returns null if the cluster runs no store. */
-export function findStore(call: ReadCall): Promise<StoreDescription | null> {
-  return describeStore(call).catch((error: unknown) => {
-    if (isOtherMachine(error)) return null;
-    throw error;
+/** Calls `onStore` if the cluster runs a store, and `onOther` for any other state machine. */
+export async function withAnyMachine(
+  invocation: Invocation,
+  onStore: (call: AdminCall, store: StoreDescription) => Promise<void>,
+  onOther: (call: ClusterCall) => Promise<void>,
+): Promise<void> {
+  const isStore = await withAdmin(invocation, async (call) => {
+    const store = await describeStore(call).catch((error: unknown) => {
+      if (isOtherMachine(error)) return null;
+      throw error;
+    });
+    if (store !== null) await onStore(call, store);
+    return store !== null;
   });
+  if (!isStore) await withCluster(invocation, onOther);
 }
 
 /** @throws {CliError} `INVALID_INPUT` if the store lacks one of the tables. */

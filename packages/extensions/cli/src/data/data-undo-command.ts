@@ -2,6 +2,7 @@ import type { ReplayInfo } from "@octopii/backup";
 import { type BackupReader, openBackup, type TableRange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import {
+  getPastOptions,
   hasMoment,
   isDestination,
   type MomentOptions,
@@ -13,18 +14,14 @@ import {
 } from "../backup/backup-source.js";
 import { withAdmin } from "../client/cluster-command.js";
 import { integerParser } from "../command/argument-parsers.js";
-import { type Io, usageError } from "../command/command.js";
-import { type AdminCall, describeStore } from "../data/calls.js";
-import { diffRows } from "../data/diff.js";
-import {
-  findLaterChanges,
-  getMomentBefore,
-  type HistoryOptions,
-  listChanges,
-} from "../data/history.js";
-import { parseKey } from "../data/json.js";
-import { type BoundOptions, toSelection } from "../data/read.js";
-import { revertRows } from "../data/revert.js";
+import { type Invocation, toAction } from "../command/command.js";
+import { usageError } from "../errors.js";
+import { type AdminCall, describeStore } from "./calls.js";
+import { diffRows } from "./diff.js";
+import { findLaterChanges, getMomentBefore, type HistoryOptions, listChanges } from "./history.js";
+import { parseKey } from "./json.js";
+import { type BoundOptions, toSelection } from "./read.js";
+import { revertRows } from "./revert.js";
 
 const revertHelp = `
 A moment is a revision from "octopii data history", or a time with its zone.
@@ -51,45 +48,52 @@ export const addBoundOptions = (command: Command): Command =>
 const toRange = (table: string, options: BoundOptions) => toSelection(table, options) as TableRange;
 
 /** Adds the commands that find, show and undo past changes. */
-export function addUndoCommands(data: Command, io: Io): void {
+export function addUndoCommands(data: Command): void {
   addBoundOptions(data.command("history <table> [key]"))
     .description("List when rows changed, from the log of a node or a backup")
     .option("--from <moment>", "the first revision or time", parseMoment)
     .option("--to <moment>", "the last revision or time", parseMoment)
     .option("--deletes", "only deletes")
     .option("--limit <count>", "list the last this many changes", integerParser(1), 100)
-    .action((table: string, text: string | undefined, options: HistoryOptions & BoundOptions) => {
-      validateWindow(data, options);
-      const key = text === undefined ? undefined : parseKey(text);
-      const range = {
-        ...toRange(table, options),
-        ...(key !== undefined && { gte: key, lte: key }),
-      };
-      const output = { io, json: data.opts().json === true };
-      return withPastSource(data, io, (source) => listChanges(range, options, source, output));
-    });
+    .action(toAction(printHistory));
   addBoundOptions(data.command("diff <table>"))
     .description("List the rows that differ between a past moment and now")
-    .action((table: string, options: BoundOptions) => {
-      if (data.opts().backup === undefined && !hasMoment(data.opts()))
-        throw usageError("data diff requires --at, --at-revision or --backup");
-      return withPastFile(data, io, async (path) => {
-        const past = await openBackup(path);
-        await withAdmin(data, io, (call) => diffRows(toRange(table, options), past, call));
-      });
-    });
+    .action(toAction(printDiff));
   addBoundOptions(data.command("revert <table>"))
     .description("Undo the changes of some revisions, and keep later ones")
     .requiredOption("--from <moment>", "the first revision or time to undo", parseMoment)
     .option("--to <moment>", "the last one (default: the revision of --from)", parseMoment)
     .option("--dry-run", "only list the rows")
     .addHelpText("after", revertHelp)
-    .action((table: string, options: RevertOptions) => revert(table, options, data, io));
+    .action(toAction(revert));
 }
 
-function revert(table: string, options: RevertOptions, data: Command, io: Io): Promise<void> {
+function printHistory(
+  invocation: Invocation,
+  table: string,
+  text: string | undefined,
+  options: HistoryOptions & BoundOptions,
+): Promise<void> {
+  validateWindow(invocation, options);
+  const key = text === undefined ? undefined : parseKey(text);
+  const range = { ...toRange(table, options), ...(key !== undefined && { gte: key, lte: key }) };
+  return withPastSource(invocation, (source) => listChanges(range, options, source, invocation));
+}
+
+function printDiff(invocation: Invocation, table: string, options: BoundOptions): Promise<void> {
+  const moment = getPastOptions(invocation);
+  if (moment.backup === undefined && !hasMoment(moment))
+    throw usageError("data diff requires --at, --at-revision or --backup");
+  return withPastFile(invocation, async (path) => {
+    const past = await openBackup(path);
+    await withAdmin(invocation, (call) => diffRows(toRange(table, options), past, call));
+  });
+}
+
+function revert(invocation: Invocation, table: string, options: RevertOptions): Promise<void> {
+  const { io } = invocation;
   const { from, to = from, dryRun = false } = options;
-  validateWindow(data, options);
+  validateWindow(invocation, options);
   if (from.at !== undefined && options.to === undefined)
     throw usageError("--from with a time requires --to");
   const range = toRange(table, options);
@@ -103,14 +107,14 @@ function revert(table: string, options: RevertOptions, data: Command, io: Io): P
         if (startRevision > revision) throw usageError("--to is before --from");
         const states = { start: await openBackup(startPath), end: await openBackup(endPath) };
         const later = await findLaterChanges(range, revision, source, io);
-        await withAdmin(data, io, async (call) => {
+        await withAdmin(invocation, async (call) => {
           if (!first.isFromNode && first.history === undefined)
             await expectCluster(states.end, history, call);
           await revertRows(range, { ...states, later }, dryRun, call);
         });
       });
     });
-  return withPastSource(data, io, run, true);
+  return withPastSource(invocation, run, true);
 }
 
 /** Rejects the backup of another cluster, or of a history that a restore has abandoned. */
@@ -121,10 +125,12 @@ async function expectCluster(past: BackupReader, history: number, call: AdminCal
     );
 }
 
-function validateWindow(data: Command, { from, to }: Pick<HistoryOptions, "from" | "to">): void {
-  const { backup } = data.opts<{ backup?: string }>();
-  if (hasMoment(data.opts()))
-    throw usageError("Use --from and --to instead of --at or --at-revision");
+function validateWindow(
+  invocation: Invocation,
+  { from, to }: Pick<HistoryOptions, "from" | "to">,
+): void {
+  const { backup, ...moment } = getPastOptions(invocation);
+  if (hasMoment(moment)) throw usageError("Use --from and --to instead of --at or --at-revision");
   if (backup !== undefined && !isDestination(backup))
     throw usageError(`${backup} has no log. Name a continuous backup, or omit --backup`);
   if (Number(from?.at) > Number(to?.at) || Number(from?.atRevision) > Number(to?.atRevision))

@@ -8,9 +8,9 @@ import {
 } from "@octopii/store/admin";
 import { runQuery } from "../client/requests.js";
 import { writeAndDrain } from "../terminal/output.js";
+import { showTime } from "../terminal/text.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { showKey, showValue } from "./json.js";
-import { showTime } from "./row-table.js";
 
 /** Prints how the live rows of a range differ from those of a past state. */
 export async function diffRows(

@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import type { BackupInfo, Client, NodeStatus } from "@octopii/core";
 import { countBackupFiles } from "@octopii/core/internal";
-import { usageError } from "../command/command.js";
+import { usageError } from "../errors.js";
 import { type ProgressLine, withProgress } from "../lane/progress.js";
 import type { Output } from "../terminal/output.js";
 import { endMark } from "./export-header.js";

@@ -3,8 +3,7 @@ import { systemClock } from "@octopii/system";
 import { cannotExportError } from "../backup/create-replay-machine.js";
 import type { ClusterCall } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import { usageError } from "../command/command.js";
-import { inputError } from "../errors.js";
+import { inputError, usageError } from "../errors.js";
 import { printSummary } from "../terminal/output.js";
 import {
   type Export,
@@ -22,7 +21,7 @@ import { type StateLine, splitState } from "./split-state.js";
 
 /** Exports through a backup, so the node checks that permission, and the state is of one index. */
 export async function exportTypedCluster(request: ExportRequest, call: ClusterCall): Promise<void> {
-  const { isTyped } = await fetchLeaderStatus(call.client, call.config, call.timeoutMs);
+  const { isTyped } = await fetchLeaderStatus(call);
   if (!isTyped) throw cannotExportError();
   validateRequest(request);
   await runLiveExport(request, async (path, run) =>

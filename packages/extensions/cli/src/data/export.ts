@@ -2,11 +2,9 @@ import { open } from "node:fs/promises";
 import { readCertificate } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
-import { closeAfter } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import { usageError } from "../command/command.js";
 import { connect } from "../config/client-config.js";
-import { failedError } from "../errors.js";
+import { failedError, usageError } from "../errors.js";
 import { printNote, printSummary } from "../terminal/output.js";
 import { type AdminCall, formatRowCount, type TableRow, validateTables } from "./calls.js";
 import { CsvLayout } from "./csv-layout.js";
@@ -46,10 +44,11 @@ export async function exportCluster(
 async function exportThroughBackup(
   path: string,
   store: StoreDescription,
-  { config, timeoutMs }: AdminCall,
+  call: AdminCall,
   run: Export,
 ): Promise<void> {
-  await closeAfter(connect(config, timeoutMs), (client) => takeBackup(path, client, run));
+  await using client = await connect(call.config, call.timeoutMs);
+  await takeBackup(path, client, run);
   const backup = await openBackup(path);
   const saved = await backup.describe({ signal: run.signal });
   validateVersion(saved);
@@ -71,32 +70,29 @@ async function exportThroughCopy(
   call: AdminCall,
   run: Export,
 ): Promise<void> {
-  const { config, timeoutMs, io } = call;
   const names = selectTables(store, run.tables);
   const internal = names.find((name) => name[0] === "$");
   if (internal !== undefined)
     throw usageError(
       `${internal} has no revisions, so its export needs a certificate with the admin role`,
     );
-  await closeAfter(open(path, "ax+", 0o600), async (file) => {
-    const copier = new TableCopier(file, call, run.signal);
-    const copied = await copier.copy(names, store.revision, (rows) =>
-      run.progress.show(`Reading  ${formatRowCount(rows)}`),
-    );
-    validateVersion(copied);
-    // This client may not be allowed to list the files, but every role may read their number.
-    await closeAfter(connect(config), (client) =>
-      fetchLeaderStatus(client, config, timeoutMs),
-    ).then(
-      (status) => warnOfFiles(status, run),
-      (error: unknown) =>
-        io.stderr.write(
-          `The export leaves out any replicated files. Cannot count them: ${getErrorMessage(error)}\n`,
-        ),
-    );
-    // A deploy may have added a table meanwhile, which the header must then list as omitted.
-    await writeRows(createExportHeader(copied, names), () => copier.rows(), run);
-  });
+  await using file = await open(path, "ax+", 0o600);
+  const copier = new TableCopier(file, call, run.signal);
+  const copied = await copier.copy(names, store.revision, (rows) =>
+    run.progress.show(`Reading  ${formatRowCount(rows)}`),
+  );
+  validateVersion(copied);
+  // This client may not be allowed to list the files, but every role may read their number.
+  await using client = await connect(call.config);
+  await fetchLeaderStatus({ ...call, client }).then(
+    (status) => warnOfFiles(status, run),
+    (error: unknown) =>
+      call.io.stderr.write(
+        `The export leaves out any replicated files. Cannot count them: ${getErrorMessage(error)}\n`,
+      ),
+  );
+  // A deploy may have added a table meanwhile, which the header must then list as omitted.
+  await writeRows(createExportHeader(copied, names), () => copier.rows(), run);
 }
 
 export async function exportBackup(request: ExportRequest, path: string): Promise<void> {

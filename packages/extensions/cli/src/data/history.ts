@@ -7,9 +7,9 @@ import {
   type TableRange,
 } from "@octopii/store/admin";
 import { type MomentOptions, type PastSource, withBackupFile } from "../backup/backup-source.js";
-import { type Io, usageError } from "../command/command.js";
-import { writeAndDrain } from "../terminal/output.js";
-import type { ReadCall } from "./calls.js";
+import type { Invocation } from "../command/command.js";
+import { usageError } from "../errors.js";
+import { type Io, writeAndDrain } from "../terminal/output.js";
 import { hasBound, hasRange } from "./diff.js";
 import { showValue } from "./json.js";
 import { formatChange } from "./watch.js";
@@ -33,7 +33,7 @@ export async function listChanges(
   range: TableRange,
   { from = { atRevision: 0 }, to, deletes, limit }: HistoryOptions,
   source: PastSource,
-  { json, io }: Pick<ReadCall, "io" | "json">,
+  { json, io }: Invocation,
 ): Promise<void> {
   if (range.table[0] === "$")
     throw usageError(`${range.table} has no revisions, and so no history`);

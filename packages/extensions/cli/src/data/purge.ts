@@ -1,7 +1,6 @@
-import type { Command } from "commander";
 import { withAdmin, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import type { Io } from "../command/command.js";
+import type { Invocation } from "../command/command.js";
 import { describeError } from "../errors.js";
 import { printResult } from "../terminal/output.js";
 
@@ -18,9 +17,10 @@ had an idempotency key. If a result held a deleted value, purge again after that
  * Drops the change history, and then the log and the older snapshots of every member.
  * @returns The exit code.
  */
-export async function purgeData(data: Command, io: Io): Promise<number> {
-  const revision = await withAdmin(data, io, ({ client }) => client.purgeHistory());
-  return withCluster(data, io, async ({ client, config, timeoutMs, json }) => {
+export async function purgeData(invocation: Invocation): Promise<number> {
+  const revision = await withAdmin(invocation, ({ client }) => client.purgeHistory());
+  return withCluster(invocation, async (call) => {
+    const { client, timeoutMs, json, io } = call;
     const purgeMember = async (id: number, address: string | null) => {
       if (address === null) return { id, address, error: "Its address is unknown." };
       try {
@@ -30,9 +30,9 @@ export async function purgeData(data: Command, io: Io): Promise<number> {
         return { id, address, error: describeError(error) };
       }
     };
-    const status = await fetchLeaderStatus(client, config, timeoutMs);
+    const status = await fetchLeaderStatus(call);
     const members = await Promise.all(status.members.map((m) => purgeMember(m.id, m.address)));
-    if (json) printResult({ io, json }, { revision, members });
+    if (json) printResult(call, { revision, members });
     else {
       io.stdout.write(`Dropped the history up to revision ${revision}.\n`);
       for (const { id, error } of members) {

@@ -1,8 +1,8 @@
 import { createReadStream } from "node:fs";
 import { defaultMaxEntryBytes } from "@octopii/common";
-import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
-import { inputError } from "../errors.js";
+import { inputError, usageError } from "../errors.js";
+import type { Io } from "../terminal/output.js";
 import { parseValue } from "./json.js";
 
 /** Parses the JSON of an argument or of `--file`. Returns undefined if there is neither. */

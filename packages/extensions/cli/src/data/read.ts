@@ -3,20 +3,20 @@ import type { Row, RowSelection, TableDescription, TableSize } from "@octopii/st
 import { runQuery } from "../client/requests.js";
 import { failedError } from "../errors.js";
 import { writeAndDrain } from "../terminal/output.js";
-import { escapeText, formatSize } from "../terminal/text.js";
+import { escapeText, formatSize, showTime } from "../terminal/text.js";
 import { describeStore, type ReadCall } from "./calls.js";
 import { formatLine, hasData } from "./export-header.js";
 import { parseKey, parseValue, showKey, showValue } from "./json.js";
-import { renderColumns, renderRows, showTime } from "./row-table.js";
+import { renderColumns, renderRows } from "./row-table.js";
 
 const maxPageRows = 1_000;
 
-export async function listTables(includesSystem: boolean, call: ReadCall): Promise<void> {
+export async function listTables(call: ReadCall, { system }: { system?: true }): Promise<void> {
   const { name, revision, tables: all } = await describeStore(call);
   const tables: Awaited<ReturnType<typeof measureTable>>[] = [];
   for (const table of all)
-    if (includesSystem || !table.isSystem) tables.push(await measureTable(table, call));
-  const omitted = getNames(all.filter((one) => one.isSystem && !includesSystem && hasData(one)));
+    if (system || !table.isSystem) tables.push(await measureTable(table, call));
+  const omitted = getNames(all.filter((one) => one.isSystem && !system && hasData(one)));
   if (call.json)
     return void call.io.stdout.write(`${showValue({ name, revision, tables, omitted })}\n`);
   const showSize = ({ rows, bytes }: Partial<TableSize>): string[] =>
@@ -66,9 +66,9 @@ async function measureTable({ indexes: all, ...table }: TableDescription, call: 
   return { ...table, ...(await measure()), indexes };
 }
 
-export async function getRow(table: string, key: Key, call: ReadCall): Promise<void> {
+export async function getRow(call: ReadCall, table: string, key: string): Promise<void> {
   const { json, io } = call;
-  const row = await requireRow(table, key, call);
+  const row = await requireRow(table, parseKey(key), call);
   io.stdout.write(`${json ? formatLine(table, row) : showValue(row.value, 2)}\n`);
   if (!json && row.expiresAt !== undefined)
     io.stderr.write(`Expires at ${showTime(row.expiresAt)}.\n`);
@@ -95,7 +95,7 @@ export interface ScanOptions extends BoundOptions {
   readonly cursor?: string;
 }
 
-export async function scanRows(table: string, options: ScanOptions, call: ReadCall): Promise<void> {
+export async function scanRows(call: ReadCall, table: string, options: ScanOptions): Promise<void> {
   const { client, json, io } = call;
   const selection = toSelection(table, options);
   const shown: Row[] = [];

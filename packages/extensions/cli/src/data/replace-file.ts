@@ -4,12 +4,11 @@ import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem, rename, rmSync, syncHandle, tryRemoveSync } from "@octopii/system";
-import { type Io, usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
-import { failedError } from "../errors.js";
+import { failedError, usageError } from "../errors.js";
 import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
-import { writeAndDrain } from "../terminal/output.js";
+import { type Io, writeAndDrain } from "../terminal/output.js";
 
 /** The signals that end the process by default, except those that `withInterruption` handles. */
 const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;

@@ -1,5 +1,5 @@
 import type { Row } from "@octopii/store/admin";
-import { measureWidth, truncate } from "../terminal/text.js";
+import { measureWidth, showTime, truncate } from "../terminal/text.js";
 import { isRecord, showKey, showValue } from "./json.js";
 
 const maxFields = 12;
@@ -52,9 +52,6 @@ export function renderColumns(
   };
   return lines.map((cells) => `${cells.map(pad).join(gap).trimEnd()}\n`).join("");
 }
-
-/** Formats epoch milliseconds as an ISO date, or as a number if they exceed the range of `Date`. */
-export const showTime = (ms: number): string => new Date(ms).toJSON() ?? String(ms);
 
 function measureColumns(lines: readonly string[][]): number[] {
   const widths: number[] = [];

@@ -2,12 +2,13 @@ import type { Change } from "@octopii/store";
 import type { LoggedChange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
+import type { Invocation } from "../command/command.js";
 import { runUntilInterrupted } from "../command/interruption.js";
 import { writeAndDrain } from "../terminal/output.js";
+import { showTime } from "../terminal/text.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { showKey, showValue } from "./json.js";
 import { parsePrefix } from "./read.js";
-import { showTime } from "./row-table.js";
 
 /** The options of `octopii data watch` and `octopii kv watch`. */
 export interface WatchOptions {
@@ -26,28 +27,42 @@ export const addWatchOptions = (command: Command): Command =>
 
 /** Prints changes until `count` is reached, the reader closes the pipe, or a signal arrives. */
 export async function watchTable(
-  table: string,
-  { prefix, afterRevision, after, count }: WatchOptions,
   call: AdminCall,
+  table: string,
+  options: WatchOptions,
 ): Promise<void> {
-  const { client, json, io } = call;
   const store = await describeStore(call);
   validateTables([table], store);
-  const start = afterRevision ?? store.revision;
-  await runUntilInterrupted(async (signal) => {
-    const changes = client.watch(table, {
-      ...(prefix !== undefined && { prefix: parsePrefix(prefix) }),
-      afterRevision: start,
-      after,
-      signal,
-    });
-    if (!json) io.stderr.write(`Watching after ${after ?? `revision ${start}`}.\n`);
-    let printed = 0;
-    for await (const change of changes) {
-      const line = formatChange(change, json);
-      if (!(await writeAndDrain(io.stdout, `${line}\n`)) || ++printed === count) return;
-    }
-  });
+  const range = options.prefix !== undefined && { prefix: parsePrefix(options.prefix) };
+  await runUntilInterrupted((signal) =>
+    printChanges(
+      call,
+      options,
+      store.revision,
+      (start) => call.client.watch(table, { ...range, ...start, signal }),
+      formatChange,
+    ),
+  );
+}
+
+/**
+ * Starts a watch at the position that the options select, and prints a line for each change.
+ * @param revision - The store's current revision, which is the default position.
+ */
+export async function printChanges<Event>(
+  { io, json }: Invocation,
+  { afterRevision, after, count }: WatchOptions,
+  revision: number,
+  watch: (start: { afterRevision: number; after: string | undefined }) => AsyncIterable<Event>,
+  format: (event: Event, json: boolean) => string,
+): Promise<void> {
+  const start = afterRevision ?? revision;
+  const events = watch({ afterRevision: start, after });
+  if (!json) io.stderr.write(`Watching after ${after ?? `revision ${start}`}.\n`);
+  let printed = 0;
+  for await (const event of events)
+    if (!(await writeAndDrain(io.stdout, `${format(event, json)}\n`)) || ++printed === count)
+      return;
 }
 
 /** Returns the line of `watch` or `history` for a change. Only the latter knows its time. */

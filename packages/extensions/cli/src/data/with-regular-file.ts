@@ -3,11 +3,11 @@ import { createReadStream, createWriteStream, statSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { getErrorMessage } from "@octopii/common";
-import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
-import { failedError } from "../errors.js";
+import { failedError, usageError } from "../errors.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
 import type { ProgressLine } from "../lane/progress.js";
+import type { Io } from "../terminal/output.js";
 import { withTemporaryPath } from "./replace-file.js";
 
 /** Whether `file` can be read only once. */

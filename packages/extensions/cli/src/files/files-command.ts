@@ -5,15 +5,15 @@ import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
 import { parsePath } from "../command/argument-parsers.js";
-import { type CommandContext, usageError } from "../command/command.js";
+import { toAction, toActionWith } from "../command/command.js";
 import { showKey } from "../data/json.js";
 import { writeOutput } from "../data/replace-file.js";
-import { showTime } from "../data/row-table.js";
-import { failedError, inputError } from "../errors.js";
+import { failedError, inputError, usageError } from "../errors.js";
 import { withProgress } from "../lane/progress.js";
 import { findMembersLackingFiles } from "../status/cluster-health.js";
 import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
 import { printNote, printResult, withExactStdout, writeAndDrain } from "../terminal/output.js";
+import { showTime } from "../terminal/text.js";
 
 const help = `
 The path "-" is stdin or stdout. --timeout limits the time without progress.
@@ -29,8 +29,11 @@ Exit codes: 0 success; 1 failure, or a member lacks files; 2 invalid input.`;
 
 const pageSize = 1_000;
 
-export function addFilesCommand(program: Command, context: CommandContext): void {
-  const { io } = context;
+interface ReplaceOptions {
+  readonly replace?: boolean;
+}
+
+export function addFilesCommand(program: Command): void {
   const files = addClusterOptions(program.command("files"))
     .description("Store and read the replicated files of a cluster")
     .addHelpText("after", help);
@@ -38,37 +41,40 @@ export function addFilesCommand(program: Command, context: CommandContext): void
     .command("put <name> <path>")
     .description("Store a file durably on a majority of the nodes")
     .option("--replace", "replace other content under this name")
-    .action((name: string, path: string, { replace = false }) =>
-      withCluster(files, io, (call) => put(name, parsePath(path), replace, call)),
-    );
+    .action(toActionWith(withCluster, put));
   files
     .command("get <name> <path>")
     .description("Copy a file to this machine")
     .option("--replace", "replace an existing local file")
-    .action((name: string, path: string, { replace = false }) =>
-      withExactStdout(path === "-", io, () =>
-        withCluster(files, io, (call) => get(name, parsePath(path), replace, call)),
+    .action(
+      toAction((invocation, name: string, path: string, options: ReplaceOptions) =>
+        withExactStdout(path === "-", invocation.io, () =>
+          withCluster(invocation, (call) => get(call, name, parsePath(path), options)),
+        ),
       ),
     );
   files
     .command("list [prefix]")
     .description("Print the time, size and name of each file")
-    .action((prefix = "") => withCluster(files, io, (call) => list(prefix, call)));
+    .action(toActionWith(withCluster, list));
   files
     .command("delete <name>")
     .description("Delete a file from all nodes")
-    .action((name: string) => withCluster(files, io, (call) => remove(name, call)));
+    .action(toActionWith(withCluster, remove));
   files
     .command("missing")
     .description("List the files that each member lacks, up to 1,000")
-    .action(async () => {
-      context.exitCode = await withCluster(files, io, listMissing);
-    });
+    .action(toActionWith(withCluster, listMissing));
 }
 
-async function put(name: string, path: string, replace: boolean, call: ClusterCall): Promise<void> {
+async function put(
+  call: ClusterCall,
+  name: string,
+  path: string,
+  { replace = false }: ReplaceOptions,
+): Promise<void> {
   const { client, timeoutMs, io } = call;
-  const file = path === "-" ? null : await open(path);
+  await using file = path === "-" ? null : await open(parsePath(path));
   try {
     const info = await withProgress(io, "The put was interrupted.", (progress, signal) =>
       runChange(
@@ -89,12 +95,15 @@ async function put(name: string, path: string, replace: boolean, call: ClusterCa
     throw failedError(
       `${showKey(name)} exists with other content. Use another name, or pass --replace.`,
     );
-  } finally {
-    await file?.close();
   }
 }
 
-async function get(name: string, path: string, replace: boolean, call: ClusterCall): Promise<void> {
+async function get(
+  call: ClusterCall,
+  name: string,
+  path: string,
+  { replace = false }: ReplaceOptions,
+): Promise<void> {
   const { client, timeoutMs = defaultTimeoutMs, json, io } = call;
   if (path === "-" && io.stdout.isTTY === true)
     throw usageError("A file may be binary, so redirect stdout or name a path");
@@ -121,7 +130,7 @@ async function get(name: string, path: string, replace: boolean, call: ClusterCa
   if (json) printNote(path === "-" ? io.stderr : io.stdout, `${JSON.stringify(info)}\n`);
 }
 
-async function list(prefix: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
+async function list({ client, timeoutMs, json, io }: ClusterCall, prefix = ""): Promise<void> {
   const toLine = (file: FileInfo): string =>
     json
       ? `${JSON.stringify(file)}\n`
@@ -137,7 +146,7 @@ async function list(prefix: string, { client, timeoutMs, json, io }: ClusterCall
   }
 }
 
-async function remove(name: string, call: ClusterCall): Promise<void> {
+async function remove(call: ClusterCall, name: string): Promise<void> {
   const { client, timeoutMs } = call;
   const existed = await runChange((limits) => client.files.delete(name, limits), {
     what: `${showKey(name)} was deleted`,

@@ -2,12 +2,11 @@ import type { Job, JobSelection, JobState, JobTypeStatus } from "@octopii/store"
 import { type Command, Option } from "commander";
 import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
-import { type CommandContext, setDefaultAction } from "../command/command.js";
+import { setDefaultAction, toActionWith } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
-import { showTime } from "../data/row-table.js";
 import { failedError, inputError } from "../errors.js";
-import { escapeText, truncate } from "../terminal/text.js";
+import { escapeText, showTime, truncate } from "../terminal/text.js";
 import {
   addChangeCommand,
   addLimitOption,
@@ -109,11 +108,11 @@ interface ListOptions {
   readonly limit: number;
 }
 
-export function addJobsCommand(program: Command, { io }: CommandContext): void {
+export function addJobsCommand(program: Command): void {
   const jobs = addClusterOptions(program.command("jobs"))
     .description("Inspect, retry, cancel and pause jobs")
     .addHelpText("after", help);
-  const showStatus = () => withAdmin(jobs, io, printStatus);
+  const showStatus = toActionWith(withAdmin, printStatus);
   jobs
     .command("status")
     .description("Count the jobs of each type by state (the default)")
@@ -125,14 +124,12 @@ export function addJobsCommand(program: Command, { io }: CommandContext): void {
       .option("--group <id>", "only jobs of this group"),
   )
     .description("List jobs by state, starting with the dead letters")
-    .action((type: string | undefined, filter: ListOptions) =>
-      withAdmin(jobs, io, (call) => list(type, filter, call)),
-    );
+    .action(toActionWith(withAdmin, list));
   jobs
     .command("show <id>")
     .description("Print a job with its input, result and error")
-    .action((id: string) => withAdmin(jobs, io, (call) => show(id, call)));
-  for (const change of changes) addChangeCommand(jobs, io, { ...change, explain: describeState });
+    .action(toActionWith(withAdmin, show));
+  for (const change of changes) addChangeCommand(jobs, { ...change, explain: describeState });
   setDefaultAction(jobs, showStatus);
 }
 
@@ -148,7 +145,7 @@ async function printStatus(call: AdminCall): Promise<void> {
   });
 }
 
-async function list(type: string | undefined, filter: ListOptions, call: AdminCall): Promise<void> {
+async function list(call: AdminCall, type: string | undefined, filter: ListOptions): Promise<void> {
   const { jobs } = call.client;
   const all = await runQuery((options) => jobs.status(options), call);
   const types = all.filter(({ name }) => name === (type ?? name));
@@ -190,7 +187,7 @@ async function describeState(id: string, call: AdminCall): Promise<string> {
   return job === undefined ? "No job has this ID." : `Its state is ${job.state}.`;
 }
 
-async function show(id: string, call: AdminCall): Promise<void> {
+async function show(call: AdminCall, id: string): Promise<void> {
   const job = await getJob(id, call);
   if (job !== undefined) return printFields(call, job);
   throw failedError(

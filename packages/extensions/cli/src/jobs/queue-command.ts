@@ -6,12 +6,12 @@ import { type Command, Option } from "commander";
 import { withAdmin } from "../client/cluster-command.js";
 import { runChange, runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
-import type { Io } from "../command/command.js";
+import { toActionWith } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
-import { renderColumns, showTime } from "../data/row-table.js";
+import { renderColumns } from "../data/row-table.js";
 import { failedError } from "../errors.js";
-import { escapeText } from "../terminal/text.js";
+import { escapeText, showTime } from "../terminal/text.js";
 
 /** A subcommand that applies one change to each of its arguments. */
 export interface Change {
@@ -49,10 +49,10 @@ const maxPageItems = 1_000;
 export const addLimitOption = (list: Command): Command =>
   list.option("--limit <count>", "list at most this many", integerParser(1), 100);
 
-export function addChangeCommand(group: Command, io: Io, change: Change): void {
+export function addChangeCommand(group: Command, change: Change): void {
   const { usage, description, verb, refusal, bulk, explain, apply } = change;
-  const run = async (targets: string[], state: JobState | undefined, call: AdminCall) => {
-    const { client, timeoutMs, json } = call;
+  const run = async (call: AdminCall, targets: string[], { state }: { state?: JobState }) => {
+    const { client, timeoutMs, json, io } = call;
     const types = bulk ? await runQuery((options) => client.jobs.status(options), call) : [];
     const refused: string[] = [];
     for (const target of targets) {
@@ -83,9 +83,7 @@ export function addChangeCommand(group: Command, io: Io, change: Change): void {
     const help = `the jobs of each type in this state; default: ${bulk.defaultStates.join(", ")}`;
     command.addOption(new Option("--state <state>", help).choices(bulk.states));
   }
-  command.action((targets: string[], { state }: { state?: JobState }) =>
-    withAdmin(group, io, (call) => run(targets, state, call)),
-  );
+  command.action(toActionWith(withAdmin, run));
 }
 
 async function changeType(

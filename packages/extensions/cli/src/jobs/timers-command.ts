@@ -3,12 +3,11 @@ import type { Command } from "commander";
 import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
-import { type CommandContext, setDefaultAction } from "../command/command.js";
+import { setDefaultAction, toActionWith } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
-import { showTime } from "../data/row-table.js";
 import { failedError } from "../errors.js";
-import { escapeText, truncate } from "../terminal/text.js";
+import { escapeText, showTime, truncate } from "../terminal/text.js";
 import {
   addChangeCommand,
   addLimitOption,
@@ -73,11 +72,11 @@ interface ListOptions {
   readonly limit: number;
 }
 
-export function addTimersCommand(program: Command, { io }: CommandContext): void {
+export function addTimersCommand(program: Command): void {
   const timers = addClusterOptions(program.command("timers"))
     .description("Inspect, run, cancel and pause timers")
     .addHelpText("after", help);
-  const showStatus = () => withAdmin(timers, io, printStatus);
+  const showStatus = toActionWith(withAdmin, printStatus);
   timers
     .command("status")
     .description("Count the timers of each command (the default)")
@@ -92,14 +91,12 @@ export function addTimersCommand(program: Command, { io }: CommandContext): void
       ),
   )
     .description("List pending timers by command and due time")
-    .action((command: string | undefined, filter: ListOptions) =>
-      withAdmin(timers, io, (call) => list(command, filter, call)),
-    );
+    .action(toActionWith(withAdmin, list));
   timers
     .command("show <key>")
     .description("Print a timer with its input")
-    .action((key: string) => withAdmin(timers, io, (call) => show(key, call)));
-  for (const change of changes) addChangeCommand(timers, io, change);
+    .action(toActionWith(withAdmin, show));
+  for (const change of changes) addChangeCommand(timers, change);
   setDefaultAction(timers, showStatus);
 }
 
@@ -113,9 +110,9 @@ async function printStatus(call: AdminCall): Promise<void> {
 }
 
 async function list(
+  call: AdminCall,
   command: string | undefined,
   filter: ListOptions,
-  call: AdminCall,
 ): Promise<void> {
   const dueBefore = filter.within === undefined ? undefined : Date.now() + filter.within * 1_000;
   const found = await readPages(filter.limit + 1, async (limit, cursor) => {
@@ -133,7 +130,7 @@ async function list(
   printList(call, found, columns, filter.limit);
 }
 
-async function show(key: string, call: AdminCall): Promise<void> {
+async function show(call: AdminCall, key: string): Promise<void> {
   const timer = await runQuery((options) => call.client.timers.get(key, options), call);
   if (timer !== undefined) return printFields(call, timer);
   throw failedError(

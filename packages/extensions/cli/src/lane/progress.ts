@@ -1,8 +1,7 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
-import type { Io } from "../command/command.js";
 import { withInterruption } from "../command/interruption.js";
-import { printNote } from "../terminal/output.js";
+import { type Io, printNote } from "../terminal/output.js";
 import { csi, escapeText, formatSize } from "../terminal/text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */

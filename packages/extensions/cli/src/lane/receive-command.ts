@@ -12,12 +12,12 @@ import {
 } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
-import type { CommandContext, Io } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { withInterruption } from "../command/interruption.js";
 import { describeFileError } from "../config/config-file.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { describeError, failedError, inputError } from "../errors.js";
-import { type Output, printResult, withExactStdout } from "../terminal/output.js";
+import { type Io, type Output, printResult, withExactStdout } from "../terminal/output.js";
 import { formatSize } from "../terminal/text.js";
 import { openTransport } from "./endpoint.js";
 import { formatSummary, ProgressLine } from "./progress.js";
@@ -67,7 +67,7 @@ interface ReceiveOptions {
   readonly stdout?: boolean;
 }
 
-export function addReceiveCommand(program: Command, { io }: CommandContext): void {
+export function addReceiveCommand(program: Command): void {
   program
     .command("receive")
     .description("Receive files into a directory")
@@ -96,8 +96,10 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
       ]),
     )
     .addHelpText("after", help)
-    .action((options: ReceiveOptions) =>
-      withExactStdout(options.stdout === true, io, () => receive(options, io)),
+    .action(
+      toAction(({ io }, options: ReceiveOptions) =>
+        withExactStdout(options.stdout === true, io, () => receive(options, io)),
+      ),
     );
 }
 

@@ -12,13 +12,13 @@ import {
 } from "@octopii/shipping-lane";
 import type { Command } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
-import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { withInterruption } from "../command/interruption.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { describeFileError } from "../config/config-file.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
-import { describeError, inputError } from "../errors.js";
-import { printResult } from "../terminal/output.js";
+import { describeError, inputError, usageError } from "../errors.js";
+import { type Output, printResult } from "../terminal/output.js";
 import { connectTo, openTransport } from "./endpoint.js";
 import { formatSummary, ProgressLine } from "./progress.js";
 
@@ -55,10 +55,9 @@ interface SendOptions {
   readonly maxBytesPerSecond?: number;
   readonly transport?: TransportChoice;
   readonly config?: string;
-  readonly json?: true;
 }
 
-export function addSendCommand(program: Command, context: CommandContext): void {
+export function addSendCommand(program: Command): void {
   program
     .command("send <files...>")
     .description("Send files or directories to a receiver")
@@ -72,21 +71,19 @@ export function addSendCommand(program: Command, context: CommandContext): void 
     .addOption(createTransportOption())
     .option("--json", "print a JSON object per file instead of its SHA-256 and name")
     .addHelpText("after", help)
-    .action(async (files: string[], options: SendOptions) => {
-      if (options.name !== undefined && files.length > 1)
-        throw usageError("--name requires a single file");
-      if (files.includes("-") && files.length > 1)
-        throw usageError('"-" (stdin) cannot be combined with other files');
-      context.exitCode = await send(files, options, context.io);
-    });
+    .action(toAction(send));
 }
 
 /** @returns The exit code. */
 async function send(
+  output: Output,
   files: readonly string[],
-  { to, name, config, transport: override, json, maxBytesPerSecond = 0 }: SendOptions,
-  io: Io,
+  { to, name, config, transport: override, maxBytesPerSecond = 0 }: SendOptions,
 ): Promise<0 | 1> {
+  const { io } = output;
+  if (name !== undefined && files.length > 1) throw usageError("--name requires a single file");
+  if (files.includes("-") && files.length > 1)
+    throw usageError('"-" (stdin) cannot be combined with other files');
   const directories = new Set(
     files.filter((file) => file !== "-" && statSource(file).isDirectory()),
   );
@@ -102,7 +99,7 @@ async function send(
     for (const file of files) {
       try {
         if (directories.has(file)) {
-          const skipped = await sendDirectory({ lane, connection, line, io }, file, name, json);
+          const skipped = await sendDirectory({ lane, connection, line, output }, file, name);
           if (skipped > 0) code = 1;
           continue;
         }
@@ -111,16 +108,13 @@ async function send(
           ? lane.sendStream(connection, io.stdin, { name: name ?? "stdin", onProgress })
           : lane.sendFile(connection, file, { ...(name !== undefined && { name }), onProgress }));
         line.printLine(`Sent ${result.name} to ${result.peer.name}: ${formatSummary(result)}`);
-        printResult({ io, json }, toJson(result), `${result.checksum}  ${result.name}`);
+        printResult(output, toJson(result), `${result.checksum}  ${result.name}`);
       } catch (error) {
         // Continue with the next file, so that a rerun gets past files that were already delivered
         // or will always be rejected.
         if (!isLaneError(error) || !isPerFileError(error, files.length)) throw error;
         line.printLine(`octopii: ${file}: ${describeError(error)}`);
-        printResult(
-          { io, json },
-          { event: "failed", name: name ?? basename(file), code: error.code },
-        );
+        printResult(output, { event: "failed", name: name ?? basename(file), code: error.code });
         code = 1;
       }
     }
@@ -145,12 +139,11 @@ const skipReasons: Readonly<Record<string, string>> = {
 
 /** Sends a directory, prints the result, and returns the number of skipped entries. */
 async function sendDirectory(
-  context: { lane: ShippingLane; connection: Connection; line: ProgressLine; io: Io },
+  context: { lane: ShippingLane; connection: Connection; line: ProgressLine; output: Output },
   directory: string,
   name = basename(resolve(directory)),
-  json = false,
 ): Promise<number> {
-  const { lane, connection, line, io } = context;
+  const { lane, connection, line, output } = context;
   const startedAt = performance.now();
   const onProgress: OnProgress = (progress) => line.update(directory, progress);
   const result = await lane.sendDirectory(connection, directory, { name, onProgress });
@@ -162,7 +155,7 @@ async function sendDirectory(
   const { peer } = connection;
   const fields = { name, ...result, peer: peer.name, nodeId: peer.nodeId, durationMs };
   line.printLine(`Sent ${name}/ to ${peer.name}: ${formatSummary(fields)}`);
-  printResult({ io, json }, fields, `${name}/`);
+  printResult(output, fields, `${name}/`);
   return result.skipped.length;
 }
 

@@ -2,7 +2,7 @@ import type { SchemaCheck } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../client/cluster-command.js";
 import { integerParser, parsePath, parseSeconds } from "../command/argument-parsers.js";
-import type { CommandContext, Io } from "../command/command.js";
+import { type Invocation, toAction } from "../command/command.js";
 import { showValue } from "../data/json.js";
 import { describeError, inputError } from "../errors.js";
 import { withProgress } from "../lane/progress.js";
@@ -27,13 +27,11 @@ interface CheckFlags {
   readonly accept?: string[];
   readonly maxMigration: number;
   readonly maxEntryBytes?: number;
-  readonly json?: true;
 }
 
-export function addSchemaCommand(program: Command, context: CommandContext): void {
-  const { io } = context;
+export function addSchemaCommand(program: Command): void {
   const schema = program.command("schema").description("Check a definition before deploying it");
-  const check = addClusterOptions(schema.command("check"))
+  addClusterOptions(schema.command("check"))
     .description("Report what deploying a definition would do, and change nothing")
     .argument("<module>", "TypeScript or JavaScript that exports the definition", parsePath)
     .option("--export <name>", "the export to check, if there are several")
@@ -41,21 +39,30 @@ export function addSchemaCommand(program: Command, context: CommandContext): voi
     .option("--accept <names...>", "exit with 0 despite the findings with these names")
     .option("--max-migration <seconds>", "a longer one is harm", parseSeconds, 600)
     .option("--max-entry-bytes <bytes>", "if the nodes set maxEntryBytes", integerParser(1_024))
-    .addHelpText("after", help);
-  check.action(async (module: string, { accept = [], json }: CheckFlags) => {
-    const report = acceptFindings(await checkModule(module, check, io), accept);
-    io.stdout.write(`${json ? showValue(report) : formatCheck(report).join("\n")}\n`);
-    if (!report.isSafe) context.exitCode = 1;
-  });
+    .addHelpText("after", help)
+    .action(toAction(check));
+}
+
+/** @returns The exit code. */
+async function check(invocation: Invocation, module: string, flags: CheckFlags): Promise<number> {
+  const report = acceptFindings(await checkModule(invocation, module, flags), flags.accept ?? []);
+  invocation.io.stdout.write(
+    `${invocation.json ? showValue(report) : formatCheck(report).join("\n")}\n`,
+  );
+  return report.isSafe ? 0 : 1;
 }
 
 /** @throws `OCTOPII_CLI_INVALID_INPUT` for every failure, so that exit code 1 always means harm. */
-async function checkModule(module: string, check: Command, io: Io): Promise<SchemaCheck> {
-  const { export: exportName, backup, maxMigration, maxEntryBytes } = check.opts<CheckFlags>();
+async function checkModule(
+  invocation: Invocation,
+  module: string,
+  flags: CheckFlags,
+): Promise<SchemaCheck> {
+  const { export: exportName, backup, maxMigration, maxEntryBytes } = flags;
   const limits = { maxMigrationMs: maxMigration * 1_000, maxEntryBytes };
-  return withProgress(io, "It was interrupted.", async (progress, signal) => {
+  return withProgress(invocation.io, "It was interrupted.", async (progress, signal) => {
     const takeBackup = (path: string) =>
-      withCluster(check, io, ({ client }) =>
+      withCluster(invocation, ({ client }) =>
         client.backup(path, {
           signal,
           files: false,

@@ -3,9 +3,16 @@ import { fstatSync, writeFileSync } from "node:fs";
 import { createInterface, type Interface, type ReadLineOptions } from "node:readline";
 import { Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
-import type { Io } from "../command/command.js";
 import { failedError } from "../errors.js";
 import { escapeText, revealControls } from "./text.js";
+
+/** The standard streams and environment of the process. Tests substitute their own. */
+export interface Io {
+  readonly stdin: NodeJS.ReadStream;
+  readonly stdout: NodeJS.WriteStream;
+  readonly stderr: NodeJS.WriteStream;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
 
 const stdoutDescriptor = 1;
 /**

@@ -120,3 +120,6 @@ export function formatDuration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   return `${(ms / 1_000).toFixed(1)} s`;
 }
+
+/** Formats epoch milliseconds as an ISO date, or as a number if they exceed the range of `Date`. */
+export const showTime = (ms: number): string => new Date(ms).toJSON() ?? String(ms);

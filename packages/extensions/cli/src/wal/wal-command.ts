@@ -13,10 +13,10 @@ import {
 } from "@octopii/walrus/tools";
 import type { Command } from "commander";
 import { parsePath } from "../command/argument-parsers.js";
-import type { CommandContext, Io } from "../command/command.js";
+import { toAction } from "../command/command.js";
 import { describeError } from "../errors.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
-import { isBrokenPipe, type Output, printResult } from "../terminal/output.js";
+import { type Io, isBrokenPipe, type Output, printResult } from "../terminal/output.js";
 
 const help = `
 Examples:
@@ -39,8 +39,7 @@ a log that is in use.`;
 /** Progress is printed each time this many more bytes have been read. */
 const progressBytes = 256 * 1024 * 1024;
 
-interface Call extends Output {
-  readonly directory: string;
+interface RepairOptions {
   readonly dryRun?: boolean;
   readonly acceptLoss?: boolean;
 }
@@ -56,8 +55,7 @@ const subcommands = [
   },
 ] as const;
 
-export function addWalCommand(program: Command, context: CommandContext): void {
-  const { io } = context;
+export function addWalCommand(program: Command): void {
   const wal = program
     .command("wal")
     .description("Inspect and repair a write-ahead log")
@@ -73,21 +71,23 @@ export function addWalCommand(program: Command, context: CommandContext): void {
     command
       .description(description)
       .argument("<dir>", "directory of the log", parsePath)
-      .action(async (directory: string) => {
-        try {
-          context.exitCode = await action({ ...command.optsWithGlobals(), directory, io });
-        } catch (error) {
-          // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
-          // corruption, so they report it with 1.
-          if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
-          io.stderr.write(`octopii: ${describeError(error)}\n`);
-          context.exitCode = 1;
-        }
-      });
+      .action(
+        toAction(async (output, directory: string, options: RepairOptions) => {
+          try {
+            return await action(output, directory, options);
+          } catch (error) {
+            // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
+            // corruption, so they report it with 1.
+            if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
+            output.io.stderr.write(`octopii: ${describeError(error)}\n`);
+            return 1;
+          }
+        }),
+      );
   }
 }
 
-async function info({ directory, json, io }: Call): Promise<number> {
+async function info({ json, io }: Output, directory: string): Promise<number> {
   const log = await inspectWalrus(directory);
   if (log === null) return reportMissingLog(directory, io);
   if (json) {
@@ -115,7 +115,7 @@ async function info({ directory, json, io }: Call): Promise<number> {
   return 0;
 }
 
-async function dump({ directory, json, io }: Call): Promise<number> {
+async function dump({ json, io }: Output, directory: string): Promise<number> {
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const { stdout } = io;
   const output = new AbortController();
@@ -160,7 +160,7 @@ function formatRecord(record: DumpedRecord, json = false): string {
   return `${segment}:${offset} ${type} ${JSON.stringify(topic)} ${indexes} ${rest}\n`;
 }
 
-async function verify({ directory, json, io }: Call): Promise<number> {
+async function verify({ json, io }: Output, directory: string): Promise<number> {
   const report = await verifyWalrus(directory, { onProgress: createProgressPrinter(io) });
   if (report.logId === null && report.problem === null) return reportMissingLog(directory, io);
   const { problem, ...rest } = report;
@@ -181,13 +181,11 @@ async function verify({ directory, json, io }: Call): Promise<number> {
   return report.valid ? 0 : 1;
 }
 
-async function repair({
-  directory,
-  json,
-  dryRun = false,
-  acceptLoss = false,
-  io,
-}: Call): Promise<number> {
+async function repair(
+  { json, io }: Output,
+  directory: string,
+  { dryRun = false, acceptLoss = false }: RepairOptions,
+): Promise<number> {
   validateDirectoryOwner(directory);
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const report = await repairWalrus(directory, {
