@@ -162,6 +162,9 @@ describe("the dashboard in Chromium", () => {
       "90% of quota · 10 B free",
       "100% of quota · 0 B free",
     ]);
+    expect(await page.locator("td:has(.bar)").first().getAttribute("data-label")).toBe(
+      "Space used",
+    );
     const widths = "[...document.querySelectorAll('.bar div')].map((bar) => bar.style.width)";
     expect(await page.evaluate(widths)).toEqual(["70%", "90%", "100%"]);
   });

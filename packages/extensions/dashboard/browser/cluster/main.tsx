@@ -1,9 +1,8 @@
 import { render } from "preact";
-import { ClusterApp } from "./cluster-app.js";
-import { useCluster } from "./header.js";
+import { Frame, useCluster } from "./frame.js";
 
 function App() {
-  return <ClusterApp {...useCluster()} />;
+  return <Frame {...useCluster()} />;
 }
 
 render(<App />, document.body);

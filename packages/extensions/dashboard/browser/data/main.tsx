@@ -1,7 +1,5 @@
 import { render } from "preact";
-import { ClusterApp } from "../cluster/cluster-app.js";
-import { ClusterPage } from "../cluster/cluster-page.js";
-import { Header, useCluster } from "../cluster/header.js";
+import { Frame, useCluster } from "../cluster/frame.js";
 import { useRead } from "./api.js";
 import { Failure, NavLink } from "./controls.js";
 import { CronPage, LocksPage } from "./coordination-pages.js";
@@ -24,7 +22,7 @@ const advice = "If you have restarted the command, open the new URL that it prin
 
 function App() {
   const cluster = useCluster();
-  if (cluster.data?.mayBeStore === false) return <ClusterApp {...cluster} advice={advice} />;
+  if (cluster.data?.mayBeStore === false) return <Frame {...cluster} advice={advice} />;
   return <StoreApp {...cluster} />;
 }
 
@@ -35,34 +33,23 @@ function StoreApp(cluster: ReturnType<typeof useCluster>) {
     ({ table }) => table === undefined || store?.tables.some(({ name }) => name === table),
   );
   const current = available.find(({ name }) => name === route.page);
-  return (
-    <>
-      <Header {...cluster} advice={advice}>
-        {store && (
-          <span class={store.mayEdit ? "badge warn" : "badge"}>
-            {store.mayEdit ? "Admin" : "Read-only"}
-          </span>
-        )}
-      </Header>
-      <nav id="pages" class="tabs">
-        <NavLink route={{}} label="Cluster" isCurrent={current === undefined} />
-        {available.map(({ name, label }) => (
-          <NavLink
-            key={name}
-            route={{ page: name }}
-            label={label}
-            isCurrent={name === route.page}
-          />
-        ))}
-      </nav>
-      <main class={cluster.error === undefined ? "" : "stale"}>
-        {current === undefined && cluster.data && <ClusterPage state={cluster.data} />}
-        {current && !store && <Failure error={error} />}
-        {current && !store && error === undefined && <p class="empty">Loading…</p>}
-        {current && store && <current.Page route={route} store={store} />}
-      </main>
-    </>
+  const badge = store && (
+    <span class={store.mayEdit ? "badge warn" : "badge"}>
+      {store.mayEdit ? "Admin" : "Read-only"}
+    </span>
   );
+  const tabs = (
+    <nav id="pages" class="tabs">
+      <NavLink route={{}} label="Cluster" isCurrent={current === undefined} />
+      {available.map(({ name, label }) => (
+        <NavLink key={name} route={{ page: name }} label={label} isCurrent={name === route.page} />
+      ))}
+    </nav>
+  );
+  const placeholder =
+    error === undefined ? <p class="empty">Loading…</p> : <Failure error={error} />;
+  const page = current && (store ? <current.Page route={route} store={store} /> : placeholder);
+  return <Frame {...cluster} advice={advice} badge={badge} tabs={tabs} page={page} />;
 }
 
 render(<App />, document.body);

@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEventValue } from "../shared/use-poll.js";
 import type { Output } from "./api.js";
 
 /** The page and its selection. It is in the fragment of the URL, so that a reload keeps it. */
@@ -20,12 +20,6 @@ export function navigate(route: Route): void {
 }
 
 export function useRoute(): Route {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    const update = () => setHash(location.hash);
-    addEventListener("hashchange", update);
-    update();
-    return () => removeEventListener("hashchange", update);
-  }, []);
+  const hash = useEventValue("hashchange", () => location.hash);
   return Object.fromEntries(new URLSearchParams(hash.slice(1)));
 }

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
 
 /**
  * A table that scrolls sideways, and whose rows wrap on a narrow screen. A heading that starts with
@@ -9,24 +10,29 @@ export function Grid(props: {
   readonly headings: readonly string[];
   readonly children: ComponentChildren;
 }) {
+  const body = useRef<HTMLTableSectionElement>(null);
+  const labels = props.headings.map((heading) => heading.replace(/^#/, ""));
   // The style sheet repeats the headings in the cells of a wrapped row.
-  const labels = props.headings.map((heading, at) => [
-    `--label${at + 1}`,
-    JSON.stringify(heading.replace(/^#/, "")),
-  ]);
+  useLayoutEffect(() => {
+    body.current?.querySelectorAll("td").forEach((cell) => {
+      cell.dataset.label = labels[cell.cellIndex];
+    });
+  });
   return (
     <div class="scroll">
-      <table class="grid" style={Object.fromEntries(labels)}>
+      <table class="grid">
         <thead>
           <tr>
-            {props.headings.map((heading) => (
+            {props.headings.map((heading, at) => (
               <th key={heading} class={heading.startsWith("#") ? "number" : ""}>
-                {heading.replace(/^#/, "")}
+                {labels[at]}
               </th>
             ))}
           </tr>
         </thead>
-        <tbody id={props.id}>{props.children}</tbody>
+        <tbody id={props.id} ref={body}>
+          {props.children}
+        </tbody>
       </table>
     </div>
   );

@@ -7,15 +7,16 @@ export interface Polled<Data> {
   readonly error?: string | undefined;
 }
 
-/** Whether the tab is visible. A hidden one makes no requests. */
-function useIsVisible(): boolean {
-  const [isVisible, setIsVisible] = useState(!document.hidden);
+/** Returns the result of `read`, and renders again if an event of this type has changed it. */
+export function useEventValue<Value>(type: string, read: () => Value): Value {
+  const [value, setValue] = useState(read);
   useEffect(() => {
-    const update = () => setIsVisible(!document.hidden);
-    document.addEventListener("visibilitychange", update);
-    return () => document.removeEventListener("visibilitychange", update);
+    const update = () => setValue(read);
+    addEventListener(type, update);
+    update();
+    return () => removeEventListener(type, update);
   }, []);
-  return isVisible;
+  return value;
 }
 
 /**
@@ -28,7 +29,8 @@ export function usePoll<Data>(
   getIntervalMs: (data: Data | undefined) => number = () => 1_000,
 ): Polled<Data> {
   const [state, setState] = useState<Polled<Data> & { id: string }>({ id });
-  const isVisible = useIsVisible();
+  // A hidden tab makes no requests.
+  const isVisible = useEventValue("visibilitychange", () => !document.hidden);
   useEffect(() => {
     if (!isVisible) return undefined;
     const controller = new AbortController();

@@ -3,6 +3,7 @@ import { useEffect } from "preact/hooks";
 import type { DashboardState } from "../../src/index.js";
 import { formatClock } from "../shared/format.js";
 import { locate, type Polled, usePoll } from "../shared/use-poll.js";
+import { ClusterPage } from "./cluster-page.js";
 import { isRunning, summarizeMembers } from "./summarize-members.js";
 
 const timeoutMs = 5_000;
@@ -24,9 +25,16 @@ function getHealth({ data, error }: Polled<DashboardState>): [tone: string, text
   return healthy.length < data.members.length ? ["warn", "Degraded"] : ["good", "Healthy"];
 }
 
-/** @param props.advice - Replaces the links to other members while the server is unreachable. */
-export function Header(
-  props: Polled<DashboardState> & { advice?: string; children?: ComponentChildren },
+/** The header and the page below it. */
+export function Frame(
+  props: Polled<DashboardState> & {
+    /** Replaces the links to other members while the server is unreachable. */
+    advice?: string;
+    badge?: ComponentChildren;
+    tabs?: ComponentChildren;
+    /** Default: the cluster page. */
+    page?: ComponentChildren;
+  },
 ) {
   const { data, error, advice } = props;
   const [tone, health] = getHealth(props);
@@ -44,7 +52,7 @@ export function Header(
         <span id="health" class={`badge ${tone}`} role="status">
           {health}
         </span>
-        {props.children}
+        {props.badge}
         {data && (
           <span id="summary">
             {data.leaderId !== null && `Node ${data.leaderId} is the leader · `}
@@ -60,6 +68,10 @@ export function Header(
           {advice ?? data?.members.map(renderLink)}
         </div>
       )}
+      {props.tabs}
+      <main class={error === undefined ? "" : "stale"}>
+        {props.page ?? (data && <ClusterPage state={data} />)}
+      </main>
     </>
   );
 }
