@@ -6,7 +6,7 @@
  */
 
 export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
-export type { NodeReport } from "./dev/node-watch.js";
+export type { NodeReport } from "./dev/node-process.js";
 export { CliError, isCliError } from "./errors.js";
 export { run } from "./program.js";
 export type { Io } from "./terminal/output.js";

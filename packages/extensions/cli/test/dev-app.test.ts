@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { resolveAppArguments } from "../src/dev/app.js";
 import { openDevCluster } from "../src/dev/cluster.js";
-import { loadInterceptor } from "../src/dev/load-interceptor.js";
+import { loadInterceptor } from "../src/dev/dev-command.js";
 import { temporaryDirectory } from "./support/directories.js";
 
 const root = temporaryDirectory();

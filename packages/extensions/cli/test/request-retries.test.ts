@@ -68,11 +68,4 @@ describe("a call that its client retries", () => {
       runChange(calls().mockRejectedValue(lost), { ...change, resume }),
     ).rejects.toMatchObject({ outcome: "unknown" });
   });
-
-  it("rejects with the signal's reason", async () => {
-    const signal = AbortSignal.abort("stopped");
-    await expect(runChange(calls().mockRejectedValue(lost), { ...change, signal })).rejects.toBe(
-      "stopped",
-    );
-  });
 });

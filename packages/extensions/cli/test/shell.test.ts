@@ -2,7 +2,7 @@ import { CoreError } from "@octopii/core";
 import { StoreError } from "@octopii/store";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { DevCluster } from "../src/dev/cluster.js";
-import type { NodeReport } from "../src/dev/node-watch.js";
+import type { NodeReport } from "../src/dev/node-process.js";
 import { Shell } from "../src/dev/shell.js";
 import { createLiveView } from "../src/dev/view.js";
 import { CliError } from "../src/errors.js";

@@ -1,6 +1,6 @@
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import type { NodeReport } from "../src/dev/node-watch.js";
+import type { NodeReport } from "../src/dev/node-process.js";
 import { StatusChangeReporter } from "../src/dev/status-change-reporter.js";
 
 function report(id: number, changes: Partial<NodeReport> = {}): NodeReport {

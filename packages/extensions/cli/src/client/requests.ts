@@ -39,8 +39,6 @@ export interface ChangeOptions<Value = unknown> {
   readonly resume?: Request<Value> | undefined;
   /** Default: {@link defaultTimeoutMs}. */
   readonly timeoutMs?: number | undefined;
-  /** Aborts the change, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -115,7 +113,7 @@ export async function runChange<Value>(
   call: Request<Value>,
   change: ChangeOptions<Value>,
 ): Promise<Value> {
-  const { what, check, waitsForCatchUp, resume, timeoutMs = defaultTimeoutMs, signal } = change;
+  const { what, check, waitsForCatchUp, resume, timeoutMs = defaultTimeoutMs } = change;
   const deadline = performance.now() + timeoutMs;
   try {
     return await call({ timeoutMs }).catch((first: unknown) => {
@@ -128,7 +126,6 @@ export async function runChange<Value>(
       });
     });
   } catch (error) {
-    if (signal?.aborted) throw signal.reason;
     if (hasUnknownOutcome(error)) {
       const message = `It is unknown whether ${what}: the cluster did not confirm it, but may have applied it or may apply it later. Cause: ${error.message} Run "${check}" to check.`;
       const options = { outcome: "unknown", cause: error } as const;

@@ -1,6 +1,14 @@
 import { failedError } from "../errors.js";
 import { limitBlockedOutput } from "../terminal/output.js";
 
+/** The IPC message that a node sends to its parent process, if it has an IPC channel. */
+export interface NodeMessage {
+  readonly type: "started";
+}
+
+/** The environment variable that marks a node as a child of `octopii dev`, sharing its terminal. */
+export const supervisedVariable = "OCTOPII_SUPERVISED";
+
 /**
  * Signals within this interval count as one stop request, because a terminal, npm and a supervisor
  * may each send one.

@@ -37,8 +37,7 @@ import { findLeader } from "../status/status-table.js";
 import { prepareApp, resolveAppArguments } from "./app.js";
 import { serveAppProxy } from "./app-proxy.js";
 import { createLayout } from "./layout.js";
-import { NodeProcess } from "./node-process.js";
-import { type NodeReport, NodeWatch } from "./node-watch.js";
+import { NodeProcess, type NodeReport } from "./node-process.js";
 import { prepareCluster } from "./prepare.js";
 
 const aPort = rule("a port or auto", (value) => value === "auto" || typeof value === "number");
@@ -184,27 +183,22 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
     const clientConfig = await readClientConfig(layout.client.config);
     const description = { name: cluster, directory: layout.directory, members };
     const app = appArguments && (await prepareApp(appArguments, layout, description, options.port));
-    const watches = members.map(({ id, address }) => {
-      if (options.fresh) rmSync(layout.node(id).data, { recursive: true, force: true });
-      const process = new NodeProcess(
-        id,
-        address,
-        layout.node(id),
-        app?.launches.get(id) ?? program,
-      );
-      if (onOutput) process.onOutput = (line) => onOutput(id, line);
-      return new NodeWatch(process, clientConfig, onChange);
+    const supervisor = { clientConfig, onChange, onOutput };
+    const processes = members.map((member) => {
+      const paths = layout.node(member.id);
+      if (options.fresh) rmSync(paths.data, { recursive: true, force: true });
+      return new NodeProcess(member, paths, app?.launches.get(member.id) ?? program, supervisor);
     });
     let dev: DevCluster | undefined;
     let proxy: HttpServer | null = null;
     if (app !== null) {
-      const listPorts = () => listServing(watches).map((id) => app.port + id);
+      const listPorts = () => listServing(processes).map((id) => app.port + id);
       proxy = await serveAppProxy(app.port, listPorts, (request, response) => {
         if (dev === undefined || options.intercept === undefined) return false;
         return options.intercept(request, response, dev);
       });
     }
-    dev = await createCluster(description, clientConfig, watches, proxy, lock);
+    dev = await createCluster(description, clientConfig, processes, proxy, lock);
     await startAll(dev, signal);
     return dev;
   } catch (error) {
@@ -214,8 +208,8 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
 }
 
 /** Returns the running nodes that know a leader, or all running nodes if none does. */
-function listServing(watches: readonly NodeWatch[]): number[] {
-  const up = watches.map((watch) => watch.report()).filter(({ state }) => state === "up");
+function listServing(processes: readonly NodeProcess[]): number[] {
+  const up = processes.map((node) => node.report()).filter(({ state }) => state === "up");
   const ready = up.filter(({ status }) => status?.leaderId);
   return (ready.length > 0 ? ready : up).map(({ id }) => id);
 }
@@ -257,21 +251,21 @@ async function startAll(cluster: DevCluster, signal: AbortSignal | undefined): P
 async function createCluster(
   description: Pick<DevCluster, "name" | "directory" | "members">,
   clientConfig: ClientConfig,
-  watches: readonly NodeWatch[],
+  processes: readonly NodeProcess[],
   proxy: HttpServer | null,
   lock: FileLock,
 ): Promise<DevCluster> {
   const client = await connect(clientConfig);
   const store = await connectStore(clientConfig);
-  const report = (): NodeReport[] => watches.map((watch) => watch.report());
+  const report = (): NodeReport[] => processes.map((node) => node.report());
   const leader = (): number | null => findLeader(report())?.id ?? null;
   const getProcess = (id: number): NodeProcess => {
-    const watch = watches.find(({ process }) => process.id === id);
-    if (watch === undefined) throw new RangeError(`Node ${id} is not a member of this cluster.`);
-    return watch.process;
+    const node = processes.find((one) => one.id === id);
+    if (node === undefined) throw new RangeError(`Node ${id} is not a member of this cluster.`);
+    return node;
   };
   const close = async (): Promise<void> => {
-    await Promise.all(watches.map((watch) => watch.close()));
+    await Promise.all(processes.map((node) => node.stop()));
     await Promise.all([client.close(), store.close(), proxy?.close()]);
     await lock.release();
   };
@@ -285,7 +279,7 @@ async function createCluster(
     report,
     leader,
     async refresh() {
-      await Promise.all(watches.map((watch) => watch.refresh()));
+      await Promise.all(processes.map((node) => node.refresh()));
     },
     async waitForLeader({ timeoutMs, signal }) {
       const deadline = performance.now() + timeoutMs;
@@ -309,7 +303,7 @@ async function createCluster(
       return getProcess(id).start(this.release);
     },
     killAll() {
-      for (const { process } of watches) process.kill().catch(() => undefined);
+      for (const node of processes) node.kill().catch(() => undefined);
     },
     close() {
       closing ??= close();

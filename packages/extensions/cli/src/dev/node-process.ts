@@ -2,7 +2,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
+import type { Client, Member, NodeStatus } from "@octopii/core";
 import { renameSync } from "@octopii/system";
+import { type NodeMessage, supervisedVariable } from "../command/interruption.js";
+import { type ClientConfig, connect } from "../config/client-config.js";
 import { CliError } from "../errors.js";
 import { makePrivateDirectory } from "../files/files.js";
 import type { NodePaths } from "./layout.js";
@@ -13,14 +16,6 @@ export interface AppLaunch {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }
-
-/** The IPC message that a node sends to its parent process, if it has an IPC channel. */
-export interface NodeMessage {
-  readonly type: "started";
-}
-
-/** The environment variable that marks a node as a child of `octopii dev`, sharing its terminal. */
-export const supervisedVariable = "OCTOPII_SUPERVISED";
 
 /**
  * The variables that development nodes do not inherit. They configure a single deployed node, and
@@ -47,63 +42,109 @@ const deploymentVariable =
 export type ProcessState =
   "down" | "starting" | "up" | "stopping" | "stopped" | "killed" | "crashed" | "rejected";
 
+/** The state of a node as its supervisor sees it. */
+export interface NodeReport {
+  readonly id: number;
+  readonly address: string;
+  readonly state: ProcessState;
+  /** Null if the node is not running. */
+  readonly pid: number | null;
+  /** The result of the last poll. Null if the node did not respond or is not running. */
+  readonly status: NodeStatus | null;
+  /** The last line of its log, once its process has exited. */
+  readonly lastLogLine: string | null;
+  /** Why its process exited, such as `exit code 1` or `SIGKILL`. */
+  readonly exitCause: string | null;
+  /** The path of its log file. */
+  readonly log: string;
+}
+
+/** The polling interval. Frequent enough for a live display. */
+const intervalMs = 200;
+/**
+ * A local node normally responds within milliseconds. After this long it is shown as unresponsive.
+ */
+const responseTimeoutMs = 1_000;
+
 /** A larger log file is rotated at the next start. One old file is kept. */
 const maxLogBytes = 1024 * 1024;
 /** A node normally closes quickly. After this long it is considered stuck and is killed. */
 export const closeTimeoutMs = 10_000;
 const slowStartMs = 20_000;
-const maxLastLineBytes = 16 * 1024;
 
-/** The process of one node in a development cluster. It can be killed and restarted. */
+/** What all nodes of a development cluster share. */
+export interface Supervisor {
+  readonly clientConfig: ClientConfig;
+  /** Called when the state or the status of a node may have changed. */
+  readonly onChange: () => void;
+  /** Called with each line that a node logs. */
+  readonly onOutput: ((id: number, line: string) => void) | undefined;
+}
+
+/**
+ * The process of one node in a development cluster. It can be killed and restarted, and its status
+ * is polled while it runs.
+ */
 export class NodeProcess {
   readonly id: number;
-  readonly address: string;
-  readonly paths: NodePaths;
-  state: ProcessState = "down";
-  /** The last line that the process logged before it exited. Null while it runs. */
-  lastLogLine: string | null = null;
-  /** Why the process exited, such as `exit code 1` or `SIGKILL`. Null while it runs. */
-  exitCause: string | null = null;
-  /** Called when `state` has changed. */
-  onChange: (() => void) | null = null;
-  /** Called with each line that the process logs. */
-  onOutput: ((line: string) => void) | null = null;
+  readonly #address: string;
+  readonly #paths: NodePaths;
   readonly #program: string | AppLaunch;
+  readonly #supervisor: Supervisor;
+  #state: ProcessState = "down";
+  #status: NodeStatus | null = null;
+  #lastLogLine: string | null = null;
+  #exitCause: string | null = null;
   #onStarted: () => void = () => undefined;
   #child: ChildProcess | null = null;
   #ended: Promise<void> = Promise.resolve();
   /** The state to enter on exit, if the supervisor requested the exit. */
   #intent: "stopped" | "killed" | null = null;
+  /**
+   * Replaced on each restart, because the old client would wait on its connection to the dead
+   * process.
+   */
+  #client: Promise<Client> | null = null;
+  #pollTimer: NodeJS.Timeout | undefined;
 
   /** @param program - The script that is run as `SCRIPT node --config FILE`, or an application. */
-  constructor(id: number, address: string, paths: NodePaths, program: string | AppLaunch) {
+  constructor(
+    { id, address }: Member,
+    paths: NodePaths,
+    program: string | AppLaunch,
+    supervisor: Supervisor,
+  ) {
     this.id = id;
-    this.address = address;
-    this.paths = paths;
+    this.#address = address;
+    this.#paths = paths;
     this.#program = program;
+    this.#supervisor = supervisor;
   }
 
-  get pid(): number | null {
-    return this.#child?.pid ?? null;
+  report(): NodeReport {
+    return {
+      id: this.id,
+      address: this.#address,
+      state: this.#state,
+      pid: this.#child?.pid ?? null,
+      status: this.#status,
+      lastLogLine: this.#lastLogLine,
+      exitCause: this.#exitCause,
+      log: this.#paths.log,
+    };
   }
 
-  get isRunning(): boolean {
-    return this.#child !== null;
-  }
-
-  /**
-   * Whether the process runs the user's script instead of `octopii node`. A script sends no
-   * `started` message, so `NodeWatch` polls its status and calls {@link markStarted}.
-   */
-  get isApp(): boolean {
-    return typeof this.#program !== "string";
-  }
-
-  /** Records that a starting node is up. */
-  markStarted(): void {
-    if (this.state !== "starting") return;
-    this.#setState("up");
-    this.#onStarted();
+  /** Polls the node now. Resolves when it responds or the request times out. */
+  async refresh(): Promise<void> {
+    const client = this.#client;
+    if (client === null) return;
+    const status = await client
+      .then((opened) => opened.status(this.#address, { timeoutMs: responseTimeoutMs }))
+      .catch(() => null);
+    if (this.#client !== client) return;
+    this.#status = status;
+    if (status !== null && status.role !== "stopped") this.#markStarted();
+    this.#supervisor.onChange();
   }
 
   /**
@@ -116,13 +157,11 @@ export class NodeProcess {
     if (this.#child !== null) return;
     const log = this.#openLog();
     const { size: logStart } = fstatSync(log);
-    const { args, env: own } =
-      typeof this.#program === "string"
-        ? {
-            args: [this.#program, "node", "--config", this.paths.config],
-            env: {},
-          }
-        : this.#program;
+    const program = this.#program;
+    const isApp = typeof program !== "string";
+    const { args, env: own } = isApp
+      ? program
+      : { args: [program, "node", "--config", this.#paths.config], env: {} };
     const inherited = Object.entries(process.env).filter(
       ([name]) => !deploymentVariable.test(name),
     );
@@ -133,36 +172,42 @@ export class NodeProcess {
       stdio: ["ignore", log, log, "ipc"],
       // Give an application its own process group. Otherwise Ctrl-C in the terminal would end it
       // directly, and the supervisor would report a crash.
-      detached: this.isApp,
+      detached: isApp,
       windowsHide: true,
     });
     closeSync(log);
-    const stopFollowing = this.onOutput && followLog(this.paths.log, logStart, this.onOutput);
+    const onOutput = (line: string): void => this.#supervisor.onOutput?.(this.id, line);
+    const stopFollowing = followLog(this.#paths.log, logStart, onOutput);
     this.#child = child;
     this.#intent = null;
-    this.lastLogLine = null;
-    this.exitCause = null;
+    this.#lastLogLine = null;
+    this.#exitCause = null;
+    // A script sends no `started` message, so only its status shows that it is up.
+    if (isApp) this.#startPolling();
     this.#setState("starting");
     const started = new Promise<void>((resolve) => {
       this.#onStarted = resolve;
     });
-    child.on("message", (message: NodeMessage) => message.type === "started" && this.markStarted());
+    child.on(
+      "message",
+      (message: NodeMessage) => message.type === "started" && this.#markStarted(),
+    );
     this.#ended = new Promise<string>((resolve) => {
       child.once("error", (error) => resolve(error.message));
       child.once("exit", (code, signal) =>
         resolve(code === null ? String(signal) : `exit code ${code}`),
       );
     }).then((by) => {
-      if (this.isApp) killGroup(child);
-      stopFollowing?.();
-      this.#onEnd(by, logStart);
+      if (isApp) killGroup(child);
+      this.#lastLogLine = stopFollowing();
+      this.#onEnd(by);
     });
-    const hint = `octopii dev is still waiting for this script to start a node on ${this.address}.`;
-    const slow = setTimeout(() => this.onOutput?.(hint), slowStartMs);
+    const hint = `octopii dev is still waiting for this script to start a node on ${this.#address}.`;
+    const slow = setTimeout(() => onOutput(hint), slowStartMs);
     await Promise.race([started, this.#ended]);
     clearTimeout(slow);
     // A requested exit during startup is not an error.
-    if (this.state === "rejected" || this.state === "crashed") throw this.#createStartError();
+    if (this.#state === "rejected" || this.#state === "crashed") throw this.#createStartError();
   }
 
   /** Sends SIGKILL. Resolves when the process has exited. */
@@ -187,23 +232,43 @@ export class NodeProcess {
     clearTimeout(stuck);
   }
 
+  #markStarted(): void {
+    if (this.#state !== "starting") return;
+    if (this.#client === null) this.#startPolling();
+    this.#setState("up");
+    this.#onStarted();
+  }
+
   #setState(state: ProcessState): void {
-    this.state = state;
-    this.onChange?.();
+    this.#state = state;
+    this.#supervisor.onChange();
+  }
+
+  #startPolling(): void {
+    const client = connect({ ...this.#supervisor.clientConfig, addresses: [this.#address] });
+    this.#client = client;
+    const poll = async (): Promise<void> => {
+      await this.refresh();
+      if (this.#client === client) this.#pollTimer = setTimeout(() => void poll(), intervalMs);
+    };
+    void poll();
   }
 
   #openLog(): number {
-    const { log } = this.paths;
+    const { log } = this.#paths;
     makePrivateDirectory(dirname(log));
     if ((statSync(log, { throwIfNoEntry: false })?.size ?? 0) > maxLogBytes)
       renameSync(log, `${log}.old`);
     return openSync(log, "a");
   }
 
-  #onEnd(by: string, logStart: number): void {
+  #onEnd(by: string): void {
+    this.#client?.then((opened) => opened.close()).catch(() => undefined);
+    clearTimeout(this.#pollTimer);
+    this.#client = null;
+    this.#status = null;
     this.#child = null;
-    this.exitCause = by;
-    this.lastLogLine = readLastLine(this.paths.log, logStart);
+    this.#exitCause = by;
     // A node that did not close in time counts as killed, not as stopped.
     const intended = this.#intent === "stopped" && by === "SIGKILL" ? "killed" : this.#intent;
     this.#setState(intended ?? (by === "exit code 2" ? "rejected" : "crashed"));
@@ -211,12 +276,12 @@ export class NodeProcess {
 
   #createStartError(): CliError {
     const reason =
-      this.lastLogLine?.replace(/^octopii: /, "") ??
-      `its process exited (${this.exitCause}). See ${this.paths.log}.`;
+      this.#lastLogLine?.replace(/^octopii: /, "") ??
+      `its process exited (${this.#exitCause}). See ${this.#paths.log}.`;
     const remedy =
-      this.state === "rejected" ? " If old data is the cause, --fresh deletes it." : "";
-    const details = { node: this.id, log: this.paths.log };
-    const kind = this.state === "rejected" ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED";
+      this.#state === "rejected" ? " If old data is the cause, --fresh deletes it." : "";
+    const details = { node: this.id, log: this.#paths.log };
+    const kind = this.#state === "rejected" ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED";
     return new CliError(kind, `Node ${this.id} failed to start: ${reason}${remedy}`, { details });
   }
 }
@@ -233,50 +298,44 @@ function killGroup({ pid }: ChildProcess): void {
   }
 }
 
-/**
- * Returns the last line of a log after the byte offset `start`, or null if there is none. After an
- * uncaught exception, the last line is the version of Node.js, so it returns the error's message.
- */
-function readLastLine(path: string, start: number): string | null {
-  const file = openSync(path, "r");
-  try {
-    const { size } = fstatSync(file);
-    const from = Math.max(start, size - maxLastLineBytes);
-    const bytes = Buffer.alloc(Math.max(0, size - from));
-    const length = readSync(file, bytes, 0, bytes.length, from);
-    const lines = bytes.toString("utf8", 0, length).trimEnd().split("\n");
-    const last = lines.at(-1) || null;
-    if (!last?.startsWith("Node.js v")) return last;
-    return lines.findLast((line) => /^\w*Error\b.*: /.test(line)) ?? last;
-  } finally {
-    closeSync(file);
-  }
-}
-
 const logPollMs = 100;
 
 /**
  * Reports each line that is appended to a log after the byte offset `start`.
- * @returns A function that reports the remaining lines and stops.
+ * @returns A function that reports the remaining lines, stops, and returns the last line, or null
+ *   if there is none. After an uncaught exception, the last line is the version of Node.js, so it
+ *   returns the error's message.
  */
-function followLog(path: string, start: number, onLine: (line: string) => void): () => void {
+function followLog(
+  path: string,
+  start: number,
+  onLine: (line: string) => void,
+): () => string | null {
   const file = openSync(path, "r");
   const bytes = Buffer.alloc(64 * 1024);
   const decoder = new StringDecoder();
   let position = start;
   let partial = "";
+  let last: string | null = null;
+  let lastError: string | undefined;
+  const report = (line: string): void => {
+    if (/^\w*Error\b.*: /.test(line)) lastError = line;
+    last = line.trimEnd() || last;
+    onLine(line);
+  };
   const read = (): void => {
     const length = readSync(file, bytes, 0, bytes.length, position);
     position += length;
     const lines = (partial + decoder.write(bytes.subarray(0, length))).split("\n");
     partial = lines.pop() ?? "";
-    for (const line of lines) onLine(line);
+    for (const line of lines) report(line);
   };
   const timer = setInterval(read, logPollMs);
   return () => {
     clearInterval(timer);
     for (let before = -1; before !== position; read()) before = position;
-    if (partial !== "") onLine(partial);
+    if (partial !== "") report(partial);
     closeSync(file);
+    return last?.startsWith("Node.js v") ? (lastError ?? last) : last;
   };
 }

@@ -1,10 +1,12 @@
+import { existsSync } from "node:fs";
 import { dirname, relative } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { integer, objectOrEmpty } from "@octopii/common";
 import type { Member } from "@octopii/core";
+import { readObject } from "../config/config-file.js";
 import { inputError } from "../errors.js";
 import { readIfExists, writeFileAtomic } from "../files/files.js";
 import { prepareCertificates } from "./certificates.js";
-import { EditableConfig } from "./editable-config.js";
 import type { Layout } from "./layout.js";
 import { findFreePorts, isFree, portsFrom } from "./ports.js";
 
@@ -38,16 +40,16 @@ export async function prepareCluster(
   const { cluster } = request;
   const count = found?.nodes.length ?? request.nodes ?? defaultNodeCount;
   const ids = Array.from({ length: count }, (_, i) => i + 1);
-  const nodeConfigs = ids.map((id) => new EditableConfig(layout.node(id).config));
-  const clientConfig = new EditableConfig(layout.client.config);
+  const nodeUpdates = ids.map((id) => openConfig(layout.node(id).config));
+  const updateClient = openConfig(layout.client.config);
   const ports = await choosePorts(found, count, request.basePort);
   const members = ports.map((port, i): Member => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   await prepareCertificates(layout, cluster, ids, found === null);
-  for (const [i, config] of nodeConfigs.entries()) {
+  for (const [i, update] of nodeUpdates.entries()) {
     const id = i + 1;
     const paths = layout.node(id);
     const directory = relative(dirname(paths.config), paths.data);
-    config.update({
+    update({
       cluster,
       id,
       directory,
@@ -56,15 +58,37 @@ export async function prepareCluster(
     });
   }
   const addresses = members.map(({ address }) => address);
-  clientConfig.update(
+  updateClient(
     { cluster, addresses, ...getCredentialFields(layout.client, layout) },
     { connectTimeoutMs },
   );
   const nodes = ports.map((port, i) => ({ id: i + 1, port }));
   const manifest: Manifest = { format: formatVersion, cluster, nodes };
   // Written last, so that an existing manifest implies that all other files exist.
-  writeFileAtomic(layout.manifest, `${JSON.stringify(manifest, null, 2)}\n`, 0o644);
+  writeJson(layout.manifest, manifest);
   return members;
+}
+
+/**
+ * Reads a configuration that `octopii dev` generates and the user may edit.
+ * @returns A function that sets the `managed` fields, preserves the user's, and adds `initial` to a
+ *   new file. It does not write a file that is already correct.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if the file exists but cannot be parsed. It is not
+ *   overwritten, because it may contain the user's edits.
+ */
+function openConfig(path: string): (managed: object, initial?: object) => void {
+  const remedy = "Fix the file, or remove it to have it regenerated";
+  const found = existsSync(path)
+    ? readObject(path, { unreadable: remedy, malformed: remedy })
+    : null;
+  return (managed, initial) => {
+    const fields = { ...(found ?? initial), ...managed };
+    if (!isDeepStrictEqual(fields, found)) writeJson(path, fields);
+  };
+}
+
+function writeJson(path: string, value: object): void {
+  writeFileAtomic(path, `${JSON.stringify(value, null, 2)}\n`, 0o644);
 }
 
 function checkSameCluster(

@@ -182,7 +182,6 @@ export class Shell {
     return runChange((limits) => change({ ...limits, signal }), {
       what: `"${shown}" was ${done}`,
       check: `get ${/\s/.test(shown) ? `"${shown}"` : shown}`,
-      signal,
     });
   }
 

@@ -1,6 +1,6 @@
 import { findLeader } from "../status/status-table.js";
 import { formatDuration, type Tone } from "../terminal/text.js";
-import type { NodeReport } from "./node-watch.js";
+import type { NodeReport } from "./node-process.js";
 
 /** A change in the cluster, described for the user. */
 export interface StatusChange {

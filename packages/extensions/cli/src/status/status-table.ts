@@ -1,6 +1,6 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
 import { renderColumns } from "../data/row-table.js";
-import type { NodeReport } from "../dev/node-watch.js";
+import type { NodeReport } from "../dev/node-process.js";
 import { measureWidth, type Paint, plain, type Tone, truncate } from "../terminal/text.js";
 
 /** One row of the status table. */
