@@ -28,7 +28,9 @@ export interface MomentOptions {
 }
 
 /** What {@link withBackupFile} reads. */
-interface ReadOptions extends MomentOptions {
+export interface PastSource extends MomentOptions {
+  /** A backup file, a continuous backup, or a temporary copy of a node's snapshot and log. */
+  readonly location: string;
   /** Default: `readRows`. */
   readonly purpose?: ReplayPurpose;
   readonly start?: ReplayOptions["start"];
@@ -36,12 +38,6 @@ interface ReadOptions extends MomentOptions {
   readonly observe?: (machine: StateMachine) => void;
   readonly isFromNode?: true;
   readonly cache?: ReplayOptions["cache"];
-}
-
-/** A continuous backup, or a temporary copy of a node's snapshot and log. */
-export interface PastSource {
-  readonly location: string;
-  readonly options: ReadOptions;
 }
 
 /** Returns the options with which `octopii data` selects a past state. */
@@ -99,8 +95,7 @@ function describeReplay({ history, revision, createdAt, completeAt }: ReplayInfo
  * a continuous backup, which `replayed` then describes.
  */
 export async function withBackupFile<Result>(
-  location: string,
-  moment: ReadOptions,
+  { location, ...moment }: PastSource,
   io: Io,
   run: (path: string, replayed?: ReplayInfo) => Promise<Result>,
 ): Promise<Result> {
@@ -162,10 +157,10 @@ export async function withPastSource<Result>(
   return withScratchDirectory("log", io, async (directory, signal) => {
     if (isContinuous) {
       const cache = isReadOften ? createFileCache(directory) : undefined;
-      return run({ location: backup, options: { ...(history && { history }), cache } });
+      return run({ location: backup, ...(history && { history }), cache });
     }
     await withCluster(invocation, ({ client }) => downloadHistory(client, directory, { signal }));
-    return run({ location: directory, options: { isFromNode: true } });
+    return run({ location: directory, isFromNode: true });
   });
 }
 
@@ -197,8 +192,6 @@ export function withPastFile<Result>(
   const { io } = invocation;
   const moment = { ...getPastOptions(invocation), purpose };
   if (moment.backup !== undefined && !hasMoment(moment))
-    return withBackupFile(moment.backup, moment, io, run);
-  return withPastSource(invocation, ({ location, options }) =>
-    withBackupFile(location, { ...moment, ...options }, io, run),
-  );
+    return withBackupFile({ ...moment, location: moment.backup }, io, run);
+  return withPastSource(invocation, (source) => withBackupFile({ ...moment, ...source }, io, run));
 }

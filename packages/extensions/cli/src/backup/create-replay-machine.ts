@@ -8,6 +8,7 @@ import {
 } from "@octopii/core";
 import type { Engine } from "@octopii/store";
 import { createStoreMachine } from "@octopii/store/admin";
+
 import { type CliError, inputError } from "../errors.js";
 import { type Io, printNote } from "../terminal/output.js";
 

@@ -10,22 +10,14 @@ import { toBackupSource } from "./backup-source.js";
 const claimHelp = `
 Use it after a restore, a recovery or a change of the key. The cluster starts a
 new history, and its previous owner stops uploading. Nothing is deleted. It waits
-for the first snapshot, by default for 10 minutes. The connection options are
-those of "octopii backup".
-
-Example:
-  octopii backup claim
+for the first snapshot, by default for 10 minutes.
 
 Exit codes: 0 success; 1 failure or unknown outcome; 2 invalid input.`;
 
 const offHelp = `
 A cluster that has had a continuous backup raises an alarm while its leader has
 none. Restart every node without the backup option, then run this command to
-end the alarm. Nothing is deleted. The connection options are those of
-"octopii backup".
-
-Example:
-  octopii backup off
+end the alarm. Nothing is deleted.
 
 Exit codes: 0 success; 1 failure or unknown outcome; 2 invalid input.`;
 

@@ -42,8 +42,8 @@ async function restore(
   const { io } = output;
   const node = readStoppedNodeConfig(options.config);
   await beginRestore(node);
-  const moment = { ...options, purpose: "restore" } as const;
-  const info = await withBackupFile(file, moment, io, async (path, replayed) => ({
+  const source = { ...options, location: file, purpose: "restore" } as const;
+  const info = await withBackupFile(source, io, async (path, replayed) => ({
     ...replayed,
     ...(await restoreBackup(path, node)),
   }));

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import {
   type CertificateInfo,
   checkValidity,
@@ -22,15 +22,17 @@ import {
   parseSeconds,
 } from "../command/argument-parsers.js";
 import { toAction } from "../command/command.js";
-import { findCertificateFiles } from "../config/certificate-config.js";
-import { createSecretOption, findSecretSource } from "../config/secret-config.js";
+import { fileFields, findCertificateFiles, hasCertificate } from "../config/certificate-config.js";
+import { anyConfigFields, storeFields } from "../config/client-config.js";
+import { ConfigFile } from "../config/config-file.js";
+import { readNodeVariables } from "../config/node-config.js";
+import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.js";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
 import { inputError, usageError, withUsageErrors } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
 import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
 import { type Io, type Output, printResult } from "../terminal/output.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
-import { type HolderFlags, openHolderConfig } from "./open-holder-config.js";
 import { addRevokeCommands } from "./revoke-command.js";
 import { validateKeyHolder } from "./rotation-proof.js";
 import { addSecretCommands } from "./secret-command.js";
@@ -220,6 +222,36 @@ async function rotate(
   writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
   writeFileAtomic(paths.certificate, issued.certificate, 0o644);
   printPaths(output, paths, describe(paths.certificate, readCertificate(issued.certificate)));
+}
+
+/** The flags of `certs rotate` that select the certificate. */
+interface HolderFlags {
+  readonly config?: string;
+  readonly certificates?: string;
+  readonly node?: number;
+}
+
+/** Returns the configuration of a certificate's holder, from a file, the flags or the variables. */
+function openHolderConfig({ config, certificates, node }: HolderFlags): ConfigFile {
+  const defaultPath = certificates === undefined ? process.env.OCTOPII_CONFIG?.trim() : undefined;
+  const file = new ConfigFile(config ?? (defaultPath || undefined));
+  file.rejectUnknown(anyConfigFields);
+  if (hasSecret(file))
+    throw inputError(
+      `${file.path} has a secret, so it has no certificate to renew. To replace the secret, see "octopii certs secret --help".`,
+    );
+  if (node !== undefined) file.addDefaults({ id: node });
+  if (config !== undefined) return file;
+
+  const fields = readNodeVariables(storeFields);
+  if (certificates !== undefined) {
+    for (const name of fileFields) delete fields[name];
+    fields.certificates = resolve(certificates);
+  }
+  file.addDefaults(fields);
+  if (!hasCertificate(file))
+    throw usageError("pass --certificates <dir> or --config <file>, or set OCTOPII_CERTIFICATES");
+  return file;
 }
 
 /** Issues a node certificate, or a client certificate if `nodeId` is null. */

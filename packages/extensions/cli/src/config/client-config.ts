@@ -1,4 +1,5 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
+import { join, resolve } from "node:path";
 import {
   type CertificateFiles,
   loadDevCertificates,
@@ -17,13 +18,13 @@ import {
   createOwnerTransport,
   readOwnerFile,
 } from "@octopii/store/admin";
+import { isDirectoryLocked } from "@octopii/system";
 import { type Command, Option } from "commander";
 import type { CoordinationClient } from "../client/coordination-client.js";
 import { parseNodeAddresses, parsePath } from "../command/argument-parsers.js";
-import { usageError } from "../errors.js";
+import { failedError, usageError } from "../errors.js";
 import { fileFields, hasCertificate, readCredentials } from "./certificate-config.js";
-import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
-import { findProjectNode } from "./find-project-node.js";
+import { ConfigFile, describeFileError } from "./config-file.js";
 import { nodeConfigFields, readNodeVariables } from "./node-config.js";
 import {
   createSecretOption,
@@ -169,6 +170,32 @@ async function readSecretConfig(file: ConfigFile, flags: ClientFlags): Promise<C
   return { cluster: secret.cluster, addresses, credentials, ...settings };
 }
 
+/**
+ * Finds the node that runs for the project in the working directory. It goes by the locks, because
+ * the files of a stopped or copied project may name the ports and certificates of another one.
+ * @returns The data directory of a single node. Undefined if `octopii dev` runs here, or if the
+ *   project has no data.
+ * @throws if several single nodes run, or if the project has data and no node runs.
+ */
+async function findProjectNode(): Promise<string | undefined> {
+  const root = ".octopii";
+  const configured = process.env.OCTOPII_DIRECTORY?.trim();
+  if (configured) return configured;
+  if (await isDirectoryLocked(join(root, "dev"))) return undefined;
+  const directories = (existsSync(root) ? readdirSync(root) : []).map((name) => join(root, name));
+  const running: string[] = [];
+  for (const directory of directories)
+    if (await isDirectoryLocked(join(directory, "log"))) running.push(directory);
+  if (running.length > 1)
+    throw usageError(`Several nodes run here: ${running.join(", ")}. Choose one with --directory`);
+  const hasData = (directory: string): boolean =>
+    ["log", "client.json"].some((name) => existsSync(join(directory, name)));
+  if (running.length > 0 || !directories.some(hasData)) return running[0];
+  throw failedError(
+    `No node is running in ${resolve(root)}. Start the application or "octopii dev".`,
+  );
+}
+
 async function readDirectoryConfig(directory: string): Promise<ClientConfig> {
   const { isSingleNode, credentials } = await readOwnerFile(directory).catch((error: unknown) => {
     throw usageError(
@@ -245,10 +272,7 @@ async function readClientFields(
     Array.isArray(addresses) &&
     addresses.length > 0 &&
     addresses.every((address) => typeof address === "string");
-  if (!isList)
-    file.problems.push(
-      `addresses must be a list of host:port, but it is ${formatValue(addresses)}`,
-    );
+  if (!isList) file.reject("addresses", "a list of host:port");
   const transport = await readTransportConfig(file, override);
   const timeout = readConnectTimeout(file);
   const identity = readCredentials(file);
@@ -259,10 +283,7 @@ async function readClientFields(
 function readConnectTimeout(file: ConfigFile): Pick<ClientConfig, "connectTimeoutMs"> {
   const value = file.get("connectTimeoutMs");
   if (value === undefined) return {};
-  if (!integer(1).accepts(value))
-    file.problems.push(
-      `connectTimeoutMs must be a positive integer, but it is ${formatValue(value)}`,
-    );
+  if (!integer(1).accepts(value)) file.reject("connectTimeoutMs", "a positive integer");
   return { connectTimeoutMs: value as number };
 }
 
@@ -279,8 +300,7 @@ export function openClientConfig(path: string, extraAdvice = ""): ConfigFile {
 /** Reads the field `cluster`, and records a problem if it is invalid. */
 export function readClusterName(file: ConfigFile): string {
   const cluster = file.get("cluster");
-  if (typeof cluster !== "string" || cluster === "")
-    file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
+  if (typeof cluster !== "string" || cluster === "") file.reject("cluster", "a non-empty string");
   return cluster as string;
 }
 
@@ -288,39 +308,35 @@ export function readClusterName(file: ConfigFile): string {
  * Creates a client that administers a cluster. The caller must close it.
  * @param requestTimeoutMs - For calls that take no timeout, such as a backup.
  */
-export async function connect(config: ClientConfig, requestTimeoutMs?: number): Promise<Client> {
-  const { options, dependencies } = await toClientArguments(config, requestTimeoutMs);
-  return createClient(options, dependencies);
-}
+export const connect = (config: ClientConfig, requestTimeoutMs?: number): Promise<Client> =>
+  connectWith(createClient, config, requestTimeoutMs);
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */
-export async function connectStore(config: ClientConfig): Promise<CoordinationClient> {
-  const { options, dependencies } = await toClientArguments(config);
-  return connectToStore({ ...options, name: coordinationStore.name }, dependencies);
-}
+export const connectStore = (config: ClientConfig): Promise<CoordinationClient> =>
+  connectWith(
+    (options, dependencies) =>
+      connectToStore({ ...options, name: coordinationStore.name }, dependencies),
+    config,
+  );
 
 /** Creates a client for the locks of a store of any name and version. The caller must close it. */
-export async function connectLocks(config: ClientConfig): Promise<CoordinationClient> {
-  const { options, dependencies } = await toClientArguments(config);
-  return connectToStore({ ...options, version: "any" }, dependencies);
-}
+export const connectLocks = (config: ClientConfig): Promise<CoordinationClient> =>
+  connectWith(
+    (options, dependencies) => connectToStore({ ...options, version: "any" }, dependencies),
+    config,
+  );
 
 /** Creates a client for any store. The caller must close it. */
-export async function connectAdminClient(
+export const connectAdminClient = (
   config: ClientConfig,
   requestTimeoutMs?: number,
-): Promise<AdminClient> {
-  const { options, dependencies } = await toClientArguments(config, requestTimeoutMs);
-  return connectAdmin(options, dependencies);
-}
+): Promise<AdminClient> => connectWith(connectAdmin, config, requestTimeoutMs);
 
-async function toClientArguments(
+async function connectWith<Connection>(
+  create: (options: ClientOptions, dependencies: ClientDependencies) => Connection,
   config: ClientConfig,
   requestTimeoutMs?: number,
-): Promise<{
-  options: ClientOptions;
-  dependencies: ClientDependencies;
-}> {
+): Promise<Connection> {
   const { addresses, connectTimeoutMs, directory } = config;
   const options = {
     addresses,
@@ -331,5 +347,5 @@ async function toClientArguments(
     directory === undefined
       ? await createClusterTransport(config, { idleTimeoutMs })
       : createOwnerTransport({ directory });
-  return { options, dependencies: { transport } };
+  return create(options, { transport });
 }

@@ -15,7 +15,7 @@ import { suggest } from "../command/suggest.js";
 import { usageError } from "../errors.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
 import { fileFields, readCertificatesOption } from "./certificate-config.js";
-import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
+import { ConfigFile, createConfigError } from "./config-file.js";
 import { hasSecret, readSecretSource } from "./secret-config.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
@@ -82,9 +82,7 @@ function readNodeOptions(
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
   const allowFileClients = file.get("allowFileClients");
   if (allowFileClients !== undefined && typeof allowFileClients !== "boolean")
-    file.problems.push(
-      `allowFileClients must be true or false, but it is ${formatValue(allowFileClients)}`,
-    );
+    file.reject("allowFileClients", "true or false");
   // `octopii restore` needs OCTOPII_BACKUP_PRIVATE_KEY also for a node that has no backup itself.
   if (Object.keys(objectOrEmpty(plain.backup)).join() === "privateKey") delete plain.backup;
   const options = {

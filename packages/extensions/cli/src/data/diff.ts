@@ -2,18 +2,38 @@ import { Readable } from "node:stream";
 import {
   type BackupReader,
   compareRows,
+  openBackup,
   type Row,
   type RowDifference,
   type TableRange,
 } from "@octopii/store/admin";
+import { getPastOptions, hasMoment, withPastFile } from "../backup/backup-source.js";
+import { withAdmin } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
+import type { Invocation } from "../command/command.js";
+import { usageError } from "../errors.js";
 import { writeAndDrain } from "../terminal/output.js";
 import { showTime } from "../terminal/text.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { showKey, showValue } from "./json.js";
+import { type BoundOptions, toRange } from "./read.js";
 
 /** Prints how the live rows of a range differ from those of a past state. */
-export async function diffRows(
+export function diffRows(
+  invocation: Invocation,
+  table: string,
+  options: BoundOptions,
+): Promise<void> {
+  const moment = getPastOptions(invocation);
+  if (moment.backup === undefined && !hasMoment(moment))
+    throw usageError("data diff requires --at, --at-revision or --backup");
+  return withPastFile(invocation, async (path) => {
+    const past = await openBackup(path);
+    await withAdmin(invocation, (call) => printDifferences(toRange(table, options), past, call));
+  });
+}
+
+async function printDifferences(
   range: TableRange,
   past: BackupReader,
   call: AdminCall,

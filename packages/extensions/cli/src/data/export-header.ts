@@ -54,11 +54,11 @@ function explainOmission({ name, isReadOnly }: TableDescription): string {
 
 /** Returns a line for stderr that names the omitted tables, by reason, or "" if there are none. */
 export function describeOmissions({ omitted }: ExportHeader): string {
-  const byReason = new Map<string, string[]>();
-  for (const { table, reason } of omitted)
-    byReason.set(reason, [...(byReason.get(reason) ?? []), table]);
-  if (byReason.size === 0) return "";
-  const lists = Array.from(byReason, ([reason, tables]) => `${tables.join(", ")} (${reason})`);
+  if (omitted.length === 0) return "";
+  const lists = Array.from(
+    Map.groupBy(omitted, ({ reason }) => reason),
+    ([reason, group]) => `${group.map(({ table }) => table).join(", ")} (${reason})`,
+  );
   return `The export leaves out these tables, which have rows: ${lists.join("; ")}. To copy the whole store, use "octopii backup" and "octopii restore".\n`;
 }
 

@@ -6,16 +6,25 @@ import {
   openBackup,
   type TableRange,
 } from "@octopii/store/admin";
-import { type MomentOptions, type PastSource, withBackupFile } from "../backup/backup-source.js";
+import {
+  getPastOptions,
+  hasMoment,
+  isDestination,
+  type MomentOptions,
+  type PastSource,
+  withBackupFile,
+  withPastSource,
+} from "../backup/backup-source.js";
 import type { Invocation } from "../command/command.js";
 import { usageError } from "../errors.js";
 import { type Io, writeAndDrain } from "../terminal/output.js";
 import { hasBound, hasRange } from "./diff.js";
-import { showValue } from "./json.js";
+import { parseKey, showValue } from "./json.js";
+import { type BoundOptions, toRange } from "./read.js";
 import { formatChange } from "./watch.js";
 
 /** The options of `octopii data history`. Both ends of the window are inclusive. */
-export interface HistoryOptions {
+interface HistoryOptions extends BoundOptions {
   readonly from?: MomentOptions;
   readonly to?: MomentOptions;
   readonly deletes?: true;
@@ -28,15 +37,32 @@ export const getMomentBefore = ({ at = 0, atRevision }: MomentOptions): MomentOp
     ? { at: Math.max(0, at - 1) }
     : { atRevision: Math.max(0, atRevision - 1) };
 
+/** Checks `--from` and `--to`, and the options of `octopii data` that they exclude. */
+export function validateWindow(
+  invocation: Invocation,
+  { from, to }: Pick<HistoryOptions, "from" | "to">,
+): void {
+  const { backup, ...moment } = getPastOptions(invocation);
+  if (hasMoment(moment)) throw usageError("Use --from and --to instead of --at or --at-revision");
+  if (backup !== undefined && !isDestination(backup))
+    throw usageError(`${backup} has no log. Name a continuous backup, or omit --backup`);
+  if (Number(from?.at) > Number(to?.at) || Number(from?.atRevision) > Number(to?.atRevision))
+    throw usageError("--to is before --from");
+}
+
 /** Replays the log, and prints the last changes of a range, oldest first. */
 export async function listChanges(
-  range: TableRange,
-  { from = { atRevision: 0 }, to, deletes, limit }: HistoryOptions,
-  source: PastSource,
-  { json, io }: Invocation,
+  invocation: Invocation,
+  table: string,
+  text: string | undefined,
+  options: HistoryOptions,
 ): Promise<void> {
-  if (range.table[0] === "$")
-    throw usageError(`${range.table} has no revisions, and so no history`);
+  const { from = { atRevision: 0 }, to, deletes, limit } = options;
+  const { json, io } = invocation;
+  validateWindow(invocation, options);
+  if (table[0] === "$") throw usageError(`${table} has no revisions, and so no history`);
+  const key = text === undefined ? undefined : parseKey(text);
+  const range = { ...toRange(table, options), ...(key !== undefined && { gte: key, lte: key }) };
   const changes: LoggedChange[] = [];
   let count = 0;
   const observe = (machine: StateMachine): void =>
@@ -47,8 +73,7 @@ export async function listChanges(
       if (changes.push(change) >= 2 * limit) changes.splice(0, limit);
     });
   const { at: time, atRevision: revision } = getMomentBefore(from);
-  const options = { ...source.options, ...to, observe, start: { time, revision } };
-  await withBackupFile(source.location, options, io, async (path, info) => {
+  async function describeSearch(path: string, info?: ReplayInfo): Promise<void> {
     io.stderr.write(`The changes after revision ${info?.startRevision} were searched.\n`);
     const previous = info?.histories[info.histories.indexOf(info.history) - 1];
     if (previous !== undefined)
@@ -59,7 +84,10 @@ export async function listChanges(
     const isKnown = await hasRange(await openBackup(path), range);
     if (count > 0) return;
     io.stderr.write(`No changes.${isKnown ? "" : " The table is empty or does not exist."}\n`);
-  });
+  }
+  await withPastSource(invocation, (source) =>
+    withBackupFile({ ...source, ...to, observe, start: { time, revision } }, io, describeSearch),
+  );
   for (const change of changes.slice(-limit))
     if (!(await writeAndDrain(io.stdout, `${formatChange(change, json)}\n`))) return;
   if (count > limit)
@@ -86,9 +114,8 @@ export async function findLaterChanges(
       const key = showValue(change.key);
       later.set(key, change.value === undefined && !later.has(key) ? change.time : -Infinity);
     });
-  const options = { ...source.options, observe, start: { revision } };
   const read = (selection: MomentOptions) =>
-    withBackupFile(source.location, { ...options, ...selection }, io, (_, info) =>
+    withBackupFile({ ...source, ...selection, observe, start: { revision } }, io, (_, info) =>
       Promise.resolve(info as ReplayInfo),
     );
   const { history: own, histories } = await read({});

@@ -1,5 +1,11 @@
 import type { Key } from "@octopii/store";
-import type { Row, RowSelection, TableDescription, TableSize } from "@octopii/store/admin";
+import type {
+  Row,
+  RowSelection,
+  TableDescription,
+  TableRange,
+  TableSize,
+} from "@octopii/store/admin";
 import { runQuery } from "../client/requests.js";
 import { failedError } from "../errors.js";
 import { writeAndDrain } from "../terminal/output.js";
@@ -122,7 +128,7 @@ export async function scanRows(call: ReadCall, table: string, options: ScanOptio
     io.stderr.write(`More rows follow. Raise --limit, or add --cursor=${cursor}\n`);
 }
 
-export function toSelection(table: string, options: Partial<ScanOptions>): RowSelection {
+function toSelection(table: string, options: Partial<ScanOptions>): RowSelection {
   const { index, reverse } = options;
   const bounds = boundNames.flatMap((name) => {
     const text = options[name];
@@ -131,6 +137,9 @@ export function toSelection(table: string, options: Partial<ScanOptions>): RowSe
   });
   return { table, index, reverse, ...Object.fromEntries(bounds) };
 }
+
+export const toRange = (table: string, options: BoundOptions): TableRange =>
+  toSelection(table, options) as TableRange;
 
 /** Parses `--prefix` like a key, except that `42` is a string, because numbers have no prefixes. */
 export function parsePrefix(text: string): Exclude<Key, number> {

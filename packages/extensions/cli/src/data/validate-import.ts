@@ -2,12 +2,12 @@ import { isStoreError, type Key } from "@octopii/store";
 import type {
   ImportBatch,
   ImportCheck,
+  ImportOutcome,
   ImportRejectionCode,
   ImportRow,
 } from "@octopii/store/admin";
 import { runQuery } from "../client/requests.js";
-import type { AdminCall } from "./calls.js";
-import { ImportReport } from "./import-report.js";
+import { type AdminCall, formatRowCount } from "./calls.js";
 import { showKey } from "./json.js";
 import { formatProblem, getUnit, type ImportInput, type Line } from "./read-import.js";
 import { SpillingMap } from "./spilling-map.js";
@@ -45,6 +45,54 @@ export const isInvalidBatch = (error: unknown): error is Error =>
   isStoreError(error) &&
   error.outcome === "failed" &&
   /_(TOO_LARGE|INVALID_VALUE|INVALID_INPUT|UNKNOWN_NAME)$/.test(error.code);
+
+/** Counts what an import has done with its rows, or would do. */
+export class ImportReport {
+  readonly counts: Record<ImportOutcome | "bad", number> = {
+    added: 0,
+    replaced: 0,
+    unchanged: 0,
+    existing: 0,
+    expired: 0,
+    bad: 0,
+  };
+
+  add(counts: Readonly<Record<ImportOutcome, number>>): void {
+    for (const [outcome, count] of Object.entries(counts))
+      this.counts[outcome as ImportOutcome] += count;
+  }
+
+  /** @param isPlan - Whether the rows have only been validated. */
+  format(isPlan: boolean, json: boolean): string {
+    const { added, replaced, unchanged, existing, expired, bad } = this.counts;
+    const skipped = unchanged + existing + expired;
+    if (json)
+      return JSON.stringify({ added, replaced, skipped, unchanged, existing, expired, bad });
+    const reasons = Object.entries({ unchanged, existing, expired })
+      .filter(([, count]) => count > 0)
+      .map(([reason, count]) => `${count} ${reason}`);
+    const details = skipped === 0 ? "" : ` (${reasons.join(", ")})`;
+    return isPlan
+      ? `Would add ${formatRowCount(added)}, replace ${replaced} and skip ${skipped}${details}.`
+      : `Added ${formatRowCount(added)}, replaced ${replaced} and skipped ${skipped}${details}.`;
+  }
+}
+
+/** Returns the advice for rows that the store rejects with `code`. */
+export function getRemedy(code: ImportRejectionCode, isExport: boolean): string {
+  switch (code) {
+    case "ROW_EXISTS":
+      return "Pass --replace to overwrite the stored rows, or --if-absent to keep them.";
+    case "VALUE_CHANGED":
+      return "Pass --coerce to store the values that the schema returns.";
+    case "KEY_TYPE":
+      return "Give the keys the table's type, for example with --types, or pass --any-key-type.";
+    case "VALUE_REJECTED":
+      return isExport
+        ? "Pass --skip-schema to store the values as they were exported."
+        : "With --key, --types converts fields, and --omit and --omit-nulls leave them out.";
+  }
+}
 
 /** Finds every line that would fail if the lines were written in order, and counts the others. */
 export class ImportValidator {

@@ -2,11 +2,11 @@
 // process keeps the application's output, open handles and crashes away from the command.
 import { statSync } from "node:fs";
 import { createRequire } from "node:module";
-import { totalmem } from "node:os";
 import { pathToFileURL } from "node:url";
 import { getMessageWithCause, objectOrEmpty } from "@octopii/common";
 import type { Engine, StoreDefinition } from "@octopii/store";
 import type { SchemaCheck } from "@octopii/store/admin";
+import { systemMeasureMemory } from "@octopii/system";
 import type { CheckRequest, CheckResponse } from "./run-check.js";
 
 /** A copy in memory takes several times the size of its backup. */
@@ -61,7 +61,7 @@ async function openEngine({ module, backup, directory }: CheckRequest) {
     await engine.persistence?.open(directory);
     return engine;
   }
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const memoryBytes = systemMeasureMemory().resident.limitBytes;
   if (statSync(backup).size * memoryPerBackupByte <= memoryBytes) return undefined;
   throw new Error(
     "The store is too large for a copy in memory. Install @octopii/store-lmdb in the project.",

@@ -87,31 +87,26 @@ export function addWalCommand(program: Command): void {
   }
 }
 
-async function info({ json, io }: Output, directory: string): Promise<number> {
+async function info(output: Output, directory: string): Promise<number> {
   const log = await inspectWalrus(directory);
-  if (log === null) return reportMissingLog(directory, io);
-  if (json) {
-    printResult({ io, json }, log);
-    return 0;
-  }
+  if (log === null) return reportMissingLog(directory, output.io);
   const { logId, clean, tornBytes, bytes, liveBytes, segments, topics, formatVersion } = log;
-  const end = clean
-    ? "closed cleanly"
-    : tornBytes > 0
-      ? `open or crashed, with a torn tail of ${tornBytes} bytes`
-      : "open or crashed";
-  io.stdout.write(`log ${logId}, format ${formatVersion}, ${end}\n`);
-  io.stdout.write(`${bytes} bytes (about ${liveBytes} live) in ${segments.length} segments\n`);
+  const tail = tornBytes > 0 ? `, with a torn tail of ${tornBytes} bytes` : "";
+  const lines = [
+    `log ${logId}, format ${formatVersion}, ${clean ? "closed cleanly" : `open or crashed${tail}`}`,
+    `${bytes} bytes (about ${liveBytes} live) in ${segments.length} segments`,
+  ];
   for (const { number, bytes: size, runs } of segments)
-    io.stdout.write(`  segment ${number}: ${size} bytes${runs === null ? ", not sealed" : ""}\n`);
+    lines.push(`  segment ${number}: ${size} bytes${runs === null ? ", not sealed" : ""}`);
   for (const { name, first, next, cursors } of topics) {
     const places = Object.entries(cursors).map(
       ([cursor, position]) => `, ${JSON.stringify(cursor)} at ${position}`,
     );
-    io.stdout.write(
-      `  topic ${JSON.stringify(name)}: ${next - first} entries, [${first}, ${next})${places.join("")}\n`,
+    lines.push(
+      `  topic ${JSON.stringify(name)}: ${next - first} entries, [${first}, ${next})${places.join("")}`,
     );
   }
+  printResult(output, log, lines.join("\n"));
   return 0;
 }
 
@@ -160,32 +155,32 @@ function formatRecord(record: DumpedRecord, json = false): string {
   return `${segment}:${offset} ${type} ${JSON.stringify(topic)} ${indexes} ${rest}\n`;
 }
 
-async function verify({ json, io }: Output, directory: string): Promise<number> {
+async function verify(output: Output, directory: string): Promise<number> {
+  const { io } = output;
   const report = await verifyWalrus(directory, { onProgress: createProgressPrinter(io) });
   if (report.logId === null && report.problem === null) return reportMissingLog(directory, io);
   const { problem, ...rest } = report;
-  if (json) {
-    const details = problem && { code: problem.code, message: problem.message, ...problem.details };
-    printResult({ io, json }, { ...rest, problem: details });
-  } else if (problem === null) {
+  const lines: string[] = [];
+  if (problem === null) {
     const { segments, bytes, frames, records, tornBytes } = report;
     const tail = tornBytes > 0 ? `; the next open truncates a torn tail of ${tornBytes} bytes` : "";
-    io.stdout.write(
-      `intact: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`,
+    lines.push(
+      `intact: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}`,
     );
     for (const { file, offset, problem: what } of report.deadCorruption)
-      io.stdout.write(
-        `${file} is corrupt at offset ${offset}, but no live data is affected: ${what}\n`,
-      );
-  } else io.stdout.write(`corrupt: ${problem.message}\n`);
+      lines.push(`${file} is corrupt at offset ${offset}, but no live data is affected: ${what}`);
+  } else lines.push(`corrupt: ${problem.message}`);
+  const details = problem && { code: problem.code, message: problem.message, ...problem.details };
+  printResult(output, { ...rest, problem: details }, lines.join("\n"));
   return report.valid ? 0 : 1;
 }
 
 async function repair(
-  { json, io }: Output,
+  output: Output,
   directory: string,
   { dryRun = false, acceptLoss = false }: RepairOptions,
 ): Promise<number> {
+  const { io } = output;
   validateDirectoryOwner(directory);
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const report = await repairWalrus(directory, {
@@ -193,33 +188,31 @@ async function repair(
     acceptLoss,
     onProgress: createProgressPrinter(io),
   });
-  if (json) {
-    printResult({ io, json }, report);
-    return 0;
-  }
+  const lines: string[] = [];
   const accepts = acceptLoss && !dryRun;
-  if (!report.changed && !accepts) io.stdout.write("The log is intact; nothing was changed.\n");
-  if (report.problem !== null) io.stdout.write(`found: ${report.problem}\n`);
+  if (!report.changed && !accepts) lines.push("The log is intact; nothing was changed.");
+  if (report.problem !== null) lines.push(`found: ${report.problem}`);
   for (const { topic, first, next } of report.lost)
-    io.stdout.write(`lost: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)}\n`);
-  for (const loss of report.otherLosses) io.stdout.write(`lost: ${loss}\n`);
+    lines.push(`lost: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)}`);
+  for (const loss of report.otherLosses) lines.push(`lost: ${loss}`);
   for (const { topic, first, next, movedTo, mayBeReplaced } of report.moved) {
     const caution = mayBeReplaced ? "; lost records may have replaced some of them" : "";
-    io.stdout.write(
-      `moved: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)} to topic ${JSON.stringify(movedTo)}${caution}\n`,
+    lines.push(
+      `moved: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)} to topic ${JSON.stringify(movedTo)}${caution}`,
     );
   }
   for (const topic of report.suspectTopics)
-    io.stdout.write(`suspect: topic ${JSON.stringify(topic)} may be incomplete\n`);
-  if (accepts) io.stdout.write("Any loss is accepted; every topic can be read.\n");
+    lines.push(`suspect: topic ${JSON.stringify(topic)} may be incomplete`);
+  if (accepts) lines.push("Any loss is accepted; every topic can be read.");
   else if (report.suspectTopics.length > 0)
-    io.stdout.write("Reading a suspect topic fails until you run this again with --accept-loss.\n");
-  if (dryRun && report.changed) io.stdout.write("This was a dry run; nothing was changed.\n");
+    lines.push("Reading a suspect topic fails until you run this again with --accept-loss.");
+  if (dryRun && report.changed) lines.push("This was a dry run; nothing was changed.");
   if (report.newLogId !== null)
-    io.stdout.write(
-      `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, that node quarantines it at its next start, and the leader repairs the node. Without a quorum of other voters, see "octopii recover".\n`,
+    lines.push(
+      `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, that node quarantines it at its next start, and the leader repairs the node. Without a quorum of other voters, see "octopii recover".`,
     );
-  if (report.backup !== null) io.stdout.write(`The original files are in ${report.backup}.\n`);
+  if (report.backup !== null) lines.push(`The original files are in ${report.backup}.`);
+  printResult(output, report, lines.join("\n") || undefined);
   return 0;
 }
 
