@@ -171,6 +171,13 @@ it("takes the spelling of fields from the stored rows, and asks for their types"
   expect(await run(json, ...flags)).toMatchObject(failure("--types since=date if"));
 });
 
+it.each(["", "id,a", "[]"])("warns that the records %j have no rows", async (text) => {
+  expect(await run([text], "--table", "things", "--key", "id")).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("has no rows"),
+  });
+});
+
 it("leaves the types of a CSV file to the table's schema", async () => {
   await run(["id,email", "digits,12"], "--table", "users", "--key", "id");
   expect(await read("users", "digits")).toEqual({ id: "digits", email: "12" });
