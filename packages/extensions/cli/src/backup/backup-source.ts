@@ -137,7 +137,7 @@ export async function withBackupFile<Result>(
 }
 
 /**
- * Calls `run` with the continuous backup that `--backup` names, or else with a copy from the cluster.
+ * Calls `run` with the continuous backup in `--backup`, or else with a copy from the cluster.
  * @param isReadOften - Keeps the objects of a continuous backup, so that each is downloaded once.
  */
 export async function withPastSource<Result>(

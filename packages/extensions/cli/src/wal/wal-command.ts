@@ -76,8 +76,8 @@ export function addWalCommand(program: Command): void {
           try {
             return await action(output, directory, options);
           } catch (error) {
-            // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
-            // corruption, so they report it with 1.
+            // A corrupt log normally gives exit code 2 (invalid input). These commands exist to
+            // find corruption, so they report it with 1.
             if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
             output.io.stderr.write(`octopii: ${describeError(error)}\n`);
             return 1;
