@@ -4,12 +4,12 @@ import { hang, startShop } from "./shop.js";
 const startWithoutWorkers = () => startShop({}, { worker: false });
 
 describe("workers", () => {
-  it("leave a job that none of them knows queued, with an alarm", async () => {
+  it("leave a job that none of them knows queued, with a warning", async () => {
     const { world, run, jobs, add, logs, startWorker } = await startWithoutWorkers();
     startWorker("w1", { names: ["other"] });
     const id = await add("abcd");
-    await world.runFor(65_000);
-    expect(logs).toContain("Alarm raised");
+    await world.runFor(11_000);
+    expect(logs).toContain("Jobs are waiting, but no worker claims them");
     startWorker("w2");
     expect(await run(jobs.wait(id))).toBe(4);
   });

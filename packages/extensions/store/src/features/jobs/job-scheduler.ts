@@ -11,6 +11,7 @@ import {
   JobReader,
   type JobRow,
   JobWriter,
+  type TypeRow,
   typesTable,
 } from "./job-rows.js";
 import { listOpenings } from "./rate-limit.js";
@@ -24,6 +25,7 @@ const maxJobsPerStep = 256;
 /** The interval of the checks while a job is active. */
 const tickMs = 1_000;
 const retryDelayMs = 250;
+const unclaimedWarningMs = 10_000;
 /** Lets a caller that waits right after enqueuing read the result, even across an election. */
 const minRetentionMs = 10_000;
 const finishedStates = ["cancelled", "completed", "failed"] as const;
@@ -43,6 +45,8 @@ export class JobScheduler {
   readonly #changed = new Set<string>();
   /** For each type, the log time at which to look at it again. */
   readonly #checks = new Map<string, number>();
+  /** For each type that waits for a worker, when to warn. Infinity after the warning. */
+  readonly #warnings = new Map<string, number>();
   /** The types whose transaction is in flight. */
   readonly #busy = new Set<string>();
   /**
@@ -119,11 +123,30 @@ export class JobScheduler {
         (state) => findFirst(state) + getRetentionMs(policy, state) + retentionSlackMs,
       ),
       ...(isLimited ? listOpenings(type, rateLimit, now) : []),
+      this.#warnIfUnclaimed(name, type, now),
     );
   }
 
   #isUndeclared(name: string): boolean {
     return !this.#host.policies.has(name);
+  }
+
+  /** Warns once if jobs keep waiting without a worker. Returns the log time of the next check. */
+  #warnIfUnclaimed(name: string, type: TypeRow, now: number): number {
+    const { logger } = this.#parts;
+    const waiting = getCount(type, "waiting");
+    if (getCount(type, "active") > 0 || !type.isClaimable) {
+      this.#warnings.delete(name);
+      return Infinity;
+    }
+    const warnAt = this.#warnings.get(name) ?? now + unclaimedWarningMs;
+    if (warnAt <= now) {
+      const remedy = "Start a worker that has this job type, or cancel its jobs.";
+      logger.warn({ job: name, waiting, remedy }, "Jobs are waiting, but no worker claims them");
+    }
+    const nextAt = warnAt > now ? warnAt : Infinity;
+    this.#warnings.set(name, nextAt);
+    return nextAt;
   }
 
   async #advance(name: string): Promise<void> {
