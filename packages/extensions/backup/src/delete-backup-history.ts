@@ -1,9 +1,9 @@
-import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
+import { getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { StorageDependencies } from "@octopii/core/internal";
 import { listHistories } from "./backup-objects.js";
 import { describeDestination, openDestination } from "./open-destination.js";
-import { aDestination } from "./options.js";
+import { checkSource } from "./options.js";
 import type { BackupDestination, BackupSource } from "./types.js";
 
 /**
@@ -17,8 +17,7 @@ export async function deleteBackupHistory(
   history: number,
   provided: StorageDependencies = {},
 ): Promise<void> {
-  checkArgument("deleteBackupHistory()", "source.destination", source?.destination, aDestination);
-  checkDependencies("deleteBackupHistory()", provided);
+  checkSource("deleteBackupHistory()", source, provided);
   const destination = await openDestination(source, provided);
   try {
     const all = await listHistories(destination);

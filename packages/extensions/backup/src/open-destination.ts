@@ -1,5 +1,5 @@
 import type { StorageDependencies } from "@octopii/core/internal";
-import { resolveStorageDependencies } from "./dependencies.js";
+import { resolveStorageDependencies } from "@octopii/raft-server/internal";
 import { type DirectoryDependencies, DirectoryDestination } from "./directory-destination.js";
 import { type BackupKeys, withEncryption } from "./io/encryption.js";
 import { describeS3Url } from "./io/parse-s3-url.js";

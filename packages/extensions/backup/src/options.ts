@@ -2,18 +2,19 @@ import {
   anything,
   aPath,
   boolean,
+  checkArgument,
+  checkDependencies,
   integer,
   type OptionTable,
   OptionValidator,
   objectOrEmpty,
-  type Rule,
   rule,
   withMethods,
 } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { FileSystem } from "@octopii/interfaces";
 import { anchorPath, nodeFileSystem, resolvePath } from "@octopii/system";
-import type { ContinuousBackupOptions } from "./types.js";
+import type { BackupSource, ContinuousBackupOptions } from "./types.js";
 
 /** The `backup` option, with defaults filled in. */
 export type BackupConfig = Required<ContinuousBackupOptions>;
@@ -37,10 +38,16 @@ const isExplicit = (text: string): boolean =>
   /^(s3:\/\/|\.\.?[/\\])/.test(text) || anchorPath(text, nodeFileSystem) === text;
 
 /** The rule for the `destination` of a continuous backup. */
-export const aDestination: Rule = rule(
+const aDestination = rule(
   "an s3:// URL or a path that starts with /, ./ or ../ (without quotes), or a BackupDestination",
   (value) => (aPath.accepts(value) && isExplicit(value as string)) || anObjectStore.accepts(value),
 );
+
+/** Validates the arguments that the functions on a stored backup share. */
+export function checkSource(call: string, source: BackupSource, dependencies: object): void {
+  checkArgument(call, "source.destination", source?.destination, aDestination);
+  checkDependencies(call, dependencies);
+}
 
 const backupTable: OptionTable<BackupConfig> = {
   destination: [undefined, aDestination],

@@ -11,7 +11,6 @@ import { createRandom } from "@octopii/testing";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { findProgram } from "../../../../tools/shared/find-program.js";
-import { resolveStorageDependencies } from "../src/dependencies.js";
 import {
   type ContinuousBackupOptions,
   continuousBackup,
@@ -91,7 +90,7 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
   describeDestinationContract(({ task }) => {
     const destination = locate(`locked/a b/ü/${task.id}/`);
     // MinIO closes the connection after a failed condition, so the next request may need a retry.
-    return openDestination({ destination }, resolveStorageDependencies({}));
+    return openDestination({ destination }, {});
   });
 
   it("lists one folder in order, across pages", async () => {

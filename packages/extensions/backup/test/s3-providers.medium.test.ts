@@ -7,7 +7,6 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { resolveStorageDependencies } from "../src/dependencies.js";
 import { listBackups } from "../src/index.js";
 import { describeDestination, openDestination } from "../src/open-destination.js";
 
@@ -71,7 +70,7 @@ async function serve(
   const { port } = server.address() as AddressInfo;
   const endpoint = `http://127.0.0.1:${port}`;
   const destination = `s3://bucket/shop?endpoint=${endpoint}`;
-  const open = () => openDestination({ destination }, resolveStorageDependencies({}));
+  const open = () => openDestination({ destination }, {});
   return { port, endpoint, destination, requests, open };
 }
 
@@ -177,7 +176,7 @@ it("retries an outage of the credentials, but fails at once without any", async 
   );
   for (const name of ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]) vi.stubEnv(name, undefined);
   const onRetry = vi.fn();
-  const dependencies = { ...resolveStorageDependencies({}), onRetry };
+  const dependencies = { onRetry };
   const read = async () => (await openDestination({ destination }, dependencies)).getHead();
   await expect(read()).rejects.toThrow("CredentialsProviderError");
   expect(onRetry).not.toHaveBeenCalled();
