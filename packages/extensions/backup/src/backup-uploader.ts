@@ -19,12 +19,12 @@ import {
   StoredObjects,
 } from "./backup-objects.js";
 import { FileUploader } from "./file-uploader.js";
-import { isRestorable } from "./is-restorable.js";
 import { DestinationError } from "./limit-operations.js";
 import { createLink, getTag } from "./links.js";
 import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
 import { findCopiedSnapshots, pruneBackup } from "./prune-backup.js";
+import { isRestorable } from "./read-outline.js";
 import type { SnapshotTaker } from "./snapshot-taker.js";
 import type { BackupDestination } from "./types.js";
 import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";

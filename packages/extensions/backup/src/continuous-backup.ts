@@ -1,7 +1,9 @@
 import type { BackupExtension } from "@octopii/core/internal";
-import { expectNoHistory } from "./expect-no-history.js";
+import { RaftServerError } from "@octopii/raft-server";
+import { listHistories } from "./backup-objects.js";
+import { unreadableError } from "./list-backups.js";
 import { NodeBackup } from "./node-backup.js";
-import { openDestination } from "./open-destination.js";
+import { describeDestination, openDestination } from "./open-destination.js";
 import { resolveBackupOptions } from "./options.js";
 import { streamHistory } from "./stream-history.js";
 
@@ -17,7 +19,20 @@ export const continuousBackup: BackupExtension = {
         // Fail now on an invalid key or a missing package, and not when this node first leads.
         await openDestination(config, dependencies, signal);
       },
-      expectNoHistory: (dependencies, signal) => expectNoHistory(config, dependencies, signal),
+      async expectNoHistory(dependencies, signal) {
+        const destination = await openDestination(config, dependencies, signal);
+        const histories = await listHistories(destination).catch((cause: unknown) => {
+          signal.throwIfAborted();
+          throw unreadableError(config, cause);
+        });
+        const newest = histories.at(-1);
+        if (newest === undefined) return;
+        const source = describeDestination(config);
+        throw new RaftServerError(
+          "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
+          `The node has no data, but ${source} has a backup of cluster ${newest.cluster}. Check that the data volume is mounted. If the data is lost, empty the directory and run "octopii restore" with that destination. For a new cluster, choose another destination.`,
+        );
+      },
       start: (node) => new NodeBackup(node, config),
     };
   },

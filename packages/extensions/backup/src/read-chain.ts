@@ -1,5 +1,4 @@
 import {
-  type DataObject,
   type HistoryObject,
   type LogObject,
   type SnapshotObject,
@@ -28,9 +27,8 @@ export async function readChain(
   { history, last, index, clusterId }: HistoryObject,
 ): Promise<Chain> {
   const names = new StoredObjects(destination, history);
-  const objects: DataObject[] = [];
-  for await (const snapshot of names.scanSnapshots()) objects.push(snapshot);
-  for await (const object of names.scanLog()) objects.push(object);
+  const stored = await Array.fromAsync(names.scanSnapshots());
+  const objects = [...stored, ...(await Array.fromAsync(names.scanLog()))];
   // Only the head's history can have grown. The end of any other was recorded by its successor.
   const isOpen = last !== null && clusterId !== null;
   const end = isOpen ? followHead(objects, last) : { last, undecided: [] };

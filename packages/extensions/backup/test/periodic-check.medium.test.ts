@@ -5,12 +5,11 @@ import { expect, it, vi } from "vitest";
 import { type BackupHead, createHead } from "../src/backup-head.js";
 import { followLog, StoredObjects } from "../src/backup-objects.js";
 import { DirectoryDestination } from "../src/directory-destination.js";
-import { isRestorable } from "../src/is-restorable.js";
 import { limitOperations, maxBatchNames } from "../src/limit-operations.js";
 import { createLink } from "../src/links.js";
 import { pruneBackup } from "../src/prune-backup.js";
 import { readChain } from "../src/read-chain.js";
-import { readOutline } from "../src/read-outline.js";
+import { isRestorable, readOutline } from "../src/read-outline.js";
 import { collect } from "./support/destination-contract.js";
 
 /** Returns the log and the whole snapshots of a history that ends at `head`. */
