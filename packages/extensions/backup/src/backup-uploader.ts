@@ -82,6 +82,9 @@ type SnapshotState =
  * has been replaced can still store an object, but the head never names it; see `selectLinked`.
  */
 export class BackupUploader {
+  readonly term: number;
+  /** Abort it to stop the uploader. */
+  readonly stopping: AbortController = new AbortController();
   /** Makes it upload without the usual delay. */
   isClosing = false;
   /**
@@ -99,7 +102,7 @@ export class BackupUploader {
   readonly #options: BackupConfig;
   readonly #moments: AppliedMoments;
   readonly #taker: SnapshotTaker;
-  readonly #signal: AbortSignal;
+  readonly #signal = this.stopping.signal;
   readonly #nonce: number;
   #destination!: BackupDestination;
   #state: UploaderState = { name: "unknown" };
@@ -110,7 +113,7 @@ export class BackupUploader {
   #written: BackupHead | undefined;
   /** What a new snapshot would have included when an earlier one was reused. */
   #catchUpIndex = 0;
-  #files: { readonly uploader: FileUploader; readonly stopping: AbortController } | undefined;
+  #files: FileUploader | undefined;
   #filesDueAt = 0;
   readonly #onError = (error: unknown): void => {
     this.lastError = error;
@@ -121,13 +124,13 @@ export class BackupUploader {
     options: BackupConfig,
     moments: AppliedMoments,
     taker: SnapshotTaker,
-    signal: AbortSignal,
+    term: number,
   ) {
     this.#node = node;
     this.#options = options;
     this.#moments = moments;
     this.#taker = taker;
-    this.#signal = signal;
+    this.term = term;
     this.#nonce = createId(node.dependencies.random);
   }
 
@@ -145,7 +148,7 @@ export class BackupUploader {
     return this.#node.nonces.getLastIndex(this.#nonce);
   }
 
-  /** Runs until the signal aborts. */
+  /** Runs until {@link stopping} aborts. */
   start(): void {
     const pruneIntervalMs = Math.min(maxPruneIntervalMs, this.#options.retentionMs / 10);
     onAbort(this.#signal, () => this.#stopFiles());
@@ -520,13 +523,9 @@ export class BackupUploader {
   #getFiles(): FileUploader {
     const { head } = this.#owning;
     this.#signal.throwIfAborted();
-    if (this.#files?.uploader.objects.history === head.history) return this.#files.uploader;
-    this.#stopFiles();
-    const stopping = new AbortController();
-    const objects = this.#getObjects(head);
-    const uploader = new FileUploader(this.#node, objects, stopping.signal, this.#onError);
-    this.#files = { uploader, stopping };
-    return uploader;
+    if (this.#files?.objects.history !== head.history) this.#stopFiles();
+    this.#files ??= new FileUploader(this.#node, this.#getObjects(head), this.#onError);
+    return this.#files;
   }
 
   #stopFiles(): void {

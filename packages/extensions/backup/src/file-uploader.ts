@@ -31,8 +31,10 @@ interface Upload {
  */
 export class FileUploader {
   readonly objects: StoredObjects;
+  /** Abort it to stop the uploads. */
+  readonly stopping: AbortController = new AbortController();
   readonly #node: BackedUpNode;
-  readonly #signal: AbortSignal;
+  readonly #signal = this.stopping.signal;
   readonly #onError: (error: unknown) => void;
   readonly #small = new Semaphore(maxSmallUploads);
   readonly #large = new Semaphore(maxLargeUploads);
@@ -42,15 +44,9 @@ export class FileUploader {
   readonly #waiting = new Set<number>();
   #scannedIndex = 0;
 
-  constructor(
-    node: BackedUpNode,
-    objects: StoredObjects,
-    signal: AbortSignal,
-    onError: (error: unknown) => void,
-  ) {
+  constructor(node: BackedUpNode, objects: StoredObjects, onError: (error: unknown) => void) {
     this.#node = node;
     this.objects = objects;
-    this.#signal = signal;
     this.#onError = onError;
   }
 

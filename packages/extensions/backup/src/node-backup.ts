@@ -23,7 +23,8 @@ export class NodeBackup implements RunningBackup {
   readonly #moments: AppliedMoments;
   readonly #stopping = new AbortController();
   readonly #taker: SnapshotTaker;
-  #leading: { term: number; uploader: BackupUploader; stopping: AbortController } | null = null;
+  /** Null unless this node leads, or finishes its last upload. */
+  #uploader: BackupUploader | null = null;
   /** The wall time at which the backup last had everything. */
   #completeAt = 0;
   #isStopped = false;
@@ -49,11 +50,11 @@ export class NodeBackup implements RunningBackup {
     const { appliedIndex } = this.#node.status();
     const isUploaded = (): boolean => (report.position?.index ?? 0) >= appliedIndex;
     this.#followLeadership();
-    const wasLeading = this.#leading !== null;
-    while (this.#leading !== null && clock.now() < deadline) {
+    const wasLeading = this.#uploader !== null;
+    while (this.#uploader !== null && clock.now() < deadline) {
       if (report.refusal !== null || isUploaded()) break;
       this.#moments.recordApplied(this.#node);
-      this.#leading.uploader.isClosing = true;
+      this.#uploader.isClosing = true;
       await sleep(scheduler, pollMs / 4);
       this.#followLeadership();
     }
@@ -62,7 +63,7 @@ export class NodeBackup implements RunningBackup {
     if (isKnown && !isUploaded() && (await this.#lacksWrites(appliedIndex)))
       this.#reportMissingWrites(appliedIndex);
     this.#isStopped = true;
-    this.#leading?.stopping.abort();
+    this.#uploader?.stopping.abort();
     this.#stopping.abort();
   }
 
@@ -103,10 +104,10 @@ export class NodeBackup implements RunningBackup {
     const { id, report, dependencies } = this.#node;
     const { leaderId } = this.#node.status();
     if (leaderId !== 0 && leaderId !== id) return;
-    const { failures, lastError } = this.#leading?.uploader ?? {};
+    const { failures, lastError } = this.#uploader ?? {};
     const failure = failures?.get("head") ?? failures?.get("snapshot") ?? lastError;
     const obstacle =
-      this.#leading === null
+      this.#uploader === null
         ? "no leader can upload them"
         : "closeTimeoutMs is too short for the upload";
     const fields = {
@@ -125,20 +126,19 @@ export class NodeBackup implements RunningBackup {
   }: Parameters<RunningBackup["claim"]>[0]): ReturnType<RunningBackup["claim"]> {
     const { clock, scheduler } = this.#node.dependencies;
     this.#followLeadership();
-    const leading = this.#leading;
+    const uploader = this.#uploader;
     const notLeading = new CoreError(
       "OCTOPII_UNAVAILABLE",
       "No leader is known to claim the backup.",
     );
-    if (leading === null) throw notLeading;
-    const { uploader, stopping } = leading;
+    if (uploader === null) throw notLeading;
     uploader.claim ??= {};
     const pending = uploader.claim;
     try {
       for (const deadline = clock.now() + timeoutMs; clock.now() + pollMs < deadline;) {
         await sleep(scheduler, pollMs, signal);
         signal?.throwIfAborted();
-        if (stopping.signal.aborted) throw notLeading;
+        if (uploader.stopping.signal.aborted) throw notLeading;
         const { state, claim } = uploader;
         const hasSnapshot = state.name === "owning" && state.head.last !== 0;
         if (claim === null && hasSnapshot && !uploader.isCatchingUp) {
@@ -166,7 +166,7 @@ export class NodeBackup implements RunningBackup {
    * at `ownIndex`, because later entries need a quorum.
    */
   #isFinishingUpload(): boolean {
-    const uploader = this.#leading?.uploader;
+    const uploader = this.#uploader;
     if (this.#isStopped || !uploader?.isClosing || uploader.state.name !== "owning") return false;
     const { head } = uploader.state;
     const { leaderId, compactedIndex } = this.#node.status();
@@ -181,11 +181,19 @@ export class NodeBackup implements RunningBackup {
     this.#isStopped ||= this.#node.isStopped;
     if (this.#isFinishingUpload()) return;
     const isLeader = role === "leader" && this.#node.clusterId !== 0 && !this.#isStopped;
-    if (!isLeader || this.#leading?.term !== currentTerm) {
-      this.#leading?.stopping.abort();
-      this.#leading = null;
+    if (!isLeader || this.#uploader?.term !== currentTerm) {
+      this.#uploader?.stopping.abort();
+      this.#uploader = null;
     }
-    if (isLeader && this.#leading === null) this.#startUploader(currentTerm);
+    if (!isLeader || this.#uploader !== null) return;
+    this.#uploader = new BackupUploader(
+      this.#node,
+      this.#options,
+      this.#moments,
+      this.#taker,
+      currentTerm,
+    );
+    this.#uploader.start();
   }
 
   #poll(): void {
@@ -209,24 +217,10 @@ export class NodeBackup implements RunningBackup {
     );
   }
 
-  #startUploader(term: number): void {
-    const stopping = new AbortController();
-    const { signal } = stopping;
-    const uploader = new BackupUploader(
-      this.#node,
-      this.#options,
-      this.#moments,
-      this.#taker,
-      signal,
-    );
-    this.#leading = { term, uploader, stopping };
-    uploader.start();
-  }
-
   /** Returns the most serious problem and its remedy, or null. */
   #findProblem(): string | null {
     const { position, refusal } = this.#node.report;
-    const { failures, lastError } = this.#leading?.uploader ?? {};
+    const { failures, lastError } = this.#uploader ?? {};
     const describe = (error: unknown): string => getErrorMessage(error).replace(/\.$/, "");
     const effect = "Writes continue, but the newest ones cannot be restored";
     if (refusal !== null)
@@ -240,7 +234,7 @@ export class NodeBackup implements RunningBackup {
       return `is failing: ${describe(failure)}. Check the destination. ${effect}`;
     if (isLate)
       return `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option. The leader's alarm names any failure. ${effect}`;
-    const copied = this.#leading?.uploader.copiedSnapshots ?? [];
+    const copied = this.#uploader?.copiedSnapshots ?? [];
     if (copied.length > 0)
       return `is up to date, but is not being pruned, because expired objects were copied into it. Once you no longer need them, delete ${copied.at(-1)} and the names before it in that folder`;
     return failures?.has("prune")
