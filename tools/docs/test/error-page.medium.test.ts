@@ -27,7 +27,7 @@ it("has exactly one entry for each error code in the sources", () => {
 });
 
 it("has exactly one entry for each alarm", () => {
-  const declarations = findAll(sources.get(alarmsPath), /interface \w+Alarm \{[^;]+/g);
+  const declarations = findAll(sources.get(alarmsPath), /AlarmOf<[^>]+/g);
   const types = declarations.flatMap((text) => findAll(text, /(?<=")\w+(?=")/g));
   const documented = entries.filter(({ path }) => path === alarmsPath).map(({ name }) => name);
   expect(documented).toContain("diskLow");
