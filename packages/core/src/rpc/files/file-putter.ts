@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import {
   concatBytes,
   copyBytes,
-  onAbort,
+  linkSignals,
   orAborted,
   quoteStart,
   Semaphore,
@@ -10,22 +10,31 @@ import {
   toAbortError,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
+import type { Lifecycle } from "../../context/lifecycle.js";
 import type { PutSource } from "../../protocol/create-files.js";
-import { orderVersion } from "../../protocol/envelope.js";
+import { encodeFileEntry, orderVersion } from "../../protocol/envelope.js";
+import { toCallerError } from "../../protocol/error-mapping.js";
 import {
   type FileContent,
+  type FileEntry,
   getStageIndex,
   maxFileBytes,
   type StageEntry,
   toFileInfo,
 } from "../../protocol/file-entry.js";
-import { RetryState, withOutcome } from "../../protocol/retry.js";
+import { splitBytes } from "../../protocol/file-methods.js";
+import {
+  type AttemptLimits,
+  maxRetryDelayMs,
+  RetryState,
+  withOutcome,
+} from "../../protocol/retry.js";
 import { maxFiles } from "../../replication/file-catalog.js";
 import { blockBytes } from "../../storage/files/blocks.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions, PutProgress } from "../../types/files.js";
+import type { Proposer } from "../proposer.js";
 import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
-import { commitEntry, type FileHost } from "./commit-entry.js";
 
 /** A file up to this size stays in memory, and reaches the voters inside the `hold` call. */
 const maxInlineBytes = 48 * 1024;
@@ -45,7 +54,8 @@ const ignore = (): void => undefined;
  * file, and commits `publish`. Only that last entry changes what readers see.
  */
 export class FilePutter {
-  readonly #host: FileHost;
+  readonly #life: Lifecycle<FileParts>;
+  readonly #proposer: Proposer;
   /** A burst waits here, outside its timeout. */
   readonly #receiving = new Semaphore(256);
   readonly #replicating = new Semaphore(64);
@@ -57,23 +67,53 @@ export class FilePutter {
   #outage: CoreError | undefined;
   #random: Random | undefined;
 
-  constructor(host: FileHost) {
-    this.#host = host;
+  constructor(life: Lifecycle<FileParts>, proposer: Proposer) {
+    this.#life = life;
+    this.#proposer = proposer;
   }
 
   /** Returns 16 random hexadecimal digits, which tell one call's entries from another's. */
   createTag(): string {
-    this.#random ??= this.#host.context.dependencies.random.fork("files");
+    this.#random ??= this.#life.context.dependencies.random.fork("files");
     const halves = [this.#random.uint32(), this.#random.uint32()];
     return halves.map((half) => half.toString(16).padStart(8, "0")).join("");
   }
 
+  /**
+   * Commits a file entry, and returns the catalog's result. Resending one is harmless. A change of
+   * voters may pause `stage` for as long as a large file takes, which does not count as a timeout.
+   */
+  async commit(
+    entry: FileEntry,
+    { timeoutMs, signal }: AttemptLimits,
+    state: RetryState = new RetryState(true),
+  ): Promise<string> {
+    const data = encodeFileEntry(entry);
+    const attempt = async (limits: AttemptLimits): Promise<Uint8Array | null> => {
+      try {
+        return await this.#proposer.forSessions.send(data, limits, undefined);
+      } catch (cause) {
+        const error = toCallerError(cause);
+        if (isCoreError(error, "OCTOPII_UNAVAILABLE") && error.details.limit === "stage")
+          return null;
+        // The entry of an aborted attempt may still commit.
+        state.mayHaveRun ||= signal?.aborted === true;
+        throw cause;
+      }
+    };
+    for (;;) {
+      const attempts = this.#life.createRetryContext({ timeoutMs, ...(signal && { signal }) });
+      const result = await attempts.run(attempt, state, this.#life.pending);
+      if (result !== null) return Buffer.from(result).toString();
+      await this.#life.context.retryTimers.sleep(maxRetryDelayMs, signal);
+    }
+  }
+
   async put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
-    const { config, clock } = this.#host.context;
-    const parts = this.#host.expectRunning();
+    const { config, clock } = this.#life.context;
+    const parts = this.#life.expectRunning();
     const stop = new AbortController();
-    const abort = (reason: unknown): void => stop.abort(reason);
-    const listeners = [options.signal, parts.files.closed].map((one) => onAbort(one, abort));
+    const unlink = linkSignals(stop, options.signal, parts.files.closed);
     const limits: PutLimits = {
       timeoutMs: options.timeoutMs ?? config.requestTimeoutMs,
       signal: stop.signal,
@@ -81,7 +121,7 @@ export class FilePutter {
         try {
           options.onProgress?.(progress);
         } catch (error) {
-          abort(error);
+          stop.abort(error);
         }
       },
     };
@@ -107,20 +147,20 @@ export class FilePutter {
       if (received?.bytes === undefined) await parts.files.copies.discard(tag);
       throw options.signal?.aborted ? toAbortError(options.signal.reason) : error;
     } finally {
-      for (const stopListening of listeners) stopListening();
+      unlink();
     }
   }
 
   /** An older member would reject the entries without an alarm, and so lack the catalog. */
   async #expectVersion({ group }: FileParts, { timeoutMs, signal }: PutLimits): Promise<void> {
     if (group.addressBook.version.current >= orderVersion) return;
-    const attempts = this.#host.createRetryContext({ timeoutMs, signal });
-    await attempts.run(async () => this.#host.expectClusterVersion(orderVersion));
+    const attempts = this.#life.createRetryContext({ timeoutMs, signal });
+    await attempts.run(async () => this.#proposer.expectClusterVersion(orderVersion));
   }
 
   /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
   async #waitForTurn({ timeoutMs, signal }: PutLimits): Promise<void> {
-    const { clock } = this.#host.context;
+    const { clock } = this.#life.context;
     const queuedAt = clock.now();
     await this.#replicating.acquire(signal);
     const idleMs = clock.now() - Math.max(queuedAt, this.#progressAt);
@@ -130,7 +170,7 @@ export class FilePutter {
   }
 
   #recordProgress(): void {
-    this.#progressAt = this.#host.context.clock.now();
+    this.#progressAt = this.#life.context.clock.now();
     this.#outage = undefined;
   }
 
@@ -168,7 +208,7 @@ export class FilePutter {
       }
       yield* chunks;
     }
-    const member = this.#host.context.config.id;
+    const member = this.#life.context.config.id;
     const onBytes = (bytes: number) => onProgress({ member, bytes, size: null, isDurable: false });
     await files.load();
     await this.#receiving.acquire(signal);
@@ -178,7 +218,7 @@ export class FilePutter {
 
   /** Resolves with false once `next` has a chunk, and with true if no source has one in time. */
   async #isStalled(next: Promise<unknown>): Promise<boolean> {
-    const { scheduler } = this.#host.context;
+    const { scheduler } = this.#life.context;
     for (let seen = -1; seen !== this.#chunkCount;) {
       seen = this.#chunkCount;
       if (!(await settlesWithin(next, stalledMs, scheduler))) continue;
@@ -197,17 +237,17 @@ export class FilePutter {
   ): Promise<void> {
     const { group, files } = parts;
     const { tag, name, size, checksum, node } = stage;
-    const host = this.#host;
+
     const publishing = new RetryState(true);
     let id: string | undefined;
     files.claims.add(tag);
-    host.pending.begin();
+    this.#life.pending.begin();
     try {
-      id = await commitEntry(host, stage, limits);
+      id = await this.commit(stage, limits);
       if (id === "full") throw createFullError();
       // Raft changes its configuration after a whole batch of entries, and so after the catalog.
       if (group.raft.status().appliedIndex < getStageIndex(id))
-        await host
+        await this.#life
           .createRetryContext({ timeoutMs: limits.timeoutMs, signal: limits.signal })
           .run((left) => group.raft.readIndex(left), new RetryState(true));
       // `publish` decides, but a conflict that is known now saves the copies.
@@ -222,7 +262,7 @@ export class FilePutter {
       const request = { ...file, node, ...(bytes && { bytes }) };
       await collectMajority(parts, request, { ...limits, onProgress });
       const publish = { type: "publish", ...file, replace } as const;
-      const result = await commitEntry(host, publish, limits, publishing);
+      const result = await this.commit(publish, limits, publishing);
       if (result === "exists") throw createExistsError(name);
       if (result !== id) throw createDroppedError();
       id = undefined;
@@ -231,11 +271,11 @@ export class FilePutter {
         this.#outage = error;
       // If this entry is lost, the leader drops the file itself; see `dropAbandoned`.
       if (id !== undefined && id !== "full")
-        commitEntry(host, { type: "drop", id }, { timeoutMs: limits.timeoutMs }).catch(ignore);
+        this.commit({ type: "drop", id }, { timeoutMs: limits.timeoutMs }).catch(ignore);
       throw withOutcome(error, publishing.outcome);
     } finally {
       files.claims.delete(tag);
-      host.pending.end();
+      this.#life.pending.end();
       this.#replicating.release();
     }
   }
@@ -259,7 +299,7 @@ async function* readSource(
       const message = `The file has more than ${maxFileBytes} bytes, which is the limit. Split it.`;
       throw new CoreError("OCTOPII_TOO_LARGE", message);
     }
-    for (let at = 0; at < chunk.length; at += blockBytes) yield chunk.subarray(at, at + blockBytes);
+    yield* splitBytes(chunk, blockBytes);
   }
 }
 

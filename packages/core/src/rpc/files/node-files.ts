@@ -1,4 +1,5 @@
 import { linkSignals, quoteStart, settlesWithin } from "@octopii/common";
+import type { Lifecycle } from "../../context/lifecycle.js";
 import type { FileBackend, PutSource } from "../../protocol/create-files.js";
 import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
 import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
@@ -7,25 +8,21 @@ import type { FileCatalog } from "../../replication/file-catalog.js";
 import { readIndexForClient } from "../../replication/read-index.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions } from "../../types/files.js";
-import { commitEntry, type FileHost } from "./commit-entry.js";
-import { FilePutter } from "./file-putter.js";
+import type { FileParts } from "./collect-majority.js";
+import type { FilePutter } from "./file-putter.js";
 
 const defaultListLimit = 1_000;
 
 /** Runs the calls on files that are made on this node, or sent to it by a client. */
 export class NodeFiles implements FileBackend {
-  readonly #host: FileHost;
+  readonly #life: Lifecycle<FileParts>;
   readonly #putter: FilePutter;
   readonly #isRemote: boolean;
 
-  constructor(host: FileHost, putter: FilePutter = new FilePutter(host), isRemote = false) {
-    this.#host = host;
+  constructor(life: Lifecycle<FileParts>, putter: FilePutter, isRemote: boolean) {
+    this.#life = life;
     this.#putter = putter;
     this.#isRemote = isRemote;
-  }
-
-  forClients(): NodeFiles {
-    return new NodeFiles(this.#host, this.#putter, true);
   }
 
   put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
@@ -36,7 +33,10 @@ export class NodeFiles implements FileBackend {
     const { type, name, after = "", limit = defaultListLimit } = call;
     const attempts = this.#createAttempts(call, signal);
     for (;;) {
-      const catalog = await read(attempts, (limits) => this.#catchUp(call, limits));
+      const catalog = await attempts.run(
+        (limits) => this.#catchUp(call, limits),
+        new RetryState(true),
+      );
       if (type === "list") return catalog.list(name, after, limit).map(toFileInfo);
       const file = catalog.find(name);
       if (type === "stat") return file && toFileInfo(file);
@@ -57,7 +57,7 @@ export class NodeFiles implements FileBackend {
       if (change.type === "removed" && change.file.id === id) isOwn = change.tag === tag;
     });
     const entry = { type: "delete", id, tag } as const;
-    const result = await commitEntry(this.#host, entry, limits, state).finally(unsubscribe);
+    const result = await this.#putter.commit(entry, limits, state).finally(unsubscribe);
     if (result === id || !state.mayHaveRun) return result === id;
     if (isOwn !== undefined) return isOwn;
     const message =
@@ -79,7 +79,7 @@ export class NodeFiles implements FileBackend {
         throw current?.id === file.id ? error : createChangedError(error);
       });
     };
-    const { file, chunks, first } = await read(attempts, attempt);
+    const { file, chunks, first } = await attempts.run(attempt, new RetryState(true));
     try {
       yield file;
       if (!first.done) yield first.value;
@@ -101,7 +101,7 @@ export class NodeFiles implements FileBackend {
     range: { start: number; end: number; signal: AbortSignal },
     { timeoutMs }: AttemptLimits,
   ) {
-    const { files, scheduler } = this.#host.expectRunning();
+    const { files, scheduler } = this.#life.expectRunning();
     const reads = new Map<AsyncGenerator<Uint8Array, void, void>, AbortController>();
     const begin = async (isReversed: boolean) => {
       const stop = new AbortController();
@@ -136,24 +136,17 @@ export class NodeFiles implements FileBackend {
   /** A client retries on another member, so its calls make one attempt here. */
   #createAttempts({ timeoutMs }: FileRequest, signal: AbortSignal | undefined): RetryContext {
     const limits = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
-    return this.#host.createRetryContext({ ...limits, retry: !this.#isRemote });
+    return this.#life.createRetryContext({ ...limits, retry: !this.#isRemote });
   }
 
   async #catchUp({ consistency }: FileRequest, limits: AttemptLimits): Promise<FileCatalog> {
-    const { group } = this.#host.expectRunning();
+    const { group } = this.#life.expectRunning();
     group.expectConsistentLog();
     if (consistency === "stale") return group.stateMachine.files;
     if (this.#isRemote) await readIndexForClient(group.raft, limits);
     else await group.raft.readIndex({ lease: consistency === "lease", ...limits });
     return group.stateMachine.files;
   }
-}
-
-function read<Result>(
-  attempts: RetryContext,
-  attempt: (limits: AttemptLimits) => Promise<Result>,
-): Promise<Result> {
-  return attempts.run(attempt, new RetryState(true));
 }
 
 function createNotFoundError(name: string, wasOpen: boolean): CoreError {

@@ -1,7 +1,5 @@
 import { objectOrEmpty } from "@octopii/common";
-import type { RpcContext, RpcRouter } from "@octopii/rpc";
-import type { Settings } from "../../options/settings.js";
-import type { Permissions } from "../../permissions/permissions.js";
+import type { RpcContext } from "@octopii/rpc";
 import { createFiles, type FileBackend } from "../../protocol/create-files.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
@@ -18,23 +16,18 @@ import {
   putFileMethod,
   splitBytes,
 } from "../../protocol/file-methods.js";
-import type { FileKeeper } from "../../storage/files/file-keeper.js";
 import { CoreError } from "../../types/errors.js";
 import type { FileInfo, Files, PutOptions, PutProgress } from "../../types/files.js";
 import type { NodeOperation } from "../../types/operation.js";
 import { wrapHandler } from "../node-service.js";
-
-type Context = Settings<"allowFileClients"> & { readonly permissions: Permissions };
+import type { FileParts } from "./collect-majority.js";
 
 const operations = { stat: "readFile", list: "listFiles", delete: "deleteFile" } as const;
 
 /** Registers the handlers of the calls on files that clients and other members make. */
-export function serveFiles(
-  router: RpcRouter,
-  { config, dependencies, permissions }: Context,
-  keeper: FileKeeper,
-  backend: FileBackend,
-): void {
+export function serveFiles(node: FileParts, backend: FileBackend): void {
+  const { config, dependencies, permissions, files: keeper } = node;
+  const { router } = node.rpc;
   const files = createFiles(backend);
   function permit({ peer }: RpcContext, operation: NodeOperation, name: unknown): void {
     if (typeof name !== "string") throw createMalformedError();
