@@ -1,4 +1,4 @@
-import { getErrorCode, getErrorMessage, onAbort, sleep } from "@octopii/common";
+import { getErrorCode, getErrorMessage, linkSignals, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
@@ -151,7 +151,7 @@ export class CopyReader {
   async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {
     const { scheduler, memberCalls } = this.#node;
     const stop = new AbortController();
-    const stopListening = onAbort(signal, (reason) => stop.abort(reason));
+    const unlink = linkSignals(stop, signal);
     // A member whose disk hangs keeps its connection. The caller's own pauses do not count.
     const watch = () =>
       scheduler.setTimer(this.#limits.noProgressTimeoutMs, () =>
@@ -169,7 +169,7 @@ export class CopyReader {
       }
     } finally {
       timer.cancel();
-      stopListening();
+      unlink();
     }
   }
 }

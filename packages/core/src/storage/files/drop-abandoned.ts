@@ -36,10 +36,7 @@ export function dropAbandoned({ group, memberCalls }: NodeParts): Feature {
       const staged = all.length > 0 && group.raft.status().role === "leader" ? all : [];
       ages = new Map(staged.map(({ id }) => [id, (ages.get(id) ?? 0) + 1]));
       const old = staged.filter(({ id }) => (ages.get(id) as number) >= youngRounds);
-      for (const node of new Set(old.map((file) => file.node))) {
-        const files = old.filter((file) => file.node === node);
-        void check(node, files);
-      }
+      for (const [node, files] of Map.groupBy(old, (file) => file.node)) void check(node, files);
     },
   };
 }
