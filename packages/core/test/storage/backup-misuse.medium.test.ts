@@ -1,12 +1,13 @@
 import { Writable } from "node:stream";
 import { concatBytes } from "@octopii/common";
 import { emptyConfiguration } from "@octopii/raft";
+import { encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
-import { encodeBackup } from "../../src/storage/backup/backup-format.js";
+import { encodeManifest } from "../../src/storage/backup/backup-format.js";
 import { adminIdentity, createTestNode } from "../support/nodes.js";
 
 async function start(cluster = withWrites(createCluster(keyValueStore))) {
@@ -121,9 +122,9 @@ it.each([
   async function* readData() {
     yield new Uint8Array(8);
   }
-  const source = encodeBackup(manifest as never, metadata, { fileBytes: 0, chunks: readData() });
+  const source = encodeSnapshotFile(metadata, encodeManifest(manifest as never), readData());
   const chunks: Uint8Array[] = [];
-  for await (const chunk of source.chunks) chunks.push(chunk);
+  for await (const chunk of source) chunks.push(chunk);
   const world = createSimulation({ seed: 1 });
   world.process("h").crash();
   world.process("h").disk.restore(new Map([["/a.backup", concatBytes(chunks)]]));

@@ -11,6 +11,7 @@ import { decodeConfigurationChange } from "@octopii/raft/internal";
 import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
 import type { FileEntry, FileRecord } from "../../protocol/file-entry.js";
+import { splitBytes } from "../../protocol/file-methods.js";
 import { adaptForRaft } from "../../replication/raft-adapter.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
@@ -201,8 +202,7 @@ export class BackupReplica {
 async function* splitChunks(source: SnapshotSource): AsyncGenerator<Uint8Array, void, void> {
   try {
     for await (const chunk of isIterable(source) ? source : source.chunks)
-      for (let at = 0; at < chunk.length; at += maxChunkBytes)
-        yield chunk.subarray(at, at + maxChunkBytes);
+      yield* splitBytes(chunk, maxChunkBytes);
   } finally {
     if (!isIterable(source)) await source.release?.();
   }

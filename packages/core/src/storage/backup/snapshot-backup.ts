@@ -1,21 +1,21 @@
 import { emptyConfiguration } from "@octopii/raft";
-import { encodeSnapshotFile, memberGroup } from "@octopii/raft-server/internal";
+import { chunkOverheadBytes, encodeSnapshotFile, memberGroup } from "@octopii/raft-server/internal";
 import type { StateChecker } from "../../cluster/consistency/state-checker.js";
 import type { NodeParts } from "../../context/node-parts.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { FileCatalog } from "../../replication/file-catalog.js";
 import { readCatalog } from "../../replication/snapshot-layout.js";
-import type { BackupMoment } from "../../types/backup.js";
+import type { BackupInfo, BackupMoment } from "../../types/backup.js";
 import { getExecutorHooks } from "../../types/executor-hooks.js";
 import { expectSpaceForSnapshot } from "../space/expect-space.js";
-import {
-  type EncodedBackup,
-  encodeBackup,
-  encodeManifest,
-  type Manifest,
-} from "./backup-format.js";
+import { encodeManifest, type Manifest } from "./backup-format.js";
 
-export type SnapshotBackup = EncodedBackup & { readonly files: FileCatalog };
+/** A backup that is being produced. The consumer must read `chunks` to the end or close it. */
+export interface SnapshotBackup {
+  readonly info: BackupInfo;
+  readonly chunks: AsyncIterableIterator<Uint8Array>;
+  readonly files: FileCatalog;
+}
 
 /**
  * The group of the snapshot storage that holds the temporary snapshots of backups. The node's own
@@ -61,8 +61,9 @@ export async function openSnapshotBackup(
   if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
   const manifest = createManifest(node, time);
   const files = await readCatalog(snapshots.read(group, index));
-  const snapshot = { fileBytes, chunks: snapshots.read(group, index) };
-  return { ...encodeBackup(manifest, metadata, snapshot, appendsFiles && files.count > 0), files };
+  const first = encodeManifest(manifest, appendsFiles && files.count > 0);
+  const info = { ...manifest, index, bytes: fileBytes + first.length + chunkOverheadBytes };
+  return { info, chunks: encodeSnapshotFile(metadata, first, snapshots.read(group, index)), files };
 }
 
 /** Encodes the oldest state that the node's log continues as a backup. */
