@@ -1,4 +1,4 @@
-import { PendingWork } from "@octopii/common";
+import { PendingWork, settlesWithin } from "@octopii/common";
 import type { Lifecycle } from "../context/lifecycle.js";
 import { createNodeContext, type NodeContext } from "../context/node-context.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
@@ -13,10 +13,8 @@ import type { NodeConfig } from "../types/node-options.js";
 import type { NodeStatus } from "../types/status.js";
 import { drainNode } from "./drain-node.js";
 import { LeaderTasks } from "./leader-tasks.js";
-import { limitCloseTime } from "./limit-close-time.js";
 import { getStatus } from "./node-status.js";
-import type { RunningNode } from "./open-node.js";
-import { openNode } from "./open-node.js";
+import { openNode, type RunningNode } from "./open-node.js";
 
 /**
  * Starts and closes a node, decides whether it accepts a call, and gives each call its deadline and
@@ -72,7 +70,7 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
   }
 
   close(): Promise<void> {
-    this.#closing ??= limitCloseTime(this.context, this.#shutDown());
+    this.#closing ??= this.#shutDownInTime();
     return this.#closing;
   }
 
@@ -83,6 +81,17 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
     this.running = await openNode(context, services, signal);
     serve(this.running);
     this.leaderTasks.start(this.running.group);
+  }
+
+  /** Settles like the shutdown, or rejects with `TIMEOUT` after `closeTimeoutMs`. */
+  async #shutDownInTime(): Promise<void> {
+    const { config, dependencies } = this.context;
+    if (await settlesWithin(this.#shutDown(), config.closeTimeoutMs, dependencies.scheduler))
+      return;
+    // Stops the timers. The files are closed later, if the disk recovers.
+    void dependencies.tasks.close();
+    const message = `Node ${config.id} did not close within ${config.closeTimeoutMs} ms: the disk or the state machine does not respond. ${config.directory} may still be locked. Check the disk and end the process; acknowledged writes are safe.`;
+    throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
   }
 
   async #shutDown(): Promise<void> {

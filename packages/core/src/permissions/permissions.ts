@@ -1,13 +1,13 @@
 import { checkDecision, isObject, oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
+import { quicRefusals } from "../network/transport/quic-refusals.js";
 import type { Settings } from "../options/settings.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { RevokedCertificates } from "../replication/revoked-certificates.js";
 import { CoreError, startingNodeError } from "../types/errors.js";
 import type { NodeOperation } from "../types/operation.js";
-import { attachedPeers } from "./attached-peers.js";
 
 /**
  * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
@@ -16,6 +16,13 @@ import { attachedPeers } from "./attached-peers.js";
  */
 type Role =
   ClientRole | "member" | "learner" | "non-member" | "removed" | "revoked" | "foreign" | "none";
+
+/**
+ * The peers of a node's connection to itself, and of the connections that
+ * `EmbeddedNode.listenLocally` has accepted. Their calls count as calls by the node's own process.
+ * No certificate or message can name an object in this set.
+ */
+export const attachedPeers: WeakSet<PeerIdentity> = new WeakSet();
 
 const aClientRole = oneOf("admin", "read-write", "read-only");
 
@@ -207,6 +214,24 @@ export class Permissions {
     if (allowsClients || admins.includes(role) || attachedPeers.has(peer)) return;
     const remedy = "Pass allowFileClients: true to createNode(), or use an admin certificate.";
     throw createDeniedError(peer, role, operation, remedy);
+  }
+
+  /**
+   * Returns null if `peer` is a member with an unrevoked certificate, and otherwise why it may not
+   * use QUIC. A node that has no membership yet uses the option `members`.
+   *
+   * The QUIC engine has open security advisories that any peer with a certificate could exploit.
+   * With the transport `auto`, only members therefore reach it, and other peers use TCP.
+   */
+  findQuicRefusal(peer: PeerIdentity): string | null {
+    const { group } = this;
+    if (group === null) return quicRefusals.starting;
+    if (peer.nodeId === null || group.stateMachine.revoked.rejects(peer))
+      return quicRefusals.nonMember;
+    if (group.raft.isMember(peer.nodeId)) return null;
+    const isInitial = this.#settings.config.members.some(({ id }) => id === peer.nodeId);
+    const isEmpty = group.raft.status().configuration.voters.length === 0;
+    return isInitial && isEmpty ? null : quicRefusals.nonMember;
   }
 
   /** Wraps a shipping lane handler so that it sees only what permitted peers send. */

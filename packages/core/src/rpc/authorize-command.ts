@@ -1,7 +1,7 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { NodeContext } from "../context/node-context.js";
-import { attachedPeers } from "../permissions/attached-peers.js";
 import { audit } from "../permissions/audit.js";
+import { attachedPeers } from "../permissions/permissions.js";
 import type { CommandCall } from "../types/command-call.js";
 import { CoreError } from "../types/errors.js";
 import { getForwardedCaller, isForwarded } from "./forwarder.js";

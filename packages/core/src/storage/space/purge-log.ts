@@ -1,12 +1,14 @@
+import { ifMissing } from "@octopii/common";
 import { entryTopic, memberGroup } from "@octopii/raft-server/internal";
 import type { NodeParts } from "../../context/node-parts.js";
 import { encodePurge } from "../../protocol/envelope.js";
 import type { AttemptLimits, RetryContext } from "../../protocol/retry.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import type { FileKeeper } from "../files/file-keeper.js";
-import { expectSpaceForSnapshot } from "./expect-space.js";
+import { expectSpaceForSnapshot, hasSpaceForTwoSnapshots } from "./expect-space.js";
 
 const pollMs = 50;
+const maxCheckIntervalMs = 60 * 60 * 1000;
 
 interface PurgeParts extends NodeParts {
   /** If present, a purge also waits for the removal of deleted files. */
@@ -42,7 +44,7 @@ export async function purgeLogOnRequest(
  * @returns The last index that was removed.
  * @throws {CoreError} `TIMEOUT`, `UNAVAILABLE`, or `BACKUP_FAILED` if a snapshot does not fit.
  */
-export async function purgeLog(
+async function purgeLog(
   node: PurgeParts,
   limits: AttemptLimits,
   keepsPrevious = false,
@@ -113,4 +115,50 @@ export async function purgeLog(
   if (walrus.status().firstSegment > lastSegment) return index;
   const message = `Node ${config.id} could not rewrite its log files. Its log messages name the cause. Fix that, and retry.`;
   throw new CoreError("OCTOPII_UNAVAILABLE", message);
+}
+
+/**
+ * Keeps entries from staying in the log for longer than `logRetentionMs`, until the node closes.
+ * Twice in that time, it takes a snapshot and purges the log up to the snapshot before it, so that
+ * the last half of the period can still be replayed.
+ *
+ * A timer alone would never fire on a node that restarts often. The period therefore begins at the
+ * modification time of the empty file `unpurged-since`. An idle node writes nothing.
+ */
+export function expireLog(node: NodeParts): void {
+  const { directory, logRetentionMs } = node.config;
+  const { clock, scheduler, fileSystem, logger, stateMachine } = node.dependencies;
+  if (stateMachine.snapshot === undefined) return;
+  const { raft } = node.group;
+  const path = `${directory}/unpurged-since`;
+  const intervalMs = Math.min(maxCheckIntervalMs, logRetentionMs / 16);
+  let purgedIndex = 0;
+  const mark = async (): Promise<void> => {
+    const file = await fileSystem.open(path, { mode: "create" });
+    try {
+      // The file system's own clock may differ from the one that `check` reads.
+      await file.setAttributes({ modifiedAtMs: clock.wallTime() });
+    } finally {
+      await file.close();
+    }
+  };
+  const check = async (): Promise<void> => {
+    if (raft.status().appliedIndex <= purgedIndex) return;
+    const marker = await fileSystem.stat(path).catch(ifMissing(null));
+    if (marker === null) return mark();
+    // A time far ahead comes from a wrong clock, and must not postpone the purge indefinitely.
+    if (Math.abs(clock.wallTime() - marker.modifiedAtMs) < logRetentionMs / 2) return;
+    const keepsPrevious = await hasSpaceForTwoSnapshots(node);
+    purgedIndex = await purgeLog(node, { timeoutMs: maxCheckIntervalMs }, keepsPrevious);
+    await fileSystem.remove(path);
+    if (raft.status().appliedIndex > purgedIndex) await mark();
+  };
+  const schedule = (): void => {
+    if (raft.stoppedBy !== null) return;
+    scheduler.setTimer(intervalMs, () => void check().catch(warn).then(schedule));
+  };
+  const warn = (error: unknown): void => {
+    if (raft.stoppedBy === null) logger.warn({ error }, "Failed to purge the log; retrying later");
+  };
+  schedule();
 }
