@@ -1,5 +1,4 @@
 import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
-import { CommitTimer } from "../monitoring/commit-timer.js";
 import { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
 import { Recorders } from "../monitoring/recorders.js";
 import { shareLoadedLane } from "../network/load-lane.js";
@@ -18,7 +17,6 @@ export interface NodeContext extends BaseDependencies {
   readonly retryTimers: RetryTimers;
   readonly lane: ShippingLane;
   readonly recorders: Recorders;
-  readonly commitTimer: CommitTimer;
 }
 
 export function createNodeContext(
@@ -35,7 +33,6 @@ export function createNodeContext(
   const permissions = new Permissions({ config, dependencies });
   lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
   lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
-  const recorders = new Recorders(clock);
   return {
     config,
     dependencies,
@@ -45,8 +42,7 @@ export function createNodeContext(
     lane,
     permissions,
     retryTimers: new RetryTimers(scheduler),
-    recorders,
-    commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
+    recorders: new Recorders(clock),
     events: new NodeEventEmitter(scheduler, logger),
   };
 }

@@ -6,6 +6,7 @@ import {
   type SnapshotWriter,
 } from "@octopii/raft";
 import type { NodeEvent } from "../types/events.js";
+import type { CommitLatency } from "../types/status.js";
 
 /** The instruments that one call of `Node.instrument` created. */
 export interface Recorder {
@@ -16,13 +17,27 @@ export interface Recorder {
   readonly snapshotBytes: Counter;
 }
 
-/** Passes a node's events and timings to its recorders. Without any, it measures nothing. */
+/** While this many batches are uncommitted, further ones are not timed. */
+const maxBatches = 1024;
+
+/**
+ * Passes a node's events and timings to its recorders. Without any, it measures only the commits,
+ * for the node's status.
+ */
 export class Recorders {
   readonly #clock: Clock;
   #all: readonly Recorder[] = [];
+  readonly #batches: { readonly lastIndex: number; readonly appendedAt: number }[] = [];
+  #isLeader = false;
+  #commitCount = 0;
+  #commitMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  get commitLatency(): CommitLatency {
+    return { count: this.#commitCount, totalMs: this.#commitMs };
   }
 
   add(metrics: Metrics): Recorder {
@@ -44,10 +59,27 @@ export class Recorders {
   observe(event: NodeEvent): void {
     if (event.type === "halted" || event.type === "alarm") return;
     for (const { raft } of this.#all) raft.observe(event);
+    this.#timeCommits(event);
   }
 
-  recordCommit(latencyMs: number): void {
-    for (const { commitLatency } of this.#all) commitLatency.record(latencyMs / 1000);
+  /** Times each batch of entries on the leader, from its append to its commit. */
+  #timeCommits(event: NodeEvent): void {
+    const batches = this.#batches;
+    if (event.type === "role") {
+      this.#isLeader = event.role === "leader";
+      batches.length = 0;
+    } else if (event.type === "append" && this.#isLeader && batches.length < maxBatches) {
+      const lastIndex = event.entries.at(-1)?.index;
+      if (lastIndex !== undefined) batches.push({ lastIndex, appendedAt: this.#clock.now() });
+    } else if (event.type === "commit") {
+      for (let batch = batches[0]; batch && batch.lastIndex <= event.index; batch = batches[0]) {
+        const latencyMs = this.#clock.now() - batch.appendedAt;
+        batches.shift();
+        this.#commitCount++;
+        this.#commitMs += latencyMs;
+        for (const { commitLatency } of this.#all) commitLatency.record(latencyMs / 1000);
+      }
+    }
   }
 
   recordFsync(durationMs: number): void {
