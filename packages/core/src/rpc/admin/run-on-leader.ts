@@ -1,14 +1,18 @@
-import type { NodeId } from "@octopii/interfaces";
+import { describeCause, isObject } from "@octopii/common";
+import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
 import type { VoterGuard } from "../../cluster/membership/voter-guard.js";
+import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { NodeParts } from "../../context/node-parts.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
-import { encodeSkip } from "../../protocol/envelope.js";
+import { backupOffEntry, encodeNonce, encodeSkip } from "../../protocol/envelope.js";
 import { statusMethod } from "../../protocol/methods.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { unwrapResult } from "../../replication/apply-result.js";
-import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
+import type { RunningBackup } from "../../types/backup-extension.js";
 import { CoreError } from "../../types/errors.js";
+import type { Forwarder } from "../forwarder.js";
+import { revokeOnLeader } from "./revoke-certificate.js";
 
 /**
  * How long to wait for another member's status, so that a member that is down does not block a
@@ -16,26 +20,45 @@ import { CoreError } from "../../types/errors.js";
  */
 const statusTimeoutMs = 1_000;
 
+export interface AdminParts extends NodeParts {
+  readonly timekeeper: Timekeeper;
+  readonly forwarder: Forwarder;
+  readonly voterGuard: VoterGuard;
+  readonly continuousBackup: RunningBackup | undefined;
+}
+
 /**
  * Runs an admin operation on the leader. On any other node it fails, usually with Raft's
  * `NOT_LEADER`.
  */
 export async function runOnLeader(
-  leader: NodeParts & { readonly voterGuard: VoterGuard },
-  request: Exclude<
-    AdminRequest,
-    { type: "revoke" | "resetTime" | "claimBackup" | "turnOffBackup" }
-  >,
+  leader: AdminParts,
+  request: AdminRequest,
+  caller: PeerIdentity | undefined,
   limits: AttemptLimits,
-): Promise<void> {
+): Promise<unknown> {
+  if (request.type === "claimBackup") return claimBackup(leader, limits);
+  if (request.type === "resetTime") return resetTime(leader, limits);
+  if (request.type === "turnOffBackup") return turnOffBackup(leader, limits);
+  if (request.type === "revoke")
+    return revokeOnLeader(leader, request.serialNumber, caller, limits);
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
   const { membership, voterGuard } = leader;
   const { raft } = leader.group;
   const { id } = request;
   switch (request.type) {
-    case "addLearner":
+    case "addLearner": {
+      // A member may call `addLearner` for itself to update its address. If that request is queued
+      // behind the member's removal, it would add the node again, although a removed node may not
+      // rejoin. `membersOnly` makes Raft reject it in that case.
+      const membersOnly = id === caller?.nodeId && raft.isMember(id);
+      return membership.addLearner(id, request.address, {
+        ...limits,
+        ...(membersOnly && { membersOnly }),
+      });
+    }
     case "updateAddress":
-      return membership[request.type](id, request.address, limits);
+      return membership.updateAddress(id, request.address, limits);
     case "addVoter":
       return voterGuard.run({ added: id }, limits, (onCaughtUp) =>
         membership.addVoter(id, request.address, { ...limits, onCaughtUp }),
@@ -48,7 +71,7 @@ export async function runOnLeader(
       if (
         await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits)
       )
-        return;
+        return undefined;
       return voterGuard.run({ added: id }, limits, (onCaughtUp) =>
         raft.addVoter(id, { ...limits, membersOnly: true, onCaughtUp }),
       );
@@ -70,15 +93,8 @@ async function transfer(
   target: NodeId,
   limits: AttemptLimits,
 ): Promise<void> {
-  if (
-    await isAlreadyDone(
-      raft,
-      ({ id, transferTarget }) => id === target && transferTarget === 0,
-      limits,
-    )
-  )
-    return;
-  await raft.transferLeadership(target, limits);
+  const isDone = ({ id, transferTarget }: RaftStatus) => id === target && transferTarget === 0;
+  if (!(await isAlreadyDone(raft, isDone, limits))) await raft.transferLeadership(target, limits);
 }
 
 /**
@@ -114,10 +130,11 @@ async function skipOnLeader(leader: NodeParts, index: Index, limits: AttemptLimi
       "the later entries of a typed state machine are changes that assume this one. Replace the nodes that have halted, or restore a backup if all have",
     );
   if (stateMachine.skipped.has(index)) return;
-  if (stateMachine.halt?.index !== index)
-    throw rejectedError(
-      `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,
-    );
+  const { halt } = stateMachine;
+  if (halt?.index !== index) {
+    const other = halt === null ? "" : `, but at entry ${halt.index}`;
+    throw rejectedError(`the leader, node ${id}, has not halted at entry ${index}${other}`);
+  }
   const others = listMembers(configuration).filter((member) => member !== id);
   const applied = await Promise.all(
     others.map((member) => fetchAppliedIndex(leader, member, limits)),
@@ -129,10 +146,6 @@ async function skipOnLeader(leader: NodeParts, index: Index, limits: AttemptLimi
     );
   }
   unwrapResult(await raft.propose(encodeSkip(index), limits));
-}
-
-function describeHalt({ halt }: ReplicatedStateMachine): string {
-  return halt === null ? "" : `, but at entry ${halt.index}`;
 }
 
 const rejectedError = (why: string): CoreError =>
@@ -154,4 +167,46 @@ async function fetchAppliedIndex(
     signal?.throwIfAborted();
     return 0;
   }
+}
+
+async function claimBackup(
+  { group, continuousBackup }: AdminParts,
+  limits: AttemptLimits,
+): Promise<unknown> {
+  await group.raft.readIndex(limits);
+  // Takes over the backup's destination: starts a new history there, unless this cluster already
+  // owns the current one.
+  if (continuousBackup !== undefined) return continuousBackup.claim(limits);
+  const message = "The leader has no continuous backup. Give every node the option backup.";
+  throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+}
+
+async function turnOffBackup({ config, group }: AdminParts, limits: AttemptLimits): Promise<void> {
+  await group.raft.readIndex(limits);
+  if (config.backup !== null) {
+    const message = `The leader, node ${config.id}, still has the option backup. Restart every node without it, and retry.`;
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  // A leader records its use of a backup by replicating a random nonce (see `BackupNonces`). The
+  // same kind of entry with the reserved nonce 0 records that the backup is off.
+  await group.raft.propose(encodeNonce(backupOffEntry), limits);
+}
+
+async function resetTime(
+  { dependencies: { replicatedTime }, group, timekeeper }: AdminParts,
+  limits: AttemptLimits,
+): Promise<void> {
+  if (replicatedTime === null) {
+    const message = "This cluster does not run a store, so it has no time to reset.";
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  await group.raft.readIndex(limits);
+  // Wrong clocks can leave the store's replicated time ahead of the cluster time, which follows a
+  // majority of the voters' clocks. The reset removes that lead, so it needs their recent reports.
+  await timekeeper.waitUntilCurrent();
+  await replicatedTime.reset().catch((cause: unknown) => {
+    const outcome = isObject(cause) && cause.outcome === "failed" ? "failed" : "unknown";
+    const message = `The leader could not reset the time: ${describeCause(cause)}. Retry.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause });
+  });
 }
