@@ -51,8 +51,8 @@ export class DiskMonitor {
 
   constructor(node: NodeParts) {
     this.#node = node;
-    const { rpc, group, walrus } = node;
-    this.#reclaimer = new SpaceReclaimer(group.raft, walrus);
+    const { rpc, walrus } = node;
+    this.#reclaimer = new SpaceReclaimer(node);
     const folders = [walrus === null ? "custom-log" : "log", "snapshots"];
     if (node.dependencies.stateMachine.persistence !== undefined) folders.push("state");
     this.#gauge = new DiskGauge(node, folders);

@@ -1,5 +1,4 @@
-import type { RaftNode } from "@octopii/raft";
-import type { RaftMember } from "@octopii/raft-server/internal";
+import type { NodeParts } from "../../context/node-parts.js";
 import type { DiskUsage } from "../../types/status.js";
 import { reservedBytes } from "./expect-space.js";
 
@@ -11,15 +10,13 @@ const snapshotTimeoutMs = 60_000;
  * snapshot replaces them, which the usual thresholds would not trigger while writes are rejected.
  */
 export class SpaceReclaimer {
-  readonly #raft: RaftNode<unknown>;
-  readonly #walrus: RaftMember["walrus"];
+  readonly #node: NodeParts;
   /** The size of the data at the last snapshot, and the smallest directory since. */
   #baseline: { dataBytes: number; directoryBytes: number } | null = null;
   #isBusy = false;
 
-  constructor(raft: RaftNode<unknown>, walrus: RaftMember["walrus"]) {
-    this.#raft = raft;
-    this.#walrus = walrus;
+  constructor(node: NodeParts) {
+    this.#node = node;
   }
 
   /** Call it when there is space again, so that the next attempt starts with a snapshot. */
@@ -34,15 +31,16 @@ export class SpaceReclaimer {
   async run(usage: DiskUsage, minFreeBytes: number): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
+    const { walrus, group } = this.#node;
     // Both steps write a copy before they remove anything, and a full disk would stop the node.
     // Each therefore runs only if its copy fits.
     const spareBytes = (usage.freeBytes ?? 0) - reservedBytes;
-    if (this.#walrus !== null && this.#walrus.status().liveBytes < spareBytes)
-      await this.#walrus.reclaim().catch(() => undefined);
+    if (walrus !== null && walrus.status().liveBytes < spareBytes)
+      await walrus.reclaim().catch(() => undefined);
     if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
       this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
       // A full disk would stop the node, so this also drops the entries kept for a backup.
-      await this.#raft
+      await group.raft
         .snapshot({ timeoutMs: snapshotTimeoutMs, compact: "all" })
         .catch(() => undefined);
     }
@@ -55,7 +53,7 @@ export class SpaceReclaimer {
    */
   #isSnapshotDue(usage: DiskUsage, minFreeBytes: number): boolean {
     const dataBytes = usage.dataBytes ?? 0;
-    if (this.#raft.status().appliedIndex === 0) return false;
+    if (this.#node.group.raft.status().appliedIndex === 0) return false;
     const baseline = this.#baseline;
     if (baseline === null || dataBytes < baseline.dataBytes * 0.9) return true;
     baseline.directoryBytes = Math.min(baseline.directoryBytes, usage.directoryBytes);
