@@ -191,20 +191,22 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
 }
 
 /** The dependencies that have no default. They are null if the application passes none. */
-type WithoutDefault =
-  | "transport"
-  | "onEvent"
-  | "onMessage"
-  | "services"
-  | "onOffer"
-  | "onRequest"
-  | "authorize"
-  | "beforeClose"
-  | "replicatedTime"
-  | "getVersions"
-  | "getRollout"
-  | "continuousBackup"
-  | "faults";
+const withoutDefault = [
+  "transport",
+  "onEvent",
+  "onMessage",
+  "services",
+  "onOffer",
+  "onRequest",
+  "authorize",
+  "beforeClose",
+  "replicatedTime",
+  "getVersions",
+  "getRollout",
+  "continuousBackup",
+  "faults",
+] as const;
+type WithoutDefault = (typeof withoutDefault)[number];
 type Provided = Required<EmbeddedNodeDependencies>;
 type Nullable = { readonly [Name in WithoutDefault]: Provided[Name] | null };
 
@@ -317,9 +319,10 @@ export function resolveDependencies(
   // The private runtime has no worker threads, so it needs neither piscina nor closing.
   const runtime = provided.runtime ?? createRuntime({ workers: 0 }, { clock, scheduler, logger });
   const tasks = runtime.group(`node ${id}`, { beforeClose: closeNode });
+  const nullable = withoutDefault.map((name) => [name, provided[name] ?? null]);
   return {
+    ...(Object.fromEntries(nullable) as Nullable),
     stateMachine: provided.stateMachine,
-    transport: provided.transport ?? null,
     fileSystem: provided.fileSystem ?? nodeFileSystem,
     openLog: provided.openLog,
     clock: runtime.clock,
@@ -334,25 +337,13 @@ export function resolveDependencies(
       ((run, timeoutMs) => (isDebugging() ? run() : runContained(run, timeoutMs))),
     maxClusterVersion: provided.maxClusterVersion ?? latestClusterVersion,
     logger,
-    onEvent: provided.onEvent ?? null,
-    onMessage: provided.onMessage ?? null,
-    services: provided.services ?? null,
     serviceOperations: provided.serviceOperations ?? new Map(),
-    onOffer: provided.onOffer ?? null,
-    onRequest: provided.onRequest ?? null,
     allowLaneClients: provided.allowLaneClients === true,
     allowFileClients: provided.allowFileClients === true,
-    authorize: provided.authorize ?? null,
     remoteProposals: provided.remoteProposals ?? true,
-    beforeClose: provided.beforeClose ?? null,
-    replicatedTime: provided.replicatedTime ?? null,
-    getRollout: provided.getRollout ?? null,
     measureLeaderWork: provided.measureLeaderWork ?? (() => 0),
     findAlarms: provided.findAlarms ?? (() => []),
-    getVersions: provided.getVersions ?? null,
     waitsForPredecessor: provided.waitsForPredecessor ?? true,
-    continuousBackup: provided.continuousBackup ?? null,
-    faults: provided.faults ?? null,
     tasks,
   };
 }
