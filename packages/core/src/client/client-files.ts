@@ -1,4 +1,4 @@
-import { linkSignals, quoteStart } from "@octopii/common";
+import { linkSignals } from "@octopii/common";
 import type { CallTarget } from "@octopii/rpc";
 import type { ChannelCallOptions } from "@octopii/rpc/channel";
 import { createFiles } from "../protocol/create-files.js";
@@ -11,7 +11,7 @@ import {
   splitBytes,
 } from "../protocol/file-methods.js";
 import { maxCallTimeoutMs, withOutcome } from "../protocol/retry.js";
-import { CoreError } from "../types/errors.js";
+import { CoreError, createOpenTimeoutError } from "../types/errors.js";
 import type { Files } from "../types/files.js";
 import type { ClientContext } from "./client-context.js";
 
@@ -40,8 +40,7 @@ export function createClientFiles(
       }
     } catch (error) {
       if (signal.aborted || !stop.signal.aborted) throw error;
-      const message = `No member delivered the file ${quoteStart(request.name)} in time. Retry, or raise timeoutMs.`;
-      throw new CoreError("OCTOPII_TIMEOUT", message);
+      throw createOpenTimeoutError(request.name);
     } finally {
       timer.cancel();
       unlink();

@@ -237,7 +237,6 @@ export class FilePutter {
   ): Promise<void> {
     const { group, files } = parts;
     const { tag, name, size, checksum, node } = stage;
-
     const publishing = new RetryState(true);
     let id: string | undefined;
     files.claims.add(tag);

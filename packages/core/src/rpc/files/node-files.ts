@@ -6,7 +6,7 @@ import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-met
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
 import type { FileCatalog } from "../../replication/file-catalog.js";
 import { readIndexForClient } from "../../replication/read-index.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
+import { CoreError, createOpenTimeoutError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions } from "../../types/files.js";
 import type { FileParts } from "./collect-majority.js";
 import type { FilePutter } from "./file-putter.js";
@@ -116,10 +116,7 @@ export class NodeFiles implements FileBackend {
       let beginning = begin(false);
       if (!(await isInTime(beginning))) {
         beginning = Promise.race([beginning, begin(true)]);
-        if (!(await isInTime(beginning))) {
-          const message = `No member delivered the file ${quoteStart(file.name)} in time. Retry, or raise timeoutMs.`;
-          throw new CoreError("OCTOPII_TIMEOUT", message);
-        }
+        if (!(await isInTime(beginning))) throw createOpenTimeoutError(file.name);
       }
       const begun = await beginning;
       reads.delete(begun.chunks);

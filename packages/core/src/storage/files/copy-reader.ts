@@ -36,6 +36,12 @@ const fastBlockMs = 200;
 const retryMs = 200;
 const maxRetries = 50;
 
+const firstPassMs = 60_000;
+const betweenPassesMs = 24 * 3_600_000;
+/** About 4 MB and at most 20 files a second, which neither the disk nor the event loop notices. */
+const bytesPerMs = 4_000;
+const minPauseMs = 50;
+
 type Bytes = AsyncGenerator<Uint8Array, void, void>;
 
 /** Reads verified bytes from this node's copies and from those of the other members. */
@@ -145,6 +151,33 @@ export class CopyReader {
         owedMs = 0;
       }
       isFast = clock.now() - startedAt < fastBlockMs;
+    }
+  }
+
+  /** Reads every copy slowly, so that damage is repaired while other members' copies are good. */
+  async scrub(): Promise<void> {
+    const { clock, scheduler, group } = this.#node;
+    const { closed } = this.#owner;
+    const catalog = group.stateMachine.files;
+    await sleep(scheduler, firstPassMs, closed);
+    while (!closed.aborted) {
+      const { published } = catalog.view();
+      // A node that restarts often would never reach the end, so each pass starts somewhere else.
+      const first = Math.floor(clock.wallTime()) % published.length;
+      for (const file of [...published.slice(first), ...published.slice(0, first)]) {
+        if (closed.aborted) return;
+        try {
+          for await (const { length } of this.readOwn({ ...file, start: 0, end: file.size })) {
+            await sleep(scheduler, Math.max(minPauseMs, Math.ceil(length / bytesPerMs)), closed);
+            // A reader keeps a deleted copy on the disk, and this one may take hours.
+            if (catalog.isGone(file.id)) break;
+          }
+        } catch {
+          // `readOwn` has reported any damage.
+          await sleep(scheduler, minPauseMs, closed);
+        }
+      }
+      await sleep(scheduler, betweenPassesMs, closed);
     }
   }
 

@@ -18,7 +18,6 @@ import { CopyCleaner } from "./copy-cleaner.js";
 import { CopyReader } from "./copy-reader.js";
 import { CopyStore } from "./copy-store.js";
 import { type MissingFile, MissingFiles } from "./missing-files.js";
-import { scrubCopies } from "./scrub-copies.js";
 
 /** How long `hold` waits before it responds with its progress. */
 export const holdPollMs = 200;
@@ -97,7 +96,7 @@ export class FileKeeper implements Feature {
       await this.copies.load();
       this.#isLoaded = true;
       this.#reconcile();
-      void scrubCopies(this.#node, this.reader, this.closed);
+      void this.reader.scrub();
     }).catch((error: unknown) => {
       this.#loading = null;
       throw error;
