@@ -1,13 +1,11 @@
-import type { Method } from "@octopii/rpc";
 import { encodePlain } from "../protocol/envelope.js";
-import type { AttemptLimits } from "../protocol/retry.js";
 import { authorizeCommand } from "../rpc/authorize-command.js";
 import { canReadNow } from "../rpc/query-runner.js";
 import type { Consistency } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import { findCommandError } from "../types/errors.js";
 import { ClusterNode } from "./cluster-node.js";
-import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
+import type { EmbeddedNode } from "./node.js";
 import type { NodeLifecycle } from "./node-lifecycle.js";
 
 /** Adds the members that only a layer such as `@octopii/store` uses. */
@@ -31,12 +29,7 @@ export class EmbeddedClusterNode extends ClusterNode implements EmbeddedNode {
     }
   }
 
-  async runOnLeader<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    runHere: (limits: AttemptLimits) => Promise<Response>,
-    options: LeaderCallOptions = {},
-  ): Promise<Response> {
+  runOnLeader: EmbeddedNode["runOnLeader"] = async (method, request, runHere, options = {}) => {
     const { context, idempotent, reserved, ...limits } = options;
     const onLeaderChange = idempotent ? "abandon" : "drain";
     const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
@@ -51,7 +44,7 @@ export class EmbeddedClusterNode extends ClusterNode implements EmbeddedNode {
         undefined,
         this.#life.pending,
       );
-  }
+  };
 
   canReadNow(consistency: Consistency): boolean {
     return (
