@@ -8,11 +8,11 @@ import {
   defineStream,
   type Method,
   type StreamMethod,
-  voidCodec,
 } from "@octopii/rpc";
 import type { Consistency } from "../types/call-options.js";
 import type { FileInfo, PutProgress } from "../types/files.js";
 import { type FileContent, type FileRecord, isFileContent } from "./file-entry.js";
+import { defineCborMethod, defineNullaryMethod } from "./methods.js";
 
 /** A frame has this much room beyond `maxEntryBytes`. */
 const minMessageBytes = 64 * 1024;
@@ -69,16 +69,13 @@ function createContentCodec<Header extends object>(): Codec<Header | Uint8Array>
   };
 }
 
-export const fileCallMethod: Method<FileCall, unknown> = defineMethod("octopii.file", {
-  request: cborCodec<FileCall>(),
-  response: cborCodec<unknown>(),
-});
+export const fileCallMethod: Method<FileCall, unknown> = defineCborMethod("octopii.file");
 
 /** Streams the file's record, once its first block is at hand, and then its bytes. */
 export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> = defineStream(
   "octopii.file-open",
   {
-    request: cborCodec<OpenRequest>(),
+    request: cborCodec(),
     response: createContentCodec<FileRecord>(),
     cancelOnClose: true,
   },
@@ -88,12 +85,12 @@ export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> 
 export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutProgress | FileInfo> =
   defineStream("octopii.file-put", {
     request: createContentCodec<PutRequest>(),
-    response: cborCodec<PutProgress | FileInfo>(),
+    response: cborCodec(),
   });
 
 /** See `Client.listMissingFilesAt`. */
 export const missingFilesMethod: Method<void, (FileInfo & { readonly isLost: boolean })[]> =
-  defineMethod("octopii.file-missing", { request: voidCodec, response: cborCodec() });
+  defineNullaryMethod("octopii.file-missing");
 
 /** A file, and the member that is most likely to have it. */
 export type WantedFile = FileContent & { readonly node?: NodeId };
@@ -115,7 +112,7 @@ function checkContent<Request extends FileContent>(value: unknown): Request {
  */
 export const holdMethod: Method<HoldRequest, HoldState> = defineMethod("octopii.file-hold", {
   request: cborCodec({ check: checkContent<HoldRequest> }),
-  response: cborCodec<HoldState>(),
+  response: cborCodec(),
   gather: true,
 });
 
@@ -128,13 +125,7 @@ export const copyMethod: StreamMethod<CopyRequest, Uint8Array> = defineStream("o
 });
 
 /** Returns whether a member has applied an index, and holds every file up to it. */
-export const holdsAllMethod: Method<number, boolean> = defineMethod("octopii.file-holds-all", {
-  request: cborCodec<number>(),
-  response: cborCodec<boolean>(),
-});
+export const holdsAllMethod: Method<number, boolean> = defineCborMethod("octopii.file-holds-all");
 
 /** Returns the tags of the puts that a member is running. */
-export const claimsMethod: Method<void, string[]> = defineMethod("octopii.file-claims", {
-  request: voidCodec,
-  response: cborCodec<string[]>(),
-});
+export const claimsMethod: Method<void, string[]> = defineNullaryMethod("octopii.file-claims");

@@ -12,8 +12,8 @@ import { CoreError } from "../../types/errors.js";
 const stateMethod: StreamMethod<Index, SnapshotMetadata | Uint8Array> = defineStream(
   "octopii.state",
   {
-    request: cborCodec<Index>(),
-    response: cborCodec<SnapshotMetadata | Uint8Array>(),
+    request: cborCodec(),
+    response: cborCodec(),
     cancelOnClose: true,
   },
 );

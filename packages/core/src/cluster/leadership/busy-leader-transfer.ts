@@ -1,6 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
+import type { Method } from "@octopii/rpc";
 import type { NodeParts } from "../../context/node-parts.js";
+import { defineNullaryMethod } from "../../protocol/methods.js";
 import type { Feature } from "../../types/feature.js";
 import { Handover, handoverMethod } from "./handover.js";
 import type { ReleaseLeader } from "./release-leader.js";
@@ -17,10 +18,7 @@ const slowTurnMs = 100;
 const minIntervalMs = 30_000;
 
 /** Returns whether the receiver's event loop is idle. */
-export const idleMethod: Method<void, boolean> = defineMethod("octopii.idle", {
-  request: voidCodec,
-  response: cborCodec<boolean>(),
-});
+export const idleMethod: Method<void, boolean> = defineNullaryMethod("octopii.idle");
 
 /** Running totals, in milliseconds. */
 interface Sample {

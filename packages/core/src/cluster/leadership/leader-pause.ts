@@ -1,8 +1,8 @@
 import { maxTimerMs, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import type { Method } from "@octopii/rpc";
 import type { NodeParts } from "../../context/node-parts.js";
-import { statusMethod } from "../../protocol/methods.js";
+import { defineCborMethod, statusMethod } from "../../protocol/methods.js";
 import type { RunInPause } from "../../replication/executor/resend-queue.js";
 import { CoreError } from "../../types/errors.js";
 import { hasMajority } from "./has-majority.js";
@@ -17,13 +17,8 @@ interface Announcement extends PauseRecord {
  * Announces a pause. Returns what the receiver knows of the listed commands from earlier terms, or
  * null unless the sender is its current leader.
  */
-export const pauseMethod: Method<Announcement, PauseRecord[] | null> = defineMethod(
-  "octopii.pause",
-  {
-    request: cborCodec<Announcement>(),
-    response: cborCodec<PauseRecord[] | null>(),
-  },
-);
+export const pauseMethod: Method<Announcement, PauseRecord[] | null> =
+  defineCborMethod("octopii.pause");
 
 /** A pause covers the work, the followers' time to apply its entry, and a margin. */
 const pauseFactor = 3;
