@@ -1,15 +1,13 @@
 import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
+import type { Method } from "@octopii/rpc";
 import type { NodeParts } from "../../context/node-parts.js";
+import { defineNullaryMethod } from "../../protocol/methods.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import type { Alarm } from "../../types/events.js";
 
 /** Returns whether the receiving member can take over the leadership. */
-export const handoverMethod: Method<void, boolean> = defineMethod("octopii.handover", {
-  request: voidCodec,
-  response: cborCodec<boolean>(),
-});
+export const handoverMethod: Method<void, boolean> = defineNullaryMethod("octopii.handover");
 
 /** How often a wait checks whether it can still succeed. Success itself ends it immediately. */
 const checkIntervalMs = 5;
@@ -123,22 +121,17 @@ export class Handover {
     // The candidates are probed together, so that a silent one does not delay the choice. The wait
     // ends when all have responded, when one with the longest log is eligible, or `maxPreferenceMs`
     // after any other proved eligible.
-    const able = new Set<NodeId>();
-    const probes = candidates.map(async ({ id, matchIndex }) => {
-      if (!(await this.#isEligible(id))) return;
-      able.add(id);
-      return matchIndex;
-    });
     const { clock } = this.#node;
+    const able = new Set<NodeId>();
     let preferUntil = Number.POSITIVE_INFINITY;
     const isDecided = new Promise<unknown>((resolve) => {
+      const probes = candidates.map(async ({ id, matchIndex }) => {
+        if (!(await this.#isEligible(id))) return;
+        able.add(id);
+        if (matchIndex === candidates[0]?.matchIndex) resolve(null);
+        preferUntil = Math.min(preferUntil, clock.now() + maxPreferenceMs);
+      });
       void Promise.all(probes).then(resolve);
-      for (const probe of probes)
-        void probe.then((matchIndex) => {
-          if (matchIndex === undefined) return;
-          if (matchIndex === candidates[0]?.matchIndex) resolve(null);
-          preferUntil = Math.min(preferUntil, clock.now() + maxPreferenceMs);
-        });
     });
     await this.wait(isDecided, () => clock.now() < preferUntil);
     if (clock.now() >= this.deadline) return null;

@@ -1,5 +1,4 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Index } from "@octopii/raft";
 import type { NodeParts } from "../../context/node-parts.js";
 import { statusMethod } from "../../protocol/methods.js";
 import { isImpaired } from "../../replication/storage-alarms.js";
@@ -26,28 +25,25 @@ export class UnhealthyLeaderTransfer implements Feature {
     const isApplying = canApply(group);
     if (isApplying && !isImpaired(group.alarms.list())) return;
     this.#isRunning = true;
-    const own = { isApplying, appliedIndex: group.history.appliedIndex };
-    const isEligible = (voter: NodeId): Promise<boolean> => this.#isHealthier(voter, own);
+    const { appliedIndex } = group.history;
+    const isEligible = (voter: NodeId) => this.#isHealthier(voter, isApplying, appliedIndex);
     void new Handover(this.#node, { isEligible }).run().then(() => {
       this.#isRunning = false;
     });
   }
 
-  /** @param own - This node's condition when the handover began. */
-  async #isHealthier(
-    voter: NodeId,
-    own: { readonly isApplying: boolean; readonly appliedIndex: Index },
-  ): Promise<boolean> {
+  /** `isApplying` and `appliedIndex` are this node's condition when the handover began. */
+  async #isHealthier(voter: NodeId, isApplying: boolean, appliedIndex: number): Promise<boolean> {
     const { group, memberCalls } = this.#node;
     const options = { timeoutMs: this.#node.config.electionTimeoutMs / 2 };
     const status = await memberCalls.callNow(voter, statusMethod, undefined, options);
     // The leader refuses proposals while the target of a transfer catches up. A leader that cannot
     // read its log or take a snapshot may never bring it up to date, so each attempt would only
     // block writes. Choose a voter that already has the entries.
-    if (status.lastIndex < own.appliedIndex) return false;
+    if (status.lastIndex < appliedIndex) return false;
     // A voter that has not reached the failing entry may still halt there too.
     if (status.appliedIndex < (group.stateMachine.halt?.index ?? 0)) return false;
-    if (own.isApplying && isImpaired(status.alarms)) return false;
+    if (isApplying && isImpaired(status.alarms)) return false;
     return memberCalls.callNow(voter, handoverMethod, undefined, options);
   }
 }
