@@ -6,8 +6,8 @@ import { getReplica } from "../../options/discovery.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import { CoreError } from "../../types/errors.js";
 import type { Member, NodeConfig } from "../../types/node-options.js";
-import { fetchStatus } from "./probe-replicas.js";
 import type { VoterGuard } from "./voter-guard.js";
+import { fetchStatus } from "./with-client.js";
 
 /** An attempt that waits for files ends after this time, to log why and to try other learners. */
 const maxFileWaitMs = 60_000;

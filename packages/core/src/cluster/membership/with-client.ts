@@ -1,6 +1,11 @@
+import { getErrorMessage } from "@octopii/common";
 import type { PeerIdentity, Transport } from "@octopii/interfaces";
 import { type Client, createClient } from "../../client/client.js";
 import type { NodeParts } from "../../context/node-parts.js";
+import type { NodeStatus } from "../../types/status.js";
+
+/** The deadline of one status request, including the dial. */
+const statusTimeoutMs = 3_000;
 
 /**
  * Calls `use` with a client of one address, and closes the client afterwards. It borrows the node's
@@ -38,4 +43,29 @@ export async function withClient<Result>(
   } finally {
     await client.close();
   }
+}
+
+/**
+ * Dials `address` and returns the status of the node there, or the reason why there is none. The
+ * `id` in a returned status is the one in the node's certificate.
+ */
+export function fetchStatus(
+  node: NodeParts,
+  address: string,
+  signal: AbortSignal,
+): Promise<NodeStatus | string> {
+  const options = { signal, timeoutMs: statusTimeoutMs };
+  const { cluster } = node.config;
+  const dialed: PeerIdentity[] = [];
+  const fetch = async (client: Client): Promise<NodeStatus | string> => {
+    const status = await client.status(address, options);
+    // A peer can put any ID in its status, so compare it with the certificate. `cluster` is null
+    // only if the transport has no cluster names, so there is nothing to compare.
+    const other = dialed.find(
+      (peer) => peer.nodeId !== status.id || (peer.cluster ?? cluster) !== cluster,
+    );
+    if (other === undefined) return status;
+    return `${address} claims to be node ${status.id} of cluster ${cluster}, but has the certificate of ${other.name}. Check its DNS record and its certificate.`;
+  };
+  return withClient(node, address, fetch, (peer) => dialed.push(peer)).catch(getErrorMessage);
 }
