@@ -97,8 +97,7 @@ export class MigrationAudit {
       if (this.#copied === null) this.#used.add(name);
       this.#missed.delete(name);
     } else if (!this.#found.has(name) && !isProbe(name)) {
-      const objects = this.#missed.get(name) ?? new Map<object, object>();
-      this.#missed.set(name, objects.set(stored, view));
+      this.#missed.getOrInsertComputed(name, () => new Map()).set(stored, view);
     }
   }
 
@@ -163,8 +162,7 @@ export class MigrationAudit {
     forEachChange(before, after, ({ parent, key, value }) => {
       const name = missedNames.get(parent);
       if (name === undefined || this.#used.has(key) || value === undefined) return;
-      const values = unread.get(key) ?? new Map<unknown, string>();
-      unread.set(key, values.set(summarize(value), name));
+      unread.getOrInsertComputed(key, () => new Map()).set(summarize(value), name);
     });
     if (unread.size === 0) return null;
     const overwritten = new Set<unknown>();
