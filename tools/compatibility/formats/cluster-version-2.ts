@@ -6,10 +6,10 @@ import {
   decodeEnvelope,
   encodeExpireKeys,
   encodeFileEntry,
-  encodeSessionCommand,
 } from "../../../packages/core/src/protocol/envelope.js";
 import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
 import { blockBytes } from "../../../packages/core/src/storage/files/blocks.js";
+import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.js";
 import { filePartBytes } from "../../../packages/extensions/backup/src/file-objects.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { keyValueClient, keyValueStore, type Node } from "../../../packages/core/src/index.js";
 import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
-import { encodeSessionCommand } from "../../../packages/core/src/protocol/envelope.js";
 import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
+import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import {

@@ -4,8 +4,9 @@ import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { defineStateMachine } from "../../src/index.js";
 import { encodeCall } from "../../src/machines/typed/call-codec.js";
-import { encodeClose, encodeOpen, encodeSessionCommand } from "../../src/protocol/envelope.js";
+import { encodeClose, encodeOpen } from "../../src/protocol/envelope.js";
 import { RaftGroup } from "../../src/replication/raft-group.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 /** `pop` throws on an empty stack, which shows whether the leader's copy is exact. */
 const stack = defineStateMachine({

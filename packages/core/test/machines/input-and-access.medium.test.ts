@@ -11,8 +11,8 @@ import { expect, it } from "vitest";
 import { createClient, defineStateMachine } from "../../src/index.js";
 import { callByName } from "../../src/machines/typed/call-by-name.js";
 import { decodeResult, encodeCall } from "../../src/machines/typed/call-codec.js";
-import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 const issues = [{ path: ["amount"], message: "Expected a number" }];
 const input: StandardSchema<number> = {

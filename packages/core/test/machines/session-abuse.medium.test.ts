@@ -8,9 +8,9 @@ import {
 import { expect, it } from "vitest";
 import { createClient, defineStateMachine } from "../../src/index.js";
 import { encodeCall } from "../../src/machines/typed/call-codec.js";
-import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { CoreError } from "../../src/types/errors.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 const list = defineStateMachine({
   name: "list",

@@ -15,13 +15,13 @@ import {
   decodeWithdrawal,
   encodeClose,
   encodeExpire,
-  encodeSessionCommand,
 } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { ClientSession } from "../../src/protocol/session.js";
 import { bytes, text } from "../support/nodes.js";
 import { captureError } from "../support/promises.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 type Target = Replicated<SessionCallOptions>;
 

@@ -8,9 +8,10 @@ import {
   type Session,
   type StateMachine,
 } from "../../src/index.js";
-import { encodeOpen, encodeSessionCommand } from "../../src/protocol/envelope.js";
+import { encodeOpen } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { bytes, createTestNode, text } from "../support/nodes.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 /** Creates a state machine that appends every command, so that duplicates are visible. */
 function journal(): StateMachine & { readonly lines: string[] } {

@@ -7,9 +7,9 @@ import {
   recoverCluster,
   type StateMachine,
 } from "../../src/index.js";
-import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { bytes, text } from "../support/nodes.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 /** A list of commands on a disk that survives crashes, with counters for the current run. */
 class Disk {

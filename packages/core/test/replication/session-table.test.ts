@@ -6,10 +6,10 @@ import {
   encodeOpen,
   encodePlain,
   encodeRandomOpen,
-  encodeSessionCommand,
 } from "../../src/protocol/envelope.js";
 import { maxResults } from "../../src/protocol/pending-commands.js";
 import { maxResultBytes, maxSessions, SessionTable } from "../../src/replication/session-table.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 const command = (session: number, sequence: number, lowestPendingSequence = 0) =>
   ({

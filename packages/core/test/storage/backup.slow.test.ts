@@ -12,9 +12,9 @@ import {
   verifyBackup,
 } from "../../src/index.js";
 import type { BackupProgress } from "../../src/internal.js";
-import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
 const invalid = { code: "OCTOPII_CORE_BACKUP_INVALID" };
 const getMembers = (ids: number[], prefix: string) =>
