@@ -5,7 +5,7 @@ import {
   copyBytes,
   createArgumentError,
   findBytesError,
-  onAbort,
+  linkSignals,
   oneOf,
   orAborted,
 } from "@octopii/common";
@@ -53,9 +53,32 @@ export function openLiveQuery(
   });
   const invalid = findBytesError("The query", request);
   if (invalid !== null) throw invalid;
+  const { signal } = options;
+  // A generator queues `return()` behind a pending `next()`, so one whose result never changes
+  // would outlive its consumer. The returned iterator therefore aborts the generator first.
+  const controller = new AbortController();
   // The generator starts at its first `next()`, when the caller may have reused the arguments.
-  return abortOnReturn(options.signal, (signal) =>
-    generateResults(copyBytes(request), { ...options, signal }, source, read),
+  const copied = { ...options, signal: controller.signal };
+  const results = generateResults(copyBytes(request), copied, source, read);
+  let isEnded = false;
+  return createLiveIterator(
+    async () => {
+      // The signal has a listener only during `next()`, so it does not retain an unused iterator.
+      const stopListening = linkSignals(controller, signal);
+      try {
+        return await results.next();
+      } catch (error) {
+        if (isEnded) return { done: true, value: undefined };
+        throw error;
+      } finally {
+        stopListening();
+      }
+    },
+    () => {
+      isEnded = true;
+      controller.abort();
+      return results.return();
+    },
   );
 }
 
@@ -95,39 +118,6 @@ async function* generateResults(
       logger?.warn({ error }, "Live query cannot read the state; retrying");
     }
   }
-}
-
-/**
- * A generator queues `return()` behind a pending `next()`, so one whose result never changes
- * would outlive its consumer. The returned iterator therefore aborts the generator first.
- * @param signal - Has a listener only during `next()`, so it does not retain an unused iterator.
- */
-function abortOnReturn(
-  signal: AbortSignal | undefined,
-  generate: (signal: AbortSignal) => AsyncGenerator<Uint8Array, void>,
-): AsyncIterableIterator<Uint8Array> {
-  const controller = new AbortController();
-  const results = generate(controller.signal);
-  let isEnded = false;
-  return createLiveIterator(
-    async () => {
-      if (signal?.aborted) controller.abort(signal.reason);
-      const stopListening = onAbort(signal, (reason) => controller.abort(reason));
-      try {
-        return await results.next();
-      } catch (error) {
-        if (isEnded) return { done: true, value: undefined };
-        throw error;
-      } finally {
-        stopListening();
-      }
-    },
-    () => {
-      isEnded = true;
-      controller.abort();
-      return results.return();
-    },
-  );
 }
 
 /**
