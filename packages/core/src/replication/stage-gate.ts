@@ -6,12 +6,7 @@ export class StageGate {
   readonly #passed = new PendingWork();
   #pauses = 0;
 
-  /** Whether every `stage` that has passed has settled. */
-  get isIdle(): boolean {
-    return this.#passed.isIdle;
-  }
-
-  /** Refuses each `stage` until the result is called. Resolves once the gate is idle. */
+  /** Refuses each `stage` until the result is called. Resolves once earlier ones have settled. */
   async pause(): Promise<() => void> {
     this.#pauses++;
     await this.#passed.waitUntilIdle();
