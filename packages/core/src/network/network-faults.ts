@@ -36,48 +36,31 @@ const none: LinkFaults = { drop: 0, delayMs: 0, isCut: false };
 
 /** Creates an empty set of faults for one node: `createNode(options, { stateMachine, faults })`. */
 export function createNetworkFaults(): NetworkFaults {
-  return new FaultTable();
-}
-
-class FaultTable implements NetworkFaults {
-  #others: LinkFaults = none;
-  readonly #links = new Map<NodeId, LinkFaults>();
-
-  drop(probability: number, members?: readonly NodeId[]): void {
-    checkArgument("drop()", "probability", probability, aNumber);
-    if (!(probability >= 0 && probability <= 1))
-      throw new RangeError(`probability must be a number from 0 to 1, got ${String(probability)}.`);
-    this.#set({ drop: probability }, members);
-  }
-
-  delay(delayMs: number, members?: readonly NodeId[]): void {
-    checkArgument("delay()", "delayMs", delayMs, aNumber);
-    if (!(delayMs >= 0 && Number.isFinite(delayMs)))
-      throw new RangeError(
-        `delayMs must be a finite number of at least 0, got ${String(delayMs)}.`,
-      );
-    this.#set({ delayMs }, members);
-  }
-
-  partition(members?: readonly NodeId[]): void {
-    this.#set({ isCut: true }, members);
-  }
-
-  clear(members?: readonly NodeId[]): void {
-    this.#set(none, members);
-  }
-
-  of(member: NodeId): LinkFaults {
-    return this.#links.get(member) ?? this.#others;
-  }
-
-  #set(faults: Partial<LinkFaults>, members: readonly NodeId[] | undefined): void {
+  let others = none;
+  const links = new Map<NodeId, LinkFaults>();
+  const of = (member: NodeId): LinkFaults => links.get(member) ?? others;
+  function set(faults: Partial<LinkFaults>, members: readonly NodeId[] | undefined): void {
     checkArgument("NetworkFaults", "members", members, optional(arrayOf(integer(1))));
-    if (members === undefined) {
-      this.#others = { ...this.#others, ...faults };
-      for (const [member, known] of this.#links) this.#links.set(member, { ...known, ...faults });
-    } else for (const member of members) this.#links.set(member, { ...this.of(member), ...faults });
+    if (members === undefined) others = { ...others, ...faults };
+    for (const member of members ?? links.keys()) links.set(member, { ...of(member), ...faults });
   }
+  return {
+    drop(probability, members) {
+      checkArgument("drop()", "probability", probability, aNumber);
+      if (!(probability >= 0 && probability <= 1))
+        throw new RangeError(`probability must be a number from 0 to 1, got ${probability}.`);
+      set({ drop: probability }, members);
+    },
+    delay(delayMs, members) {
+      checkArgument("delay()", "delayMs", delayMs, aNumber);
+      if (!(delayMs >= 0 && Number.isFinite(delayMs)))
+        throw new RangeError(`delayMs must be a finite number of at least 0, got ${delayMs}.`);
+      set({ delayMs }, members);
+    },
+    partition: (members) => set({ isCut: true }, members),
+    clear: (members) => set(none, members),
+    of,
+  };
 }
 
 /** Applies {@link NetworkFaults} to a peer network. */

@@ -31,42 +31,36 @@ export function findCredentialProblems(
     return [
       "the certificate is not valid PEM (use the one that the cluster's CA issued for this node)",
     ];
-  return [
-    ...findIdentityProblems(credentials.certificate, cluster, nodeId),
-    ...findKeyProblems(certificate, credentials.privateKey),
-    ...findIssuerProblems(certificate, credentials),
-    ...findExpiryProblems(credentials.certificate, clock),
-  ];
-}
-
-function findIdentityProblems(pem: string, cluster: string, nodeId: NodeId): string[] {
-  const info = readCertificate(pem);
-  if (info.kind !== "node")
-    return [
-      `the certificate is of kind "${info.kind}", not a node certificate (use the one that the cluster's CA issued for this node)`,
-    ];
   const problems: string[] = [];
-  if (info.cluster !== cluster)
+  const info = readCertificate(credentials.certificate);
+  if (info.kind !== "node")
     problems.push(
-      `the certificate is for cluster ${String(info.cluster)}, not ${cluster} (use one issued for this cluster)`,
+      `the certificate is of kind "${info.kind}", not a node certificate (use the one that the cluster's CA issued for this node)`,
     );
-  if (info.nodeId !== nodeId)
-    problems.push(
-      `the certificate is for node ${String(info.nodeId)}, not ${nodeId} (each node needs its own)`,
-    );
-  return problems;
-}
-
-function findKeyProblems(certificate: X509Certificate, privateKey: string): string[] {
-  try {
-    return certificate.checkPrivateKey(createPrivateKey(findPemPrivateKey(privateKey)))
-      ? []
-      : ["the private key does not match the certificate (use the key that was generated with it)"];
-  } catch {
-    return [
-      "the private key is not valid PEM (use the key that was generated with the certificate)",
-    ];
+  else {
+    if (info.cluster !== cluster)
+      problems.push(
+        `the certificate is for cluster ${info.cluster}, not ${cluster} (use one issued for this cluster)`,
+      );
+    if (info.nodeId !== nodeId)
+      problems.push(
+        `the certificate is for node ${info.nodeId}, not ${nodeId} (each node needs its own)`,
+      );
   }
+  try {
+    if (!certificate.checkPrivateKey(createPrivateKey(findPemPrivateKey(credentials.privateKey))))
+      problems.push(
+        "the private key does not match the certificate (use the key that was generated with it)",
+      );
+  } catch {
+    problems.push(
+      "the private key is not valid PEM (use the key that was generated with the certificate)",
+    );
+  }
+  problems.push(...findIssuerProblems(certificate, credentials));
+  const { state, message } = checkValidity(info, { clock });
+  if (state !== "valid" && state !== "expiring") problems.push(message.replace(/\.$/, ""));
+  return problems;
 }
 
 function findIssuerProblems(certificate: X509Certificate, credentials: TlsCredentials): string[] {
@@ -84,11 +78,6 @@ function findIssuerProblems(certificate: X509Certificate, credentials: TlsCreden
     : [
         "the certificate is not signed by any CA in authorities (issue it with the cluster's CA, or append its intermediate certificates)",
       ];
-}
-
-function findExpiryProblems(pem: string, clock: Clock): string[] {
-  const { state, message } = checkValidity(pem, { clock });
-  return state === "valid" || state === "expiring" ? [] : [message.replace(/\.$/, "")];
 }
 
 /**

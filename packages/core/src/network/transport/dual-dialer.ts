@@ -1,4 +1,4 @@
-import { describeCause, getErrorCode, isObject, onAbort } from "@octopii/common";
+import { describeCause, getErrorCode, objectOrEmpty, onAbort } from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
@@ -61,11 +61,8 @@ const isRefused = (attempt: Attempt): boolean =>
   hasCode(attempt, "OCTOPII_TRANSPORT_CONNECT_REFUSED");
 const isRejected = (attempt: Attempt): boolean =>
   hasCode(attempt, "OCTOPII_TRANSPORT_PEER_REJECTED");
-const hasReason = (attempt: Attempt, reason: string): boolean =>
-  "error" in attempt &&
-  isObject(attempt.error) &&
-  isObject(attempt.error.details) &&
-  attempt.error.details.reason === reason;
+const hasReason = (failure: Failure | null, reason: string): boolean =>
+  objectOrEmpty(objectOrEmpty(failure?.error).details).reason === reason;
 
 /** Selects the failure that explains why neither protocol connected. */
 function selectFailure(quic: Failure | null, tcp: Failure): Failure {
@@ -191,7 +188,7 @@ export class DualDialer {
     if ("error" in tcp) throw selectFailure(quic, tcp).error;
     const { connection } = tcp;
     // TCP is the normal route of a node that is joining or was removed.
-    if (quic === null || !hasReason(quic, quicRefusals.nonMember))
+    if (!hasReason(quic, quicRefusals.nonMember))
       this.#recordFallback(address, route, quic, connection);
     connection.onStream = null;
     // The caller sets `onStream` once this method resolves.
@@ -203,11 +200,10 @@ export class DualDialer {
   }
 
   /** Prefers TCP for a while, and warns. */
-  #recordFallback(address: string, route: Route, quic: Attempt | null, tcp: Connection): void {
+  #recordFallback(address: string, route: Route, quic: Failure | null, tcp: Connection): void {
     const { clock, scheduler } = this.#dependencies;
     route.tcpUntil = clock.now() + memoryMs;
-    const reason =
-      quic !== null && "error" in quic ? describeCause(quic.error) : "no response over UDP";
+    const reason = quic === null ? "no response over UDP" : describeCause(quic.error);
     if (quic !== null && hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED")) {
       const timer = scheduler.setTimer(shutdownMs, () => this.#warn(address, reason));
       void tcp.closed.then(() => timer.cancel());

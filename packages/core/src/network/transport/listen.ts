@@ -24,8 +24,17 @@ export async function listen(
   transport: Transport,
   onConnection: (connection: Connection) => void,
 ): Promise<Listener> {
+  async function bind(address: string): Promise<Listener> {
+    try {
+      return await transport.listen({ address, onConnection });
+    } catch (cause) {
+      if (!hasTransportCode(cause, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw cause;
+      const message = `Address ${address} is already in use. Stop the program that listens there, or give this node another address.`;
+      throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, { cause, details: { address } });
+    }
+  }
   const { address, listenAddress } = config;
-  const listener = await bind(transport, listenAddress, onConnection);
+  const listener = await bind(listenAddress);
   const bound = parseAddress(listener.address, { minPort: 1 });
   if (bound === null || !isLoopback(bound.host)) return listener;
   if (listenAddress !== address || literalHostPattern.test(getHost(address))) return listener;
@@ -39,7 +48,7 @@ export async function listen(
     { address, resolved: bound.host, listenAddress: wildcard },
     "This node's host name resolves to a loopback address, so it listens on all interfaces. Set listenAddress to choose one",
   );
-  return bind(transport, wildcard, onConnection);
+  return bind(wildcard);
 }
 
 const getHost = (address: string): string => parseAddress(address, { minPort: 1 })?.host ?? "";
@@ -53,21 +62,4 @@ async function resolveOthers(
   if (seedAddress !== null) addresses.push(seedAddress);
   const results = await Promise.allSettled(addresses.map((one) => resolveHost(getHost(one))));
   return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
-}
-
-async function bind(
-  transport: Transport,
-  address: string,
-  onConnection: (connection: Connection) => void,
-): Promise<Listener> {
-  try {
-    return await transport.listen({ address, onConnection });
-  } catch (error) {
-    if (!hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw error;
-    const message = `Address ${address} is already in use. Stop the program that listens there, or give this node another address.`;
-    throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, {
-      cause: error,
-      details: { address },
-    });
-  }
 }
