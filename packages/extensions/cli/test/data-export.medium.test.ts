@@ -125,6 +125,22 @@ describe("an export without the admin role", () => {
     expect(lines.sort()).toEqual(states.get(JSON.parse(`${first}`).$export.revision));
   });
 
+  it("only warns if it cannot create the client that counts the files", async () => {
+    const credentials = await readCertificateDirectory(`${app.reader[3]}`);
+    const config = { cluster: "lone", addresses: [], credentials };
+    const io = { stdout: new PassThrough(), stderr: new PassThrough() };
+    const file = join(directory, "uncounted.jsonl");
+    const request = { file, tables: ["sessions"], format: "jsonl", io } as never;
+    const reader = connectAdmin({
+      addresses: [`${app.reader[1]}`],
+      certificates: `${app.reader[3]}`,
+    });
+    const call = { client: reader, config, io } as never;
+    await exportCluster(request, await reader.describe(), call).finally(() => reader.close());
+    expect(readFileSync(file, "utf8")).toContain('{"$export":"end"}');
+    expect(String(io.stderr.read())).toContain("Cannot count them");
+  });
+
   it("rejects a table that has no revisions", async () => {
     const exported = await octopii("data", "export", "-", "$timers", ...app.reader);
     expect(exported).toMatchObject(failure(2, "needs a certificate with the admin role"));

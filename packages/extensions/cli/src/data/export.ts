@@ -1,6 +1,7 @@
 import { open } from "node:fs/promises";
 import { readCertificate } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
+import type { NodeStatus } from "@octopii/core";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { connect } from "../config/client-config.js";
@@ -83,8 +84,7 @@ async function exportThroughCopy(
   );
   validateVersion(copied);
   // This client may not be allowed to list the files, but every role may read their number.
-  await using client = await connect(call.config);
-  await fetchLeaderStatus({ ...call, client }).then(
+  await fetchStatus(call).then(
     (status) => warnOfFiles(status, run),
     (error: unknown) =>
       call.io.stderr.write(
@@ -93,6 +93,11 @@ async function exportThroughCopy(
   );
   // A deploy may have added a table meanwhile, which the header must then list as omitted.
   await writeRows(createExportHeader(copied, names), () => copier.rows(), run);
+}
+
+async function fetchStatus(call: AdminCall): Promise<NodeStatus> {
+  await using client = await connect(call.config);
+  return await fetchLeaderStatus({ ...call, client });
 }
 
 export async function exportBackup(request: ExportRequest, path: string): Promise<void> {
